@@ -120,6 +120,15 @@ private struct Post {
         #expect(post.sink?.position == Sequence(10) && post.attempts.isEmpty)
     }
 
+    @Test func `a gateway that lost the first claim delivers as soon as it has the lease`() {
+        var post = Post()
+        post.desks[1].advance(post.directory, at: Moment(now: post.now, wall: post.wall))
+        #expect(post.desks[1].uses.count == 1)
+        post.pass(seconds: 1, [0, 1])
+        post.pass(seconds: 62, [1])
+        #expect(post.questions.map(\.desk) == [0, 1])
+    }
+
     @Test func `a gateway that ends leaves its sinks to others at once`() {
         var post = Post()
         post.pass()

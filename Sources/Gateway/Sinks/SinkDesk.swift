@@ -277,6 +277,8 @@ extension SinkDesk {
             guard row.reader == gateway else {
                 // Whoever has it now goes on from what the log says.
                 if holdsUntil > .zero { self = Line(row) }
+                // A claim that another gateway won must not date a later lease.
+                if row.readUntil != readUntil { (readUntil, askedAt) = (row.readUntil, nil) }
                 return
             }
             guard row.readUntil != readUntil else { return }
