@@ -67,21 +67,28 @@ let package = Package(
         module("JSON", imports: ["Bytes"]),
         module("EventFiles", imports: ["Bytes", "CIconv", "Compression", "JSON"]),
         module("Records", imports: ["Bytes", "Crypto", "JSON"]),
+        module("Transparency", imports: ["Bytes", "Crypto"]),
 
         // Deciders.
         module("HTTPWire", imports: ["Bytes"]),
         module("Consensus", imports: ["BugZoo", "Bytes", "Records"]),
-        module("Ledger", imports: ["BugZoo", "Bytes", "Crypto", "Records"]),
+        module("Ledger", imports: ["BugZoo", "Bytes", "Crypto", "Records", "Transparency"]),
         module("SegmentLog", imports: ["BugZoo", "Bytes", "Crypto", "Records"]),
         module("Compaction", imports: ["BugZoo", "Bytes", "Crypto", "Records", "SegmentLog"]),
         module("RevisionTables", imports: ["BugZoo", "Bytes", "Records", "SegmentLog"]),
+        module(
+            "TreeFiles",
+            imports: ["BugZoo", "Bytes", "Crypto", "Records", "SegmentLog", "Transparency"]),
         module(
             "SegmentInspection",
             imports: ["Bytes", "Crypto", "RevisionTables", "Records", "SegmentLog"]),
         module(
             "Maintenance",
-            imports: ["BugZoo", "Compaction", "Crypto", "RevisionTables", "Records", "SegmentLog"]),
-        module("PeerWire", imports: ["Bytes", "Consensus", "Ledger", "Records"]),
+            imports: [
+                "BugZoo", "Compaction", "Crypto", "RevisionTables", "Records", "SegmentLog",
+                "Transparency", "TreeFiles",
+            ]),
+        module("PeerWire", imports: ["Bytes", "Consensus", "Ledger", "Records", "Transparency"]),
         module(
             "Reading",
             imports: [
@@ -92,7 +99,8 @@ let package = Package(
             "Replica",
             imports: [
                 "BugZoo", "Bytes", "Compaction", "Consensus", "Crypto", "RevisionTables", "Ledger",
-                "Maintenance", "PeerWire", "Reading", "Records", "SegmentLog",
+                "Maintenance", "PeerWire", "Reading", "Records", "SegmentLog", "Transparency",
+                "TreeFiles",
             ]),
         module(
             "Restoration",
@@ -105,7 +113,7 @@ let package = Package(
             imports: [
                 "BugZoo", "Bytes", "Compression", "Crypto", "HTTPWire", "JSON", "Ledger",
                 "PeerWire",
-                "Records",
+                "Records", "Transparency",
             ]),
 
         // Drivers.
@@ -116,7 +124,7 @@ let package = Package(
                 "Bytes", "CConsole", "Compression", "Consensus", "Crypto", "RevisionTables",
                 "Gateway", "HTTPWire",
                 "Ledger", "Linux", "Maintenance", "PeerWire", "Reading", "Records", "Replica",
-                "SegmentLog",
+                "SegmentLog", "Transparency",
             ]),
         module("ModelCheck", imports: ["BugZoo", "Consensus", "Records"]),
         module(
@@ -124,6 +132,7 @@ let package = Package(
             imports: [
                 "BugZoo", "Bytes", "Consensus", "Crypto", "RevisionTables", "Gateway", "Ledger",
                 "Maintenance", "PeerWire", "Reading", "Records", "Replica", "SegmentLog",
+                "Transparency",
             ]),
 
         // Programs.
@@ -132,7 +141,7 @@ let package = Package(
             imports: [
                 "Bytes", "Consensus", "Crypto", "EventFiles", "RevisionTables", "Gateway",
                 "HTTPWire", "JSON", "Linux", "Maintenance", "Records", "Replica", "Restoration",
-                "SegmentInspection", "SegmentLog", "Server",
+                "SegmentInspection", "SegmentLog", "Server", "Transparency", "TreeFiles",
             ]),
         program(
             "simulate", path: "tools/simulator",
@@ -152,11 +161,12 @@ let package = Package(
         tests(of: "JSON", imports: ["Bytes"]),
         tests(of: "EventFiles", imports: ["Bytes", "Compression", "JSON"]),
         tests(of: "Records", imports: ["Bytes", "Crypto", "JSON"], resources: [.copy("Golden")]),
+        tests(of: "Transparency", imports: ["Bytes", "Crypto"]),
         tests(of: "HTTPWire", imports: ["Bytes"]),
         tests(
             of: "Consensus", imports: ["BugZoo", "Bytes", "Records"],
             resources: [.copy("Scenarios")]),
-        tests(of: "Ledger", imports: ["Bytes", "Crypto", "Records"]),
+        tests(of: "Ledger", imports: ["Bytes", "Crypto", "Records", "Transparency"]),
         tests(of: "SegmentLog", imports: ["Bytes", "Crypto", "Records", "Simulation"]),
         tests(
             of: "Compaction",
@@ -164,6 +174,9 @@ let package = Package(
         tests(
             of: "RevisionTables",
             imports: ["Bytes", "Crypto", "Records", "SegmentLog", "Simulation"]),
+        tests(
+            of: "TreeFiles",
+            imports: ["Bytes", "Crypto", "Records", "SegmentLog", "Simulation", "Transparency"]),
         tests(
             of: "SegmentInspection",
             imports: ["Bytes", "Crypto", "Records", "SegmentLog", "Simulation"]),
@@ -177,6 +190,7 @@ let package = Package(
             imports: [
                 "Bytes", "Compaction", "Consensus", "Crypto", "RevisionTables", "Ledger", "Linux",
                 "Maintenance", "PeerWire", "Reading", "Records", "SegmentLog", "Simulation",
+                "Transparency", "TreeFiles",
             ]),
         tests(
             of: "Restoration",
@@ -188,7 +202,7 @@ let package = Package(
             of: "Gateway",
             imports: [
                 "Bytes", "Compression", "Crypto", "HTTPWire", "JSON", "Ledger", "PeerWire",
-                "Records",
+                "Records", "Transparency",
             ],
             resources: [.copy("Data")]),
         tests(of: "Linux", imports: ["Bytes", "Crypto", "SegmentLog"]),

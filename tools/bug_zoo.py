@@ -18,6 +18,7 @@ Times are processor seconds of one core.
 
 import argparse
 import concurrent.futures
+import functools
 import json
 import os
 import re
@@ -148,8 +149,13 @@ def shows(binary, hunt, seed, bug):
     held, _, seconds = run(command(binary, hunt, seed, bug.name))
     if held:
         return False, seconds
-    held, _, _ = run(command(binary, hunt, seed, None))
-    return held, seconds
+    return holds_unplanted(binary, hunt, seed), seconds
+
+
+@functools.cache
+def holds_unplanted(binary, hunt, seed):
+    """Many bugs share a run, which is long where nothing ends it early."""
+    return run(command(binary, hunt, seed, None))[0]
 
 
 def search(binary, bug, limit):

@@ -47,6 +47,17 @@ package enum PlantedBug: String, CaseIterable, Sendable {
     /// After a peer's archive was taken over, the tail of the log that it replaced is kept.
     case takeoverKeepsTail = "takeover-keeps-tail"
 
+    // MARK: Tree
+
+    /// Events are leaves of the tree before they are committed.
+    case treeBeforeCommit = "tree-before-commit"
+    /// The tree's head names hashes that are not durable, and a start believes it.
+    case treeHeadAhead = "tree-head-ahead"
+    /// A tree that is made from compacted segments lacks the leaves of the events that went.
+    case treeForgetsStubs = "tree-forgets-stubs"
+    /// The level above a full tile gets another hash than the tile's root, on all nodes alike.
+    case treeTileMisfolded = "tree-tile-misfolded"
+
     // MARK: Membership
 
     /// A leader changes the members before it has committed an entry of its term.

@@ -86,6 +86,7 @@ static int convert(int result, const struct stat *from, struct daybook_file_stat
     status->mode = from->st_mode & 07777;
     status->is_regular = S_ISREG(from->st_mode);
     status->link_count = from->st_nlink;
+    status->owner = from->st_uid;
     return 0;
 }
 
@@ -100,14 +101,18 @@ int daybook_file_status_of(int descriptor, struct daybook_file_status *status) {
     return convert(fstat(descriptor, &found), &found, status);
 }
 
-int64_t daybook_total_bytes(int descriptor) {
-    struct statvfs status;
-    if (fstatvfs(descriptor, &status) < 0) return -errno;
-    return (int64_t)status.f_blocks * (int64_t)status.f_frsize;
+int daybook_copy_file(int from, int to) {
+    while (1) {
+        ssize_t count = copy_file_range(from, NULL, to, NULL, 1 << 30, 0);
+        if (count < 0 && errno == EINTR) continue;
+        if (count <= 0) return count < 0 ? -errno : 0;
+    }
 }
 
-int64_t daybook_free_bytes(int descriptor) {
+int daybook_room(int descriptor, struct daybook_room *room) {
     struct statvfs status;
     if (fstatvfs(descriptor, &status) < 0) return -errno;
-    return (int64_t)status.f_bavail * (int64_t)status.f_frsize;
+    room->free_bytes = (uint64_t)status.f_bavail * status.f_frsize;
+    room->total_bytes = (uint64_t)status.f_blocks * status.f_frsize;
+    return 0;
 }

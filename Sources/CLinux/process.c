@@ -4,10 +4,12 @@
 #include <errno.h>
 #include <pthread.h>
 #include <sched.h>
+#include <spawn.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/resource.h>
 #include <sys/syscall.h>
+#include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -84,4 +86,14 @@ const char *daybook_environment(size_t position) {
         if (i == position) return environ[i];
     }
     return NULL;
+}
+
+int daybook_run_script(const char *script, const char *argument) {
+    const char *words[] = {"bash", "-o", "pipefail", "-c", script, "daybook", argument, NULL};
+    pid_t child;
+    int status = posix_spawnp(&child, words[0], NULL, NULL, (char *const *)words, environ);
+    if (status != 0) return -status;
+    while (waitpid(child, &status, 0) < 0)
+        if (errno != EINTR) return -errno;
+    return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
 }

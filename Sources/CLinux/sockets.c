@@ -140,6 +140,13 @@ int daybook_shutdown_write(int descriptor) {
     return shutdown(descriptor, SHUT_WR) < 0 ? -errno : 0;
 }
 
+int daybook_connection_is_over(int descriptor) {
+    struct tcp_info info;
+    socklen_t size = sizeof info;
+    if (getsockopt(descriptor, IPPROTO_TCP, TCP_INFO, &info, &size) < 0) return -errno;
+    return info.tcpi_state == TCP_CLOSE;
+}
+
 int daybook_socket_name(int descriptor, int peer, char *text, size_t capacity) {
     struct sockaddr_storage address;
     socklen_t length = sizeof address;

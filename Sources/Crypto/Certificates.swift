@@ -102,7 +102,7 @@ package enum CertificateAuthority {
 }
 
 /// A private key of OpenSSL's.
-@safe private final class OwnedKey {
+@safe final class OwnedKey {
     let pointer: OpaquePointer
 
     init?(_ pointer: OpaquePointer?) {

@@ -90,6 +90,8 @@ package struct GatewaySettings: Sendable {
     package var trustedProxies: [AddressBlock] = []
     /// Origins whose pages may read answers, as browsers write them.
     package var allowedOrigins: [String] = []
+    /// Whether the tree over all events is for everybody. Its leaves tell when each event was recorded.
+    package var publishesTree = false
 
     package init() {}
 }

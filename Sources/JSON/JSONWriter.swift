@@ -128,6 +128,18 @@ package struct JSONObjectWriter {
         JSONWriter.append(value, to: &output)
     }
 
+    /// A member whose value is an array of texts.
+    package mutating func member(_ name: StaticString, _ texts: [String], to output: inout [UInt8])
+    {
+        self.name(name, to: &output)
+        var array = JSONArrayWriter(to: &output)
+        for text in texts {
+            array.element(to: &output)
+            JSONWriter.append(text, to: &output)
+        }
+        array.close(to: &output)
+    }
+
     package mutating func member(_ name: StaticString, _ value: Int64, to output: inout [UInt8]) {
         self.name(name, to: &output)
         JSONWriter.append(value, to: &output)

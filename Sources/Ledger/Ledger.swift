@@ -1,6 +1,7 @@
 import BugZoo
 package import Bytes
 package import Records
+package import Transparency
 
 // Invariants:
 // - everything here but the index's overlay is a function of the applied entries alone
@@ -57,6 +58,8 @@ package struct Ledger {
     /// The cluster that the first entry of the log names: another one where a backup was restored.
     package private(set) var origin: Identifier?
     package internal(set) var retention = Retention()
+    /// The newest root of the tree over all events that a majority has; nil before the first.
+    package internal(set) var checkpoint: TreeRoot?
     /// All members; empty before the genesis.
     package internal(set) var membership = MemberList()
     package internal(set) var rules = RulesInForce()
@@ -204,8 +207,7 @@ package struct Ledger {
         case .erase: try applyErasure(entry)
         case .membership: try applyMembership(entry)
         case .upgrade: try applyUpgrade(entry)
-        case .checkpoint:
-            throw .unknownKind(header.index, header.kind)
+        case .checkpoint: try applyCheckpoint(entry)
         }
         applied = header.index
         nextSequence = header.nextSequence
@@ -349,6 +351,19 @@ package struct Ledger {
             throw .stateTable(header.index, expected: stateTable, found: seal.stateTable)
         }
         membership.note(seal)
+    }
+
+    /// A leader says that a majority has this root.
+    private mutating func applyCheckpoint(_ entry: Entry) throws(Defect) {
+        let header = entry.header
+        var cursor = ByteCursor(header.bodyRange)
+        guard rules.version >= .v3 else { throw .unknownKind(header.index, header.kind) }
+        guard
+            let payload = try? ControlPayload(.checkpoint, &cursor, entry.bytes.span),
+            case .checkpoint(let size, let root) = payload, size <= nextSequence.value,
+            size > checkpoint?.size ?? 0
+        else { throw .malformed(header.index, offset: cursor.offset) }
+        checkpoint = TreeRoot(size: size, hash: root)
     }
 
     /// Takes note of the table that was written after the SEAL applied last.

@@ -27,6 +27,8 @@ extension Ledger {
         nextSequence = seal.nextSequence
         lastTimestamp = seal.timestamp
         stateTable = .zero
+        // The new cluster signs with a key and a name of its own.
+        checkpoint = nil
         retention.end(with: seal, segmentCount: UInt64(segmentCount))
         if known.version < .v3, rules.version >= .v3 {
             retention.deletedUsers(at: seal.index)

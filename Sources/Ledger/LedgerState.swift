@@ -1,5 +1,6 @@
 package import Bytes
 package import Records
+import Transparency
 
 // The state table (docs/reference/segment-format.md): all of the ledger but the index of
 // revisions, which has files of its own. The same bytes on every replica.
@@ -56,6 +57,9 @@ extension Ledger {
         if format >= .members { membership.append(to: &bytes) }
         if format >= .mail { alerts.append(to: &bytes) }
         if format >= .rules { rules.append(to: &bytes) }
+        if format >= .removals {
+            (checkpoint ?? TreeRoot(size: 0, hash: .zero)).append(to: &bytes)
+        }
     }
 
     /// Goes on from a state that `appendState` wrote, or wrote once. `archive` has tables of all
@@ -80,5 +84,9 @@ extension Ledger {
         if format >= .members { membership = try MemberList(&cursor, bytes) }
         if format >= .mail { alerts = try Alerts(&cursor, bytes) }
         if format >= .rules { rules = try RulesInForce(&cursor, bytes) }
+        if format >= .removals {
+            let root = try TreeRoot(&cursor, bytes)
+            if root.size > 0 { checkpoint = root }
+        }
     }
 }

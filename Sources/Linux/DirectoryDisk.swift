@@ -50,7 +50,7 @@ package final class DirectoryDisk: Disk {
     package func create(_ name: String, byteCount: Int) throws(DiskError) {
         precondition(byteCount >= 0, "a file of \(byteCount) bytes")
         // Zeros that turn out not to fit would take the last room from others' writes meanwhile.
-        let free = try freeByteCount()
+        let free = Int(clamping: try room().free)
         guard byteCount == 0 || byteCount + byteCount / 8 < free else {
             throw DiskError(operation: "create", file: name, code: ENOSPC)
         }
@@ -195,14 +195,11 @@ package final class DirectoryDisk: Disk {
         try syncDirectory("remove", last)
     }
 
-    /// Bytes that may still be written to the file system.
-    package func freeByteCount() throws(DiskError) -> Int {
-        Int(try check(daybook_free_bytes(directory.number), "free space", path))
-    }
-
-    /// Bytes of the file system.
-    package func totalByteCount() throws(DiskError) -> Int {
-        Int(try check(daybook_total_bytes(directory.number), "free space", path))
+    /// Bytes that may still be written to the file system, and bytes of all of it.
+    package func room() throws(DiskError) -> (free: UInt64, total: UInt64) {
+        var room = daybook_room()
+        _ = try check(unsafe daybook_room(directory.number, &room), "free space", path)
+        return (room.free_bytes, room.total_bytes)
     }
 
     /// Lets go of all open descriptors.

@@ -33,6 +33,12 @@ package struct SignalWatch: ~Copyable, Sendable {
 
 /// Facts about this process, and its end.
 package enum Process {
+    /// Runs a script of bash, with `argument` as `$1`, and returns its exit status. A pipeline fails with any
+    /// of its commands.
+    package static func run(script: String, argument: String) throws(SystemError) -> Int32 {
+        try checked(unsafe daybook_run_script(script, argument), "run bash")
+    }
+
     package static var identifier: Int32 { getpid() }
 
     /// The words behind the program's name.

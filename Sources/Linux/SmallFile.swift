@@ -59,6 +59,12 @@ package enum SmallFile {
         try syncDirectory(parent(of: path))
     }
 
+    /// Removes the file. It does not come back after a crash.
+    package static func removeDurably(_ path: String) throws(SystemError) {
+        _ = try checkedByErrno(unsafe unlink(path), "remove \(path)")
+        try syncDirectory(parent(of: path))
+    }
+
     private static func writeNew(
         _ path: String, _ bytes: [UInt8], mode: UInt32
     ) throws(SystemError) {
@@ -106,6 +112,13 @@ package enum SmallFile {
         var status = daybook_file_status()
         _ = try checked(unsafe daybook_file_status_at(-1, path, &status), "stat \(path)")
         return status.mode
+    }
+
+    /// The number of the user who owns what is at `path`.
+    package static func owner(of path: String) throws(SystemError) -> UInt32 {
+        var status = daybook_file_status()
+        _ = try checked(unsafe daybook_file_status_at(-1, path, &status), "stat \(path)")
+        return status.owner
     }
 
     /// The directory that holds `path`.

@@ -112,6 +112,9 @@ package struct StreamSocket: ~Copyable, Sendable {
     /// The common name in the peer's certificate; nil in plain bytes, and before the handshake.
     package var certifiedName: String? { tls?.peerName }
 
+    /// The peer's certificate; nil in plain bytes, and before the handshake.
+    package var certificate: TLSCertificate? { tls?.peerCertificate }
+
     /// Why TLS ended the connection.
     package var tlsFailure: String? { tls?.failure }
 
@@ -185,12 +188,23 @@ package struct StreamSocket: ~Copyable, Sendable {
         _ = daybook_limit_silence(descriptor.number, milliseconds)
     }
 
-    /// Tells the peer that nothing more will be sent. A peer that is gone already is no error.
-    package func shutdownWrite() throws(SystemError) {
+    /// Tells the peer that nothing more will be sent. False when it is gone already.
+    @discardableResult
+    package func shutdownWrite() throws(SystemError) -> Bool {
         tls?.endOutput()
         let result = daybook_shutdown_write(descriptor.number)
-        if -result == ENOTCONN { return }
+        if -result == ENOTCONN { return false }
         _ = try checked(result, "shutdown")
+        return true
+    }
+
+    /// Whether both ends have closed and the peer has acknowledged every byte. Throws after a reset, by
+    /// which a peer says that it left bytes unread (RFC 1122 section 4.2.2.13). A read would take that
+    /// error away: ask first.
+    package func hasEndedInOrder() throws(SystemError) -> Bool {
+        let isOver = try checked(daybook_connection_is_over(descriptor.number), "getsockopt") == 1
+        _ = try checked(daybook_connect_result(descriptor.number), "send")
+        return isOver
     }
 
     package consuming func close() throws(SystemError) { try descriptor.close() }

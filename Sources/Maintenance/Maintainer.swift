@@ -3,6 +3,7 @@ import Crypto
 import Records
 package import RevisionTables
 package import SegmentLog
+import TreeFiles
 
 /// Does maintenance tasks on a node's files. Owned by one thread; the only writer of the manifest.
 ///
@@ -34,6 +35,8 @@ package struct Maintainer<D: Disk> {
             @Sendable (_ makings: [SegmentMaking], _ work: () -> Void)
                 -> [Result<MadeSegment, ReadFailure>]?
         )?
+    /// nil before it was asked for, and when its files have to be looked at again.
+    var tree: EventTree?
     /// Files that the swap before replaced; the next makings go on beside their removal.
     var replacedFiles: [String] = []
     /// Tables that are to be removed once no pass under way reads them any more.
@@ -84,6 +87,13 @@ package struct Maintainer<D: Disk> {
             return .done
         case .scrub(let segment, let previous, let chunks):
             return try scrub(segment, after: previous, chunks)
+        case .growTree(let entries, let roots, let anew):
+            return .tree(try growTree(with: entries, roots: roots, anew: anew))
+        case .markDifference(let root):
+            // The search for the first event that differs reads the tree's files.
+            if var tree { try tree.store(on: disk) }
+            try onDisk { disk throws(DiskError) in try DifferenceMark.store(root, on: disk) }
+            return .installed
         case .compaction(let task): return .compaction(try perform(task))
         }
     }
@@ -104,6 +114,7 @@ package struct Maintainer<D: Disk> {
         var next = manifest
         next.append(descriptor, runs: segment.runs)
         let table = try write(rows, descriptor.firstSequence..<descriptor.nextSequence)
+        try growTree(through: segment)
         try onDisk { disk throws(DiskError) in
             try disk.replace(descriptor.places, with: places.encoded)
             try segment.state.store(on: disk)

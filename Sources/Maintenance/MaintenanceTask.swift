@@ -1,6 +1,7 @@
 package import Records
 package import RevisionTables
 package import SegmentLog
+package import Transparency
 
 /// Work on files that are not written by the log writer. Decided by the Replica, done in order by one
 /// thread, each task bounded.
@@ -28,6 +29,11 @@ package enum MaintenanceTask: Equatable, Sendable {
     case removeTables([String])
     /// Chunks of an archived segment are held against their digests.
     case scrub(SegmentDescriptor, after: SegmentDescriptor?, chunks: Range<Int>)
+    /// Committed entries of the log go into the tree over all events; asked besides for the roots that it
+    /// had with these numbers of leaves. `anew`: it is made again from the first entry on.
+    case growTree([Place], roots: [UInt64], anew: Bool)
+    /// The events of this log are not those of a majority, whose tree has this root.
+    case markDifference(TreeRoot)
     case compaction(CompactionTask)
 }
 
@@ -58,7 +64,7 @@ package enum MaintenanceReport: Equatable, Sendable {
     case archived(Manifest, IndexTable?)
     case surveyed(file: String, bad: [Int])
     case stored(file: String)
-    /// The log on the disk is another one now: everything has to be opened anew.
+    /// The log on the disk is another one now, or has to become one: everything has to be opened anew.
     case installed
     /// There are more steps of the merge.
     case merging
@@ -67,6 +73,7 @@ package enum MaintenanceReport: Equatable, Sendable {
     case merged(IndexTable?)
     /// What was read of the segment ends before chunk `through`.
     case scrubbed(SegmentDescriptor, through: Int, byteCount: Int, isGood: Bool)
+    case tree(TreeReport)
     case compaction(CompactionTaskReport)
     case done
 

@@ -77,6 +77,11 @@ extension Maintainer {
 extension ReadFailure {
     var isCorrupt: Bool { if case .corrupt = self { true } else { false } }
 
+    /// The medium does not give the bytes back, or the file is gone.
+    var isUnreadable: Bool {
+        if case .disk(let error) = self { error.isUnreadable } else { false }
+    }
+
     package var isNoSpace: Bool {
         if case .disk(let error) = self { error.code == DiskError.noSpace } else { false }
     }
@@ -89,9 +94,4 @@ extension ReadFailure {
         case .disk(let error): error.file == file && error.isUnreadable
         }
     }
-}
-
-extension DiskError {
-    /// The medium does not give the bytes back (EIO), or the file is gone (ENOENT).
-    var isUnreadable: Bool { code == 5 || code == 2 }
 }

@@ -16,8 +16,14 @@ extension SegmentPlaces {
         var seal: EntryHeader?
         while let step = try walk.next() {
             catalogue.append(step.header)
-            try rows?.append(step, of: walk)
-            try summary.insert(step, of: walk)
+            let window = walk.window
+            var records = StoredRecords(step.header, at: step.range.lowerBound)
+            do {
+                while let stored = try records.next(window.span) {
+                    rows?.append(stored, in: window.span, sequence: records.sequence)
+                    summary.insert(stored, in: window.span, recordedAt: records.recordedAt)
+                }
+            } catch { throw walk.corrupt(.entry(error)) }
             seal = step.header
         }
         guard let seal else { throw .corrupt(file: file, offset: 0, defect: .unsealed) }

@@ -20,13 +20,23 @@ package enum FetchItem: Equatable, Sendable {
     case manifestPart(from: UInt64)
     /// The same of a state table, by its SEAL.
     case stateTablePart(LogIndex, from: UInt64)
+    /// From `PeerVersion.v5` on.
+    case tree(TreeItem)
+
+    /// Whether the answer ends with a signed checkpoint.
+    package var endsWithNote: Bool {
+        switch self {
+        case .tree(.checkpoint), .tree(.inclusion): true
+        default: false
+        }
+    }
 
     /// The question for a part of it; nil where the whole always fits into a frame.
     package func part(from offset: UInt64) -> FetchItem? {
         switch self {
         case .manifest: .manifestPart(from: offset)
         case .stateTable(let seal): .stateTablePart(seal, from: offset)
-        case .chunkDigests, .chunk, .entry, .entryAt, .manifestPart, .stateTablePart: nil
+        case .chunkDigests, .chunk, .entry, .entryAt, .manifestPart, .stateTablePart, .tree: nil
         }
     }
 }
@@ -70,7 +80,11 @@ package struct Fetch: Equatable, Sendable {
         case 6: item = .entryAt(index)
         case 7: item = .manifestPart(from: offset)
         case 8: item = .stateTablePart(index, from: offset)
-        default: throw ByteDefect(offset: payload.lowerBound + 8)
+        default:
+            guard let asked = TreeItem(kind: kind, index.value, first, second) else {
+                throw ByteDefect(offset: payload.lowerBound + 8)
+            }
+            item = .tree(asked)
         }
         try cursor.finish()
     }
@@ -88,6 +102,7 @@ package struct Fetch: Equatable, Sendable {
             case .manifestPart(let offset): (7, .zero, Self.low(offset), Self.high(offset))
             case .stateTablePart(let seal, let offset):
                 (8, seal, Self.low(offset), Self.high(offset))
+            case .tree(let item): item.encoded
             }
         payload.append(kind)
         payload.append(littleEndian: index.value)

@@ -17,6 +17,8 @@ package enum FrameKind: UInt8, Sendable {
     case fetched = 25
     case nodeHealth = 26
     case compactionReport = 27
+    /// `PeerVersion.v5`.
+    case sealRequest = 28
     // From a gateway or tool to a node.
     case submit = 32
     case query = 33

@@ -1,21 +1,31 @@
 package import Bytes
 package import Records
+package import Transparency
 
 /// What nodes tell each other once a second.
 package struct NodeHealth: Equatable, Sendable {
     package let disk: DiskSpace
     /// The sender's wall clock; nil from who speaks less than `PeerVersion.v4`.
     package let clock: Timestamp?
+    /// How far the sender's tree over all events is; nil from who has none, or speaks less than
+    /// `PeerVersion.v5`.
+    package let tree: TreeRoot?
+    /// The greatest tree that the sender knows a majority of the voters to have.
+    package let agreed: TreeRoot?
 
-    package init(disk: DiskSpace, clock: Timestamp?) {
+    package init(
+        disk: DiskSpace, clock: Timestamp?, tree: TreeRoot? = nil, agreed: TreeRoot? = nil
+    ) {
+        self.agreed = agreed
         self.disk = disk
         self.clock = clock
+        self.tree = tree
     }
 
     package init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
         disk = try DiskSpace(&cursor, bytes)
         guard cursor.remaining > 0 else {
-            clock = nil
+            (clock, tree, agreed) = (nil, nil, nil)
             return
         }
         let clock = Timestamp(microseconds: try cursor.integer(bytes))
@@ -24,11 +34,17 @@ package struct NodeHealth: Equatable, Sendable {
             throw ByteDefect(offset: cursor.offset - 8)
         }
         self.clock = clock
+        tree = cursor.remaining > 0 ? try TreeRoot(&cursor, bytes) : nil
+        agreed = cursor.remaining > 0 ? try TreeRoot(&cursor, bytes) : nil
         try cursor.finish()
     }
 
     package func append(to payload: inout [UInt8], speaking version: PeerVersion = .newest) {
         disk.append(to: &payload)
-        if version >= .v4, let clock { payload.append(littleEndian: clock.microseconds) }
+        guard version >= .v4, let clock else { return }
+        payload.append(littleEndian: clock.microseconds)
+        guard version >= .v5, let tree else { return }
+        tree.append(to: &payload)
+        agreed?.append(to: &payload)
     }
 }

@@ -74,6 +74,13 @@ package struct NodeStatus: Equatable, Sendable {
     /// Microseconds that this node's clock was ahead of the log's time when it withheld its part of the run
     /// in `storage.compaction`; nil when it did not.
     package var withheldDifference: Int64?
+    /// Events in its tree, and in the newest signed checkpoint that it has applied.
+    package var treeSize: UInt64 = 0
+    package var checkpointSize: UInt64 = 0
+    /// The first event that was not the majority's, where the node has replaced its log since its start.
+    package var differedFrom: Sequence?
+    /// When its certificate runs out, in seconds since 1970; 0 without one.
+    package var certificateEnd: Int64 = 0
 
     package init(node: NodeID) {
         self.node = node
@@ -124,6 +131,15 @@ package struct NodeStatus: Equatable, Sendable {
             logAhead = ahead == .max ? nil : ahead
             let difference: Int64 = try cursor.integer(bytes)
             withheldDifference = difference == .min ? nil : difference
+            treeSize = try cursor.integer(bytes)
+            checkpointSize = try cursor.integer(bytes)
+            let differed: UInt64 = try cursor.integer(bytes)
+            differedFrom = differed == .max ? nil : Sequence(differed)
+            certificateEnd = try cursor.integer(bytes)
+            // What arithmetic must not meet.
+            guard certificateEnd.magnitude < 1 << 38 else {
+                throw ByteDefect(offset: cursor.offset - 8)
+            }
         }
         try cursor.finish()
     }
@@ -156,6 +172,10 @@ package struct NodeStatus: Equatable, Sendable {
         }
         payload.append(littleEndian: logAhead ?? .max)
         payload.append(littleEndian: withheldDifference ?? .min)
+        payload.append(littleEndian: treeSize)
+        payload.append(littleEndian: checkpointSize)
+        payload.append(littleEndian: differedFrom?.value ?? .max)
+        payload.append(littleEndian: certificateEnd)
     }
 }
 

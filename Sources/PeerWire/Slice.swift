@@ -22,6 +22,8 @@ package struct SliceRequest: Equatable, Sendable {
         case moments = 5
         /// Its place, and a row with the beginning of its notes.
         case listings = 6
+        /// Of whatever is there, its place and what makes its leaf: `EvidenceRow`.
+        case evidence = 7
     }
 
     /// Events of one question by their sequences.

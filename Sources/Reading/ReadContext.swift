@@ -150,12 +150,15 @@ package struct ReadContext {
         var head = head(id, stale)
         let until = max(min(request.until ?? head.end, head.end), request.from)
         let whole = request.from..<until
-        let stretch = window(whole, request.filter)
+        let isWhole = request.form == .evidence
+        let stretch = isWhole ? whole : window(whole, request.filter)
         var pieces: [ReadJob.Piece] = []
         if !request.named.isEmpty {
             pieces = request.named.filter(stretch.contains).map(piece)
             head.next = until
-        } else if let uniqueID = request.filter.uniqueID, request.filter.resources == .auditEvents {
+        } else if let uniqueID = request.filter.uniqueID, !isWhole,
+            request.filter.resources == .auditEvents
+        {
             pieces = try self.pieces(of: uniqueID, in: stretch, isFalling: request.isFalling)
             head.next = request.isFalling ? stretch.lowerBound : until
             if pieces.count == ReadJob.namedRevisions, let last = pieces.last {
@@ -195,18 +198,9 @@ package struct ReadContext {
     /// Everything in front of `before` was recorded before `time`, and from `after` on nothing was. Time rises with
     /// the sequence.
     private func edges(of time: Timestamp) -> (before: Sequence, after: Sequence) {
-        let archive = catalogue.archive.segments
-        if let last = archive.last, last.seal.timestamp >= time {
-            var (low, high) = (archive.startIndex, archive.endIndex - 1)
-            while low < high {
-                let middle = (low + high) / 2
-                if archive[middle].seal.timestamp >= time {
-                    high = middle
-                } else {
-                    low = middle + 1
-                }
-            }
-            return (archive[low].firstSequence, archive[low].nextSequence)
+        let archive = catalogue.archive
+        if let place = archive.place(since: time) {
+            return (archive.segments[place].firstSequence, archive.segments[place].nextSequence)
         }
         // The first entry of the tail that begins at that time or later.
         var (low, high) = (catalogue.firstHeldIndex, catalogue.lastIndex.next)

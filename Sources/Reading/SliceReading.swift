@@ -34,9 +34,9 @@ struct SliceReading {
 
     private struct Damage: Error { let reason: String }
 
-    private let job: ReadJob
+    let job: ReadJob
     private let source: any EntrySource
-    private let filter: EventFilter
+    let filter: EventFilter
     private let isFalling: Bool
     private let matchLimit: Int
     private let byteLimit: Int
@@ -47,7 +47,7 @@ struct SliceReading {
     /// A record of an entry that a rising reading came to. The next one that is named may be behind it.
     private var reached: (entry: LogIndex, sequence: Sequence, offset: Int)?
     private var isIndexDamaged = false
-    private(set) var found = FoundMatches()
+    var found = FoundMatches()
     /// Where the next slice goes on.
     private(set) var next: Sequence
 
@@ -120,7 +120,9 @@ struct SliceReading {
     private func mayMatch(
         _ records: ReadJob.Records, of place: Int, in manifest: Manifest
     ) throws(Damage) -> Bool {
-        guard case .sequences = records, !job.showsCompacted else { return true }
+        guard case .sequences = records, !job.showsCompacted, job.request.form != .evidence else {
+            return true
+        }
         let passes = ReadJob.passesSegments(filter)
         guard passes || filter.recordedSince != nil || filter.recordedUntil != nil else {
             return true
@@ -139,7 +141,9 @@ struct SliceReading {
             let sequence = records.start(isFalling: false)
             return try read(records, of: entry(holding: sequence, places, manifest), &leaf)
         }
-        if let since = filter.recordedSince, !isFalling, !rest.isEmpty {
+        if let since = filter.recordedSince, !isFalling, !rest.isEmpty,
+            job.request.form != .evidence
+        {
             // Entries in front of it are passed by unread.
             rest = max(rest.lowerBound, places.sequence(before: since))..<rest.upperBound
         }
@@ -238,6 +242,9 @@ struct SliceReading {
     ) throws(EntryDefect) {
         let ordinal = Int(sequence.value - entry.header.firstSequence.value)
         let recordedAt = entry.header.timestamp.advanced(byMicroseconds: ordinal)
+        if job.request.form == .evidence {
+            return try takeEvidence(stored, of: entry, sequence, recordedAt, &leaf)
+        }
         guard filter.accepts(recordedAt: recordedAt) else { return }
         if job.request.form == .moments {
             return keep(sequence, startedAt: recordedAt, rowFrom: found.rows.count)
@@ -293,7 +300,7 @@ struct SliceReading {
         }
         let start = found.rows.count
         switch job.request.form {
-        case .count, .places, .moments: break
+        case .count, .places, .moments, .evidence: break
         case .rows:
             EventRow.append(
                 record, in: bytes, sequence: sequence, recordedAt: recordedAt, leaf: &leaf,
@@ -323,7 +330,7 @@ struct SliceReading {
         }
     }
 
-    private mutating func keep(
+    mutating func keep(
         _ sequence: Sequence, startedAt: Timestamp = .absent,
         _ key: RevisionKey = RevisionKey(high: 0, low: 0), rowFrom start: Int
     ) {

@@ -79,7 +79,7 @@ package struct UnsettledSlice: Sendable {
                 switch request.form {
                 case .count: break
                 case .sums: rows = sums
-                case .places, .rows, .summaries, .moments, .listings:
+                case .places, .rows, .summaries, .moments, .listings, .evidence:
                     slice.places = found.matches.map(\.place)
                 }
                 slice.rows = rows

@@ -18,6 +18,7 @@ package struct Replica {
     var log: ReplicatedLog
     var archive: Archive
     var administration = Administration()
+    var tree = TreeWatch()
 
     // Events and bookkeeping that came to a leader.
     /// In the order in which they came.
@@ -43,6 +44,8 @@ package struct Replica {
     var refusalByLeader: String?
     /// Members that the driver reaches at another address than the log says; only told of.
     package var elsewhere: [Member] = []
+    /// As in `NodeStatus`; only told of.
+    package var certificateEnd: Int64 = 0
 
     /// A node as it starts, from what its disk holds: the state at the newest SEAL whose table is
     /// whole, or the genesis; entries after it are applied in the first turns. `index` has tables
@@ -67,7 +70,7 @@ package struct Replica {
         if log.serves { deadline = min(deadline, administration.deadline) }
         if let mail = mailing.deadline { deadline = min(deadline, mail) }
         if let uses = subscribing.deadline { deadline = min(deadline, uses) }
-        return deadline
+        return archive.isSwapping ? deadline : min(deadline, tree.deadline(log))
     }
 
     // MARK: Inputs
@@ -84,6 +87,7 @@ package struct Replica {
         switch report {
         case .compaction(let report) where report.isOfQuestion:
             if administration.looked(report, &turn) { archive.compacting.sweepIsDue = true }
+        case .tree(let report): tree.grew(report, log, &turn)
         default: archive.maintained(report, &log, &turn)
         }
     }
@@ -102,12 +106,18 @@ package struct Replica {
                 administration.compactions.note(try CompactionReport(payload, bytes), of: peer)
             case .fetched:
                 archive.take(try Fetched(payload, bytes), from: peer, &log, &turn)
-            case .fetch: log.answer(try Fetch(payload, bytes), to: .peer(peer), &turn)
+            case .fetch:
+                log.answer(
+                    try Fetch(payload, bytes), to: .peer(peer), tree: tree.report?.root, &turn)
             case .nodeHealth:
                 var cursor = ByteCursor(payload)
                 let health = try NodeHealth(&cursor, bytes)
                 if let clock = health.clock { clocks.note(clock, of: peer, now: turn.now) }
                 log.disks.note(health.disk, of: peer, now: turn.now)
+                tree.note(health, of: peer)
+            case .sealRequest:
+                let position = try SealRequest(payload, bytes).through
+                if log.catalogue.archive.lastPosition < position { log.extendArchive(&turn) }
             default: try receiveMessage(kind, payload, bytes, from: peer, &turn)
             }
         } catch {
@@ -149,11 +159,12 @@ package struct Replica {
 
     /// A question of a gateway for a piece of a file, for somebody who makes a backup.
     package func fetch(_ fetch: Fetch, from client: ClientID, _ turn: inout Turn) {
-        log.answer(fetch, to: .client(client), &turn)
+        log.answer(fetch, to: .client(client), tree: tree.report?.root, &turn)
     }
 
     /// An answer to a question for a piece of a file met something that has to be seen to.
     package mutating func noteFetch(_ finding: FetchJob.Finding, _ turn: inout Turn) {
+        if case .damagedTree = finding { tree.renew() }
         log.noteFetch(finding, &turn)
         heed(&turn)
     }
@@ -189,6 +200,10 @@ package struct Replica {
         administration.compactions.advance(&log, &turn)
         archive.repair(&log, &turn)
         archive.sendFetches(log, &turn)
+        if !archive.isSwapping {
+            tree.grow(log, &turn)
+            tree.proposeCheckpoint(&log, &turn)
+        }
         heed(&turn)
         reportStatus(&turn)
         log.endTurn()

@@ -1,6 +1,7 @@
 package import Consensus
 package import Records
 package import SegmentLog
+package import Transparency
 
 /// When a leader begins a run of compactions by itself.
 package struct CompactionSchedule: Equatable, Sendable {
@@ -42,10 +43,19 @@ package struct ReplicaSettings: Sendable {
     /// Entries and chunks of segments that came from peers before this start, for the status.
     package var repairedEntries: UInt64 = 0
     package var repairedChunks: UInt64 = 0
+    /// The first event that differed, where the log was replaced before this start.
+    package var differedFrom: Sequence?
     /// How long a page that waits for events is kept before it is answered empty.
     package var pageWaitNanoseconds: UInt64 = 2_000_000_000
     /// How often clients hear this node's status when nothing changes.
     package var statusNanoseconds: UInt64 = 100_000_000
+
+    /// How often new events are taken into the tree over all of them.
+    package var treeNanoseconds: UInt64 = 1_000_000_000
+    /// From one checkpoint of that tree to the next.
+    package var checkpointNanoseconds: UInt64 = 60_000_000_000
+    /// Signs them; nil where this node has no key.
+    package var signer: LogSigner?
 
     /// Segments of one step of a compaction.
     package var compactionSegments = 8
@@ -53,6 +63,9 @@ package struct ReplicaSettings: Sendable {
     package var compactionReportNanoseconds: UInt64 = 1_000_000_000
     /// How long a leader waits for a majority to make the same files, and before it tries again.
     package var compactionNanoseconds: UInt64 = 300_000_000_000
+    /// How long no further erasure must have come before a leader begins the compaction of several: each
+    /// takes two SEALs, and makes one that is open void. The first after a while is not waited for.
+    package var erasurePauseNanoseconds: UInt64 = 0
     /// With a greater difference between its clock and a command's time a node withholds its
     /// report: a wrong clock must not take away history.
     package var clockDifferenceMicroseconds: Int64 = 300_000_000

@@ -79,6 +79,8 @@ package enum ReplicaNotice: Equatable, Sendable {
     case logAhead(microseconds: UInt64)
     /// Less is free than the watermark, or enough again.
     case diskLow(Bool, free: UInt64)
+    /// The tree over that many events has another root than this peer says, or than the log (nil).
+    case treeDiffers(from: NodeID?, size: UInt64)
 }
 
 /// One turn of a node: the time that its inputs came at, and what the driver must do after it. In this

@@ -86,6 +86,11 @@ package struct IndexTables: Sendable {
         try disk.remove(tables.map(\.file))
     }
 
+    /// Removes all tables: the next start builds them from the segments.
+    package static func removeAll(on disk: some Disk) throws(DiskError) {
+        try disk.remove(try disk.list().filter { TableName($0) != nil })
+    }
+
     /// The neighbours to be merged next: eight of one level, or what is left of a level in front
     /// of a higher one, where a rebuilt gap was. Nil when there are none, or there is a gap.
     package func nextMerge() -> [IndexTable]? {

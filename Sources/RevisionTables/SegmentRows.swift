@@ -56,14 +56,18 @@ package struct SegmentRows {
     package mutating func append(
         recordsOf header: EntryHeader, in bytes: Span<UInt8>, at start: Int
     ) throws(EntryDefect) {
-        var sequence = header.firstSequence
-        var walk = StoredRecords(header, at: start)
-        while let stored = try walk.next(bytes) {
-            switch stored {
-            case .record(let record): append(record, in: bytes, sequence: sequence)
-            case .stub(let stub): append(stub)
-            }
-            sequence = sequence.advanced(by: 1)
+        var records = StoredRecords(header, at: start)
+        while let stored = try records.next(bytes) {
+            append(stored, in: bytes, sequence: records.sequence)
+        }
+    }
+
+    package mutating func append(
+        _ stored: StoredRecords.Stored, in bytes: Span<UInt8>, sequence: Sequence
+    ) {
+        switch stored {
+        case .record(let record): append(record, in: bytes, sequence: sequence)
+        case .stub(let stub): append(stub)
         }
     }
 

@@ -75,18 +75,12 @@ package struct SegmentSummary: Equatable, Sendable {
         }
     }
 
-    /// Takes all records and stubs of a verified entry, which stands at `start` of `bytes`.
     package mutating func insert(
-        recordsOf header: EntryHeader, in bytes: Span<UInt8>, at start: Int
-    ) throws(EntryDefect) {
-        var time = header.timestamp
-        var walk = StoredRecords(header, at: start)
-        while let stored = try walk.next(bytes) {
-            switch stored {
-            case .record(let record): insert(record, in: bytes, recordedAt: time)
-            case .stub(let stub): insert(stub)
-            }
-            time = time.advanced(byMicroseconds: 1)
+        _ stored: StoredRecords.Stored, in bytes: Span<UInt8>, recordedAt time: Timestamp
+    ) {
+        switch stored {
+        case .record(let record): insert(record, in: bytes, recordedAt: time)
+        case .stub(let stub): insert(stub)
         }
     }
 

@@ -70,6 +70,46 @@ package struct Verification<D: Disk> {
         try tables(progress, report)
     }
 
+    /// Looks at the small files and the log's end, and of each segment at its length and first bytes: what a
+    /// start would stumble over, in a moment. Reports damage alone.
+    package mutating func runQuickly(report: (FileReport) -> Void) throws(DiskError) {
+        let tell = { (found: FileReport) in if !found.damage.isEmpty { report(found) } }
+        if isNode { try nodeFiles(tell) }
+        try manifests(tell)
+        let files = try SegmentFiles(disk: disk)
+        for file in files.segments {
+            guard let damage = try beginning(of: file) else { continue }
+            // A running node replaces files.
+            if damage.reason == LogDefect.missing.text, try SegmentFiles(disk: disk) != files {
+                continue
+            }
+            report(FileReport(file.name, file.descriptor?.byteCount ?? 0, "segment", [damage]))
+        }
+        if isNode { try durableEnd(tell) }
+    }
+
+    /// What is wrong with a segment's length and header; nil if nothing is.
+    private func beginning(of file: SegmentFile) throws(DiskError) -> Damage? {
+        guard let byteCount = try disk.byteCount(of: file.name) else {
+            return Damage(0..<0, LogDefect.missing)
+        }
+        if let segment = file.descriptor, byteCount != segment.byteCount {
+            return Damage(
+                min(byteCount, segment.byteCount)..<max(byteCount, segment.byteCount),
+                "\(Counted.text(byteCount, "byte")), the manifest says \(segment.byteCount)")
+        }
+        let bytes = try disk.read(file.name, at: 0, count: min(file.headerByteCount, byteCount))
+        do throws(SegmentHeaderDefect) {
+            let header = try SegmentHeader(verifying: bytes.span)
+            if let clusterID, header.clusterID != clusterID {
+                return Damage(0..<bytes.count, "of cluster \(header.clusterID)")
+            }
+        } catch {
+            return Damage(0..<bytes.count, "its header is not readable")
+        }
+        return nil
+    }
+
     // MARK: Small files
 
     private mutating func nodeFiles(_ report: (FileReport) -> Void) throws(DiskError) {

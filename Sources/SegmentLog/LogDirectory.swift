@@ -61,6 +61,15 @@ package enum LogDirectory {
         }
     }
 
+    /// Promises `term` if it is later than the recovered one, where no log writer runs. Durable on return.
+    package static func raiseTerm(
+        of recovered: Recovered, to term: Term, on disk: some Disk
+    ) throws(DiskError) {
+        guard term > recovered.vote.term else { return }
+        let vote = DurableVote(term: term, votedFor: nil)
+        try VoteRecord(counter: recovered.voteCounter + 1, vote: vote).store(on: disk)
+    }
+
     /// Reads and verifies everything, and changes nothing.
     ///
     /// `clusterID`: the cluster that the directory must belong to; nil takes what it says.

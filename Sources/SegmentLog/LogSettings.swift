@@ -44,6 +44,15 @@ package enum FileName {
     /// Of one that is whole.
     static let verifiedSuffix = ".verified"
 
+    /// How far the tree over all events is durable.
+    package static let treeHead = "tree"
+
+    /// Hashes of one level of that tree.
+    package static func tree(level: Int) -> String { "\(treeHead).\(level)" }
+
+    /// There while the log is known to have other events than a majority (`DifferenceMark`).
+    package static let difference = "differs"
+
     /// One of the two copies of the manifest.
     package static func manifest(_ copy: Int) -> String { "manifest.\(copy)" }
 

@@ -81,6 +81,9 @@ package struct Manifest: Equatable, Sendable {
         voidsTail = false
     }
 
+    /// Of the last SEAL.
+    package var lastPosition: LogPosition { segments.last?.seal.position ?? .zero }
+
     /// The end of the archive in the words of a persist record.
     func end(isTruncation: Bool) -> DurableEnd {
         guard let last = segments.last else { return .none }
@@ -106,6 +109,12 @@ package struct Manifest: Equatable, Sendable {
     package func place(holding sequence: Sequence) -> Int? {
         guard sequence < nextSequence else { return nil }
         return segments.firstPosition { $0.nextSequence > sequence }
+    }
+
+    /// The place of the first segment that has anything recorded at `time` or later; nil when none has.
+    package func place(since time: Timestamp) -> Int? {
+        let place = segments.firstPosition { $0.seal.timestamp >= time }
+        return place < segments.count ? place : nil
     }
 
     // MARK: - Bytes

@@ -32,4 +32,7 @@ package enum NodeFiles {
 extension DiskError {
     /// ENOENT
     package static let absent: Int32 = 2
+
+    /// The medium does not give the bytes back (EIO), or the file is gone (ENOENT).
+    package var isUnreadable: Bool { code == 5 || code == Self.absent }
 }

@@ -97,6 +97,16 @@ package struct SegmentCatalogue: Equatable, Sendable {
         return sequence(max(later, 1) - 1)
     }
 
+    /// The first event that was recorded at `time` or later; the next segment's first when none was.
+    package func firstSequence(since time: Timestamp) -> Sequence {
+        let later = timestamps.firstPosition { $0 >= time.microseconds }
+        guard later > 0 else { return header.firstSequence }
+        // The events of an entry are a microsecond apart.
+        let ahead = time.microseconds - timestamps[later - 1]
+        let next = later < count ? sequence(later) : nextSequence
+        return min(next, sequence(later - 1).advanced(by: Int(ahead)))
+    }
+
     private func sequence(_ position: Int) -> Sequence {
         header.firstSequence.advanced(by: Int(sequences[position]))
     }

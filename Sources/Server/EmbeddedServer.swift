@@ -61,7 +61,9 @@ package enum EmbeddedServer {
         _ configuration: NodeConfiguration, _ socket: consuming StreamSocket?,
         _ started: Mailbox<Started>
     ) throws {
-        let server = try NodeServer(configuration)
+        let server = try Supervisor.present.during("checks the end of the log") {
+            try NodeServer(configuration)
+        }
         if let socket { try server.adopt(socket) }
         started.put(.success(server.stopper))
         guard try server.run() == .stopped else {

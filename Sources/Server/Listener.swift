@@ -12,14 +12,20 @@ final class Listener {
     /// How long a look-up of the own name may take. A server that opens its files anew has it already.
     static let lookUpNanoseconds: UInt64 = 30_000_000_000
 
+    init(_ address: String, by names: AddressBook, _ security: PeerSecurity? = nil) throws {
+        socket = try Self.bind(address, by: names, security)
+    }
+
     /// Binds `address`, `host:port`; of a name its first address. One in use says what to do, and one that
     /// `security` is against is refused.
-    init(_ address: String, by names: AddressBook, _ security: PeerSecurity? = nil) throws {
+    static func bind(
+        _ address: String, by names: AddressBook, _ security: PeerSecurity? = nil
+    ) throws -> ListeningSocket {
         do {
             let found = try names.waitForAddresses(
                 of: address, nanoseconds: Self.lookUpNanoseconds)[0]
             try security?.check(found)
-            socket = try ListeningSocket(found)
+            return try ListeningSocket(found)
         } catch let error as SystemError where error.isInUse {
             throw NodeFailure(
                 "\(address) is in use by another process; end it, or choose another port")

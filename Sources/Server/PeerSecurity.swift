@@ -9,7 +9,12 @@ package enum PeerSecurity: Sendable {
     /// Plain bytes wherever the other end is, because the operator says so.
     case plainBetweenHosts
     /// Both ends present a certificate of the cluster's authority; its common name says who they are.
-    case mutual(TLSContext)
+    case mutual(PeerCertificates)
+
+    /// Those of this process and its authority; none without TLS.
+    package var certificates: [TLSCertificate] {
+        if case .mutual(let own) = self { own.context.certificates } else { [] }
+    }
 
     /// The common name in the certificate of a node.
     package static func name(of node: NodeID) -> String { "daybook node \(node)" }
@@ -55,7 +60,7 @@ package enum PeerSecurity: Sendable {
     func accepting(_ socket: consuming StreamSocket) throws(TLSFailure) -> StreamSocket {
         switch self {
         case .plain, .plainBetweenHosts: socket
-        case .mutual(let context): try socket.accepting(by: context)
+        case .mutual(let own): try socket.accepting(by: own.context)
         }
     }
 
@@ -63,7 +68,7 @@ package enum PeerSecurity: Sendable {
     func connecting(_ socket: consuming StreamSocket) throws(TLSFailure) -> StreamSocket {
         switch self {
         case .plain, .plainBetweenHosts: socket
-        case .mutual(let context): try socket.connecting(by: context)
+        case .mutual(let own): try socket.connecting(by: own.context)
         }
     }
 

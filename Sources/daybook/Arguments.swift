@@ -16,9 +16,13 @@ struct Flag: Sendable {
     let name: String
     let form: Form
     let summary: String
-    let isRequired: Bool
+    var isRequired: Bool
     /// In place of the one that the name gives: two commands may mean different things by one name.
     var ownVariable: String?
+    /// What holds without it, where that is one value.
+    var standard: String?
+    /// Whether it names a file with a secret, which systemd can hand over as a credential of its name.
+    var isCredential = false
 
     static func toggle(_ name: String, _ summary: String) -> Flag {
         Flag(name: name, form: .toggle, summary: summary, isRequired: false)
@@ -26,11 +30,19 @@ struct Flag: Sendable {
 
     static func value(
         _ name: String, _ placeholder: String, _ summary: String, isRequired: Bool = false,
-        variable: String? = nil
+        variable: String? = nil, standard: String? = nil
     ) -> Flag {
         Flag(
-            name: name, form: .value(placeholder), summary: summary, isRequired: isRequired,
-            ownVariable: variable)
+            name: name, form: .value(placeholder),
+            summary: summary + (standard.map { "; \($0) by default" } ?? ""),
+            isRequired: isRequired, ownVariable: variable, standard: standard)
+    }
+
+    /// A file with a secret.
+    static func credential(_ name: String, _ summary: String) -> Flag {
+        Flag(
+            name: name, form: .value("FILE"), summary: summary, isRequired: false,
+            isCredential: true)
     }
 
     static func repeated(_ name: String, _ placeholder: String, _ summary: String) -> Flag {
@@ -51,17 +63,43 @@ struct UsageError: Error, Equatable, CustomStringConvertible {
     init(_ description: String) { self.description = description }
 }
 
+/// Where the value of a flag came from.
+enum FlagOrigin: Equatable, Sendable, CustomStringConvertible {
+    case flag
+    case variable(String)
+    case file(String, line: Int)
+    /// One that systemd hands over.
+    case credential
+
+    var description: String {
+        switch self {
+        case .flag: "flag"
+        case .variable(let name): name
+        case .file(let path, let line): "\(path):\(line)"
+        case .credential: "credential"
+        }
+    }
+}
+
 /// The arguments of one command: flags by name and what stands between them.
 struct Arguments: Sendable {
     private(set) var positional: [String] = []
     /// Whether `--help` or `-h` is among them; nothing is required then.
     private(set) var asksForHelp = false
     private var values: [String: [String]] = [:]
+    /// Of the flags that have a value, by their names.
+    private(set) var origins: [String: FlagOrigin] = [:]
+    /// What is wrong with variables and the file, if that is collected.
+    private(set) var problems: [String] = []
 
     /// Reads `words` by `flags`; a flag that is missing there is looked up in `environment` by its
-    /// variable's name, and an empty variable counts as none.
+    /// variable's name, and an empty variable counts as none. Then comes the file that `--config` names,
+    /// where the command has this flag, and then systemd's credentials.
+    ///
+    /// `collectsProblems`: what is wrong outside the words is noted, and not thrown.
     init(
-        _ words: [String], flags: [Flag], environment: (String) -> String? = Environment.value
+        _ words: [String], flags: [Flag], collectsProblems: Bool = false,
+        environment: (String) -> String? = Environment.value
     ) throws(UsageError) {
         var place = 0
         var onlyPositional = false
@@ -80,7 +118,8 @@ struct Arguments: Sendable {
             }
         }
         guard !asksForHelp else { return }
-        try fallBack(flags, environment)
+        for name in values.keys { origins[name] = .flag }
+        try fallBack(flags, environment, collectsProblems)
     }
 
     /// The flag's value, the last one where it was given more than once.
@@ -145,18 +184,61 @@ struct Arguments: Sendable {
     private static func looksLikeFlag(_ word: String) -> Bool { word.hasPrefix("--") }
 
     private mutating func fallBack(
-        _ flags: [Flag], _ environment: (String) -> String?
+        _ flags: [Flag], _ environment: (String) -> String?, _ collectsProblems: Bool
     ) throws(UsageError) {
         for flag in flags where values[flag.name] == nil {
-            if let text = environment(flag.variable), !text.isEmpty {
+            guard let text = environment(flag.variable), !text.isEmpty else { continue }
+            do throws(UsageError) {
                 switch flag.form {
                 case .toggle: values[flag.name] = [try Self.toggle(text, flag.variable)]
                 case .value: values[flag.name] = [text]
                 case .repeated: values[flag.name] = text.split(separator: ",").map(String.init)
                 }
+                origins[flag.name] = .variable(flag.variable)
+            } catch {
+                guard collectsProblems else { throw error }
+                problems.append("\(error)")
+            }
+        }
+        do throws(UsageError) { try takeFile(flags) } catch {
+            guard collectsProblems else { throw error }
+            problems.append("\(error)")
+        }
+        if !collectsProblems, let first = problems.first { throw UsageError(first) }
+        let credentials = environment("CREDENTIALS_DIRECTORY")
+        for flag in flags where values[flag.name] == nil {
+            if flag.isCredential, let path = credentials.map({ "\($0)/\(flag.name)" }),
+                SmallFile.exists(path)
+            {
+                values[flag.name] = [path]
+                origins[flag.name] = .credential
             } else if flag.isRequired {
                 throw UsageError("--\(flag.name) is missing")
             }
+        }
+    }
+
+    /// Takes what is not set yet from the file of settings, if there is one.
+    private mutating func takeFile(_ flags: [Flag]) throws(UsageError) {
+        guard let path = value(ConfigurationFile.flagName),
+            flags.contains(where: { $0.name == ConfigurationFile.flagName })
+        else { return }
+        let file = try ConfigurationFile(path, flags: flags)
+        problems += file.problems
+        for flag in flags where values[flag.name] == nil {
+            let settings = file.values(of: flag)
+            guard let last = settings.last else { continue }
+            if flag.form == .toggle {
+                do throws(UsageError) {
+                    values[flag.name] = [try Self.toggle(last.value, flag.name)]
+                } catch {
+                    problems.append("\(path):\(last.line): \(error)")
+                    continue
+                }
+            } else {
+                values[flag.name] = settings.map(\.value)
+            }
+            origins[flag.name] = .file(path, line: last.line)
         }
     }
 

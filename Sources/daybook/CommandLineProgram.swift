@@ -38,7 +38,8 @@ enum CommandLineProgram {
             throw unknown(words)
         }
         let arguments = try Arguments(
-            Array(words.dropFirst(command.words.count)), flags: command.flags)
+            Array(words.dropFirst(command.words.count)), flags: command.flags,
+            collectsProblems: command.collectsProblems)
         if arguments.asksForHelp {
             StandardStream.output.write(Help.text(command))
             return .done
@@ -113,11 +114,12 @@ enum CommandLineProgram {
 enum Help {
     static var overview: String {
         let width = (CommandTable.commands.map(\.name.count).max() ?? 0) + 2
-        let lines = CommandTable.commands.map { command in
-            "  " + pad(command.name, width) + command.summary + "\n"
+        let lines = CommandTable.groups.flatMap { group in
+            ["\n\(group.title):\n"]
+                + group.commands.map { "  \(pad($0.name, width))\($0.summary)\n" }
         }
         return "daybook: a replicated store of audit events\n\n"
-            + "usage: daybook COMMAND [FLAGS]\n\n" + lines.joined()
+            + "usage: daybook COMMAND [FLAGS]\n" + lines.joined()
             + "\n`daybook COMMAND --help` shows a command's flags with examples.\n"
             + "Each flag can be set as a variable: --token-file as DAYBOOK_TOKEN_FILE.\n"
             + "Ends with: 0 done, 1 refused or some events not recorded, 2 usage, "
@@ -131,7 +133,9 @@ enum Help {
 
     static func text(_ command: Command) -> String {
         let operands = command.operands.isEmpty ? "" : " " + command.operands
-        let flags = command.flags.map { (title(of: $0), $0.summary) }
+        let flags = command.flags.map {
+            (title(of: $0), $0.summary + ($0.isRequired ? " (required)" : ""))
+        }
         let width = (flags.map(\.0.count).max() ?? 0) + 2
         return "daybook \(command.name): \(command.summary)\n\n"
             + "usage: daybook \(command.name)\(operands) [FLAGS]\n"

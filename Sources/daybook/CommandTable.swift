@@ -12,32 +12,40 @@ struct Command: Sendable {
     let flags: [Flag]
     let examples: [String]
     let run: @Sendable (Arguments) throws -> ExitCode
+    /// Whether it tells itself what is wrong with variables and the file of settings.
+    var collectsProblems = false
 
     var name: String { words.joined(separator: " ") }
 }
 
 /// All commands.
 enum CommandTable {
-    static let commands: [Command] =
-        serverCommands + clientCommands + directoryCommands + applicationCommands + mailCommands
-        + [ReportCommand.command] + sinkCommands + [can] + memberCommands + upgradeCommands
-        + retentionCommands + segmentCommands
-        + backupCommands + tlsCommands + [
-            Command(
-                words: ["version"], summary: "print the version", flags: [.json],
-                examples: ["daybook version", "daybook version --json"], run: VersionCommand.run)
-        ]
+    /// As `daybook help` lists them.
+    static let groups: [(title: String, commands: [Command])] = [
+        ("Events", eventCommands + [ReportCommand.command]),
+        ("Access", loginCommands + tokenCommands + directoryCommands + applicationCommands + [can]),
+        ("Alerts and sinks", mailCommands + sinkCommands),
+        ("Retention", retentionCommands),
+        ("Backups, files and proofs", backupCommands + segmentCommands + treeCommands),
+        ("The cluster", statusCommands + doctorCommands + memberCommands + upgradeCommands),
+        ("Servers", setupCommands + serverCommands + configCommands + tlsCommands + [version]),
+    ]
+    static let commands = groups.flatMap(\.commands)
+
+    private static let version = Command(
+        words: ["version"], summary: "print the version", flags: [.json],
+        examples: ["daybook version", "daybook version --json"], run: VersionCommand.run)
 
     static let serverCommands: [Command] = [
         Command(
             words: ["serve"], summary: "run a one-node cluster and a gateway in one process",
             details: "The first start makes the cluster and its administrator's token in DIR.",
             flags: [
-                .value("data", "DIR", "where everything is kept", isRequired: true), listen,
+                .value("data", "DIR", "where everything is kept", isRequired: true), config, listen,
                 requestDeadline, clientRegistration, consoleURL, consoleApplication,
                 electionTimeout, compactEvery, compactPolicy,
-                segmentBytes, scrubPeriod, fetchRate,
-            ] + AbuseFlags.all + TLSFlags.web + MailFlags.all + SinkFlags.all,
+                segmentBytes, scrubPeriod, fetchRate, checkpointPeriod,
+            ] + AbuseFlags.all + TLSFlags.web + MailFlags.all + SinkFlags.all + WitnessFlags.all,
             examples: [
                 "daybook serve --data ./daybook-data",
                 "daybook serve --data /var/lib/daybook --listen 0.0.0.0:7400 \\\n"
@@ -47,6 +55,7 @@ enum CommandTable {
             words: ["node"], summary: "run a storage node",
             flags: [
                 .value("data", "DIR", "directory that `init node` made", isRequired: true),
+                config,
                 .value(
                     "listen", "ADDRESS",
                     "address to listen on; its member's by default, which a node that joins does "
@@ -55,9 +64,14 @@ enum CommandTable {
                     "nodes", "ID=ADDRESS,…",
                     "where members are reached that have moved, until the log says so",
                     variable: "DAYBOOK_MOVED_NODES"),
+                .value(
+                    "founding", "FILE",
+                    "makes a missing DIR, once: `daybook setup` made FILE, and the first start removes "
+                        + "it"),
+                .value("genesis", "FILE", "the cluster's genesis entry, for --founding"),
                 electionTimeout, compactEvery, compactPolicy, segmentBytes, scrubPeriod,
-                fetchRate,
-            ] + TLSFlags.peers,
+                fetchRate, checkpointPeriod,
+            ] + TLSFlags.peers + TLSFlags.monitor,
             examples: [
                 "daybook node --data /var/lib/daybook/1",
                 "daybook node --data /var/lib/daybook/1 --nodes 1=10.1.0.1:7401,2=10.1.0.2:7401",
@@ -67,13 +81,14 @@ enum CommandTable {
         Command(
             words: ["gateway"], summary: "run an HTTP gateway in front of a cluster",
             flags: [
-                genesis, listen, requestDeadline, clientRegistration, consoleURL,
+                genesis, config, listen, requestDeadline, clientRegistration, consoleURL,
                 consoleApplication,
                 .value(
                     "nodes", "[ID=]ADDRESS,…",
                     "where members are reached; from the genesis by default"),
+                .value("loops", "N", "threads that serve clients; half the cores by default"),
             ] + AbuseFlags.all + TLSFlags.web + TLSFlags.peers + MailFlags.all
-                + SinkFlags.all,
+                + SinkFlags.all + WitnessFlags.all,
             examples: [
                 "daybook gateway --genesis genesis --listen 127.0.0.1:7400",
                 "daybook gateway --genesis genesis --nodes a:7401,b:7401,c:7401",
@@ -111,29 +126,40 @@ enum CommandTable {
 
     private static let genesis = Flag.value(
         "genesis", "FILE", "the cluster's genesis entry", isRequired: true)
+    private static let config = Flag.value(
+        "config", "FILE",
+        "settings as lines `name = value`; variables and flags come before them")
     private static let listen = Flag.value(
-        "listen", "ADDRESS", "address to listen on; 127.0.0.1:7400 by default")
+        "listen", "ADDRESS", "address to listen on", standard: "127.0.0.1:7400")
     private static let requestDeadline = Flag.value(
-        "request-deadline-ms", "N", "how long a request waits for the cluster; 5000 by default")
+        "request-deadline-ms", "N", "how long a request waits for the cluster", standard: "5000")
     private static let clientRegistration = Flag.value(
-        "client-registration-url", "URL", "told to users who have no record yet")
+        "client-registration-url", "URL", "registration page for users who have no record yet")
     private static let consoleURL = Flag.value(
         "console-url", "URL", "where people reach the web console, for links in alerts")
     private static let consoleApplication = Flag.value(
-        "console-application", "SLUG", "for which they log in there; they are asked by default")
+        "console-application", "SLUG",
+        "application that people log in to there; they are asked by default")
     private static let electionTimeout = Flag.value(
-        "election-timeout-ms", "N", "silence that begins an election; 500 by default")
+        "election-timeout-ms", "N", "silence that begins an election", standard: "500")
 
     private static let compactEvery = Flag.value(
         "compact-every", "TIME", "begin a compaction so often: 24h, 7d; never by default")
     private static let compactPolicy = Flag.value(
-        "compact-policy", "POLICY", "latest (default) or newer-than:DAYS")
+        "compact-policy", "POLICY", "latest or newer-than:DAYS", standard: "latest")
     private static let segmentBytes = Flag.value(
-        "segment-bytes", "N", "where a segment ends; 16777216 by default. For tests, small disks")
+        "segment-bytes", "N", "where a segment ends, for tests and small disks",
+        standard: "16777216")
     private static let scrubPeriod = Flag.value(
-        "scrub-period-s", "N", "in how long the archive is verified once; 604800 by default")
+        "scrub-period-s", "N", "time in which the whole archive is verified once",
+        standard: "604800")
     private static let fetchRate = Flag.value(
-        "fetch-mib-per-s", "N", "how fast a node that is behind takes over segments; 64 by default")
+        "fetch-mib-per-s", "N", "how fast a node that is behind takes over segments",
+        standard: "64")
+
+    private static let checkpointPeriod = Flag.value(
+        "checkpoint-every-s", "N", "least time between two signatures of new events", standard: "60"
+    )
 
     private static func server(
         _ name: String, _ word: String? = nil

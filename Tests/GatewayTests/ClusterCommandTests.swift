@@ -269,14 +269,16 @@ struct ClusterCommandTests {
         #expect(cluster.client.deliveries.isEmpty, "it was not asked")
         try cluster.client.fetched(
             0..<payload.count, payload.span, from: NodeID(2), now: cluster.now)
-        guard case .fetched(exchange, let fetched) = cluster.client.deliveries.last else {
+        guard case .fetched(exchange, _, let fetched) = cluster.client.deliveries.last else {
             Issue.record("\(cluster.client.deliveries)")
             return
         }
-        let answer = TestGateway().core.answer(fetched, requestID: "r")
+        let answer = TestGateway().core.answer(fetched, to: .manifest, requestID: "r")
         #expect(answer.status == 200 && answer.body == [1, 2])
-        let absent = TestGateway().core.answer(Fetched(id: 1, outcome: .absent), requestID: "r")
-        let damaged = TestGateway().core.answer(Fetched(id: 1, outcome: .damaged), requestID: "r")
+        let absent = TestGateway().core.answer(
+            Fetched(id: 1, outcome: .absent), to: .manifest, requestID: "r")
+        let damaged = TestGateway().core.answer(
+            Fetched(id: 1, outcome: .damaged), to: .manifest, requestID: "r")
         #expect(absent.status == 404 && damaged.status == 409)
     }
 
@@ -303,7 +305,8 @@ struct ClusterCommandTests {
                 try cluster.client.fetched(
                     0..<payload.count, payload.span, from: NodeID(2), now: cluster.now)
             }
-            guard case .fetched(ExchangeID(1), let fetched) = cluster.client.deliveries.last else {
+            guard case .fetched(ExchangeID(1), _, let fetched) = cluster.client.deliveries.last
+            else {
                 Issue.record("\(cluster.client.deliveries)")
                 return
             }
@@ -321,9 +324,10 @@ struct ClusterCommandTests {
         #expect(cluster.client.nextDeadline() != nil)
         cluster.client.endTurn(now: cluster.now.advanced(byNanoseconds: 60_000_000_000))
         let ended = cluster.client.deliveries.compactMap { delivery -> UInt64? in
-            if case .fetched(let exchange, nil) = delivery { exchange.value } else { nil }
+            if case .fetched(let exchange, _, nil) = delivery { exchange.value } else { nil }
         }
         #expect(ended == [1, 2, 3] && cluster.client.isIdle)
-        #expect(TestGateway().core.answer(Fetched?.none, requestID: "r").status == 503)
+        #expect(
+            TestGateway().core.answer(Fetched?.none, to: .manifest, requestID: "r").status == 503)
     }
 }

@@ -1,5 +1,6 @@
 import Bytes
 import Testing
+import Transparency
 
 @testable import Ledger
 @testable import Records
@@ -104,9 +105,31 @@ import Testing
     }
 
     @Test func `a kind that these apply rules do not know stops the node`() throws {
-        let (ledger, start) = try TestLog.begin()
+        let (ledger, start) = try TestLog.begin(rules: .v2)
         var log = start
         refuses(log.entry(.checkpoint), .unknownKind(LogIndex(2), .checkpoint), by: ledger)
+    }
+
+    @Test func `checkpoints name more and more events, and stand in the state`() throws {
+        var (ledger, log) = try TestLog.begin()
+        try ledger.apply(log.events([("x", "a", 1), ("y", "a", 1)]))
+        func checkpoint(_ size: UInt64, in log: inout TestLog) -> Entry {
+            var body: [UInt8] = []
+            ControlPayload.checkpoint(size: size, root: .zero).append(to: &body)
+            return log.entry(.checkpoint, body)
+        }
+        let end = EntryHeader.encodedSize + 40
+        var other = log
+        refuses(
+            checkpoint(3, in: &other), .malformed(LogIndex(3), offset: end), by: ledger)
+        try ledger.apply(checkpoint(2, in: &log))
+        refuses(checkpoint(2, in: &log), .malformed(LogIndex(4), offset: end), by: ledger)
+        var bytes: [UInt8] = []
+        ledger.appendState(to: &bytes)
+        var cursor = ByteCursor(0..<bytes.count)
+        let read = try Ledger(
+            state: &cursor, bytes.span, seed: RevisionKey.Seed(1), archive: TestArchive())
+        #expect(read.checkpoint == TreeRoot(size: 2, hash: .zero))
     }
 
     @Test func `a token that is there already cannot be created`() throws {

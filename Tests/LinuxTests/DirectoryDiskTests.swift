@@ -212,7 +212,7 @@ struct DirectoryDiskTests {
         let disk = try DirectoryDisk(path: directory.path)
         try SmallFile.createDirectory(directory.file("below"))
         #expect(try disk.list() == [])
-        #expect(try disk.freeByteCount() > 0)
+        #expect(try disk.room().free > 0)
     }
 
     @Test(arguments: ["", ".", "..", "a/b", "../a"])

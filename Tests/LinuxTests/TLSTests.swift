@@ -155,4 +155,17 @@ struct TLSTests {
             #expect(!SocketAddress.isLoopback(text), "\(text)")
         }
     }
+
+    @Test func `a certificate tells its holder, hosts, authority and end`() throws {
+        let files = try Files()
+        let made = try files.issue("web", hosts: ["a.example", "10.0.0.1", "::1"])
+        let read = try TLSCertificate(reading: made.certificate)
+        #expect(read.name == "web" && read.issuer == "test")
+        #expect(read.hosts == ["a.example", "10.0.0.1", "0:0:0:0:0:0:0:1"])
+        let left = read.end - Clock.wallMicroseconds() / 1_000_000
+        #expect((3_500...3_600).contains(left))
+        #expect(throws: TLSFailure.self) { try TLSCertificate(reading: made.key) }
+        let known = try TLSContext.mutual(made).certificates
+        #expect(known.map(\.name) == ["web", "test"])
+    }
 }

@@ -44,7 +44,7 @@ struct RecordedFramesTests {
         let kinds = Set(try Self.frames(of: version).map(\.kind))
         // Version 5 brought them.
         let known = Set((0...255).compactMap { FrameKind(rawValue: $0) }).subtracting([
-            .directoryPart, .subscriptionUses,
+            .directoryPart, .subscriptionUses, .sealRequest,
         ])
         #expect(kinds == known)
     }

@@ -56,6 +56,7 @@ struct Sample: Sendable {
         status.elsewhere = [Member(id: NodeID(1), address: "c:1")]
         status.logAhead = 6
         status.withheldDifference = -7
+        (status.treeSize, status.checkpointSize) = (11, 10)
         status.members = [
             NodeStatus.Member(id: NodeID(1), address: "a:1", durable: LogIndex(6)),
             NodeStatus.Member(id: NodeID(2), address: "b:2", durable: LogIndex(10)),

@@ -95,13 +95,14 @@ struct ScriptedNode {
         current.wall = wall
     }
 
-    /// A leader of three, 60 of whose events are in several archived segments.
-    static func withArchive() throws -> ScriptedNode {
-        var node = try ScriptedNode(members: 3, segmentBytes: 4_096)
+    /// A leader with 60 events, most in several archived segments. `changed`: one with another unique_id.
+    static func withArchive(members: Int = 3, changed: Int? = nil) throws -> ScriptedNode {
+        var node = try ScriptedNode(members: members, segmentBytes: 4_096)
         try node.lead()
         node.acknowledge()
         for number in 0..<60 {
-            try node.submit(UInt64(number + 1), [.init(id: "e\(number)", note: number)])
+            let id = (number == changed ? "x" : "e") + "\(number)"
+            try node.submit(UInt64(number + 1), [.init(id: id, note: number)])
             node.turn()
             try node.write()
             node.acknowledge()

@@ -94,7 +94,10 @@ struct SegmentSummaryTests {
         for entry in entries {
             // In the middle of other bytes, as in a segment.
             let bytes = [1, 2, 3] + entry.bytes
-            try summary.insert(recordsOf: entry.header, in: bytes.span, at: 3)
+            var records = StoredRecords(entry.header, at: 3)
+            while let stored = try records.next(bytes.span) {
+                summary.insert(stored, in: bytes.span, recordedAt: records.recordedAt)
+            }
         }
         summary.finish()
         #expect(summary.auditEventCount == 3 && summary.administrationCount == 1)

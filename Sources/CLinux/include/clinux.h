@@ -64,6 +64,8 @@ int daybook_socket_pair(int descriptors[2]);
 long daybook_receive(int descriptor, void *buffer, size_t count);
 long daybook_send(int descriptor, const void *buffer, size_t count);
 int daybook_shutdown_write(int descriptor);
+/// 1 when a TCP connection is over, in order or by a reset; 0 before.
+int daybook_connection_is_over(int descriptor);
 /// Ends the connection once sent bytes are unacknowledged for so long (TCP_USER_TIMEOUT).
 int daybook_limit_silence(int descriptor, unsigned milliseconds);
 /// Writes "host:port" (numeric, IPv6 in brackets) of this end or of the peer.
@@ -80,7 +82,7 @@ void *daybook_directory_open(int directory);
 /// Writes the next name; 1 when there was one, 0 at the end.
 int daybook_directory_next(void *stream, char *name, size_t capacity, int *is_regular);
 void daybook_directory_close(void *stream);
-/// Device, inode, size and permission bits of a name; symbolic links are followed.
+/// Device, inode, size, permission bits and owner of a name; symbolic links are followed.
 struct daybook_file_status {
     uint64_t device;
     uint64_t inode;
@@ -88,13 +90,18 @@ struct daybook_file_status {
     uint32_t mode;
     uint32_t is_regular;
     uint64_t link_count;
+    uint32_t owner;
 };
 int daybook_file_status_at(int directory, const char *name, struct daybook_file_status *status);
 int daybook_file_status_of(int descriptor, struct daybook_file_status *status);
-/// Bytes that this user may still write to the file system.
-int64_t daybook_free_bytes(int descriptor);
-/// Bytes of the file system.
-int64_t daybook_total_bytes(int descriptor);
+/// Of a file system: what this user may still write to it, and all of it.
+struct daybook_room {
+    uint64_t free_bytes;
+    uint64_t total_bytes;
+};
+int daybook_room(int descriptor, struct daybook_room *room);
+/// Appends all that follows in one regular file to another; a file system that can shares the bytes.
+int daybook_copy_file(int from, int to);
 
 // The process.
 /// Blocks SIGTERM, SIGINT and SIGHUP for this thread and those it starts later, ignores SIGPIPE,
@@ -104,6 +111,9 @@ int daybook_signal_watch(void);
 int daybook_signal_next(int descriptor);
 /// Raises the soft limit of open files to the hard one and returns it.
 int64_t daybook_raise_file_limit(void);
+/// Runs `script` by bash with `pipefail`, and with `argument` as $1. Returns its exit status, or 128 and
+/// the signal that ended it.
+int daybook_run_script(const char *script, const char *argument);
 int daybook_processor_count(void);
 int daybook_terminal_columns(int descriptor);
 void daybook_name_thread(const char *name);

@@ -18,6 +18,8 @@ package enum Admission: Sendable {
     case dryRun(Credential)
     case read(ReadAdmission)
     case replay(ReplayAdmission)
+    /// An export that is to prove its period.
+    indirect case period(PeriodAdmission)
     indirect case command(CommandAdmission)
     case index(SearchRun)
     /// A password to be hashed off the loop; then `resume` goes on.
@@ -33,8 +35,8 @@ package enum Admission: Sendable {
     case subscription(String, of: String)
     /// A command about the cluster, in the name of this token.
     case cluster(ClusterCommand.Action, author: TokenID)
-    /// A piece of this node's files.
-    case fetch(FetchItem, NodeID)
+    /// A piece of this node's files; nil for any node's.
+    case fetch(FetchItem, NodeID?)
     /// `tellsAccess`: the reader is told who reaches what.
     case clusterStatus(showsAddresses: Bool, tellsAccess: Bool, doubts: [ToldDoubt])
     case live
@@ -280,7 +282,8 @@ package struct GatewayCore {
     ) -> (Refusal, Route.Surface)? {
         let path = bytes.copy(head.path)
         let isCompatible = path.starts(with: "/api/".utf8)
-        guard isCompatible || path.starts(with: "/v1/".utf8) else { return nil }
+        guard isCompatible || path.starts(with: "/v1/".utf8) || path.starts(with: "/tlog/".utf8)
+        else { return nil }
         return (Refusal(.identifyRequestError), isCompatible ? .compatible : .native)
     }
 
@@ -302,6 +305,11 @@ package struct GatewayCore {
         _ requestID: String, _ entropy: () -> [UInt8]
     ) throws(Refusal) -> Admission {
         if route.surface == .native {
+            if route.isOfTree, settings.publishesTree {
+                // Not needed, but a good one identifies the client, which may then wait for a proof.
+                _ = try? nativeCredential(head, bytes, for: route)
+                return try admitTree(route, head, bytes, requestID: requestID)
+            }
             guard route.needsToken else { return try open(route, head, bytes) }
             try judgeSilence(route, head, bytes)
             let credential = try nativeCredential(head, bytes, for: route)

@@ -73,6 +73,8 @@ extension GatewayCore {
             let record = administration("cluster/upgrade", "", Array("{}".utf8), credential)
             return .cluster(.raiseRules(record: record), author: credential.id)
         case .clusterFiles: return try admitFiles(credential, query)
+        case .checkpoint, .logKey, .inclusionProof, .tile:
+            return try admitTree(route, head, bytes, requestID: requestID)
         case .indexMembers:
             return .cluster(.members, author: credential.id)
         case .addMember, .moveMember, .promoteMember, .removeMember:

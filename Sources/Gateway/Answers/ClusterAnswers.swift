@@ -10,7 +10,8 @@ extension GatewayCore {
     /// The answer to one event that was decided. `isMailLate`: mail that it owed could not be handed over
     /// yet. Throws when it was not recorded.
     package static func answer(
-        _ receipt: Receipt, _ event: EventAdmission, isMailLate: Bool = false, requestID: String
+        _ receipt: Receipt, _ event: EventAdmission, isMailLate: Bool = false,
+        proof: [UInt8]? = nil, requestID: String
     ) throws(Refusal) -> Answer {
         try judge(receipt, refusalOfNew: event.refusalOfNew)
         var body: [UInt8] = []
@@ -19,7 +20,7 @@ extension GatewayCore {
         Envelope.appendSuccess(
             status, message: message(receipt, status), views: event.views,
             requestID: requestID, to: &body
-        ) { Envelope.appendReceipt(receipt, uniqueID: event.uniqueID, to: &$0) }
+        ) { Envelope.appendReceipt(receipt, uniqueID: event.uniqueID, proof: proof, to: &$0) }
         return Answer(status: status.code, contentType: Envelope.contentType, body: body)
     }
 

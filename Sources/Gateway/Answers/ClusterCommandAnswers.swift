@@ -56,8 +56,9 @@ extension GatewayCore {
     }
 
     /// The answer to who asked for a piece of a node's files; nil: the node did not answer.
-    package func answer(_ fetched: Fetched?, requestID: String) -> Answer {
-        switch fetched?.outcome {
+    package func answer(_ fetched: Fetched?, to item: FetchItem, requestID: String) -> Answer {
+        if case .tree(let item) = item { return answer(fetched, to: item, requestID: requestID) }
+        return switch fetched?.outcome {
         case .found:
             Answer(
                 status: 200, contentType: "application/octet-stream",

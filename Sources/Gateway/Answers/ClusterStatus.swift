@@ -10,7 +10,7 @@ package enum ClusterStatus {
     package static func append(
         _ nodes: [ClusterClient.Node], addresses: [NodeID: String]?, clusterID: Identifier,
         version: String, mail: MailBook? = nil, access: Directory? = nil, doubts: [ToldDoubt] = [],
-        at time: Timestamp = .absent, to output: inout [UInt8]
+        certificates: [CertificateRow] = [], at time: Timestamp = .absent, to output: inout [UInt8]
     ) {
         let statuses = nodes.compactMap(\.status)
         let leader = statuses.filter { $0.role == .leader }.max { $0.term < $1.term }
@@ -48,6 +48,10 @@ package enum ClusterStatus {
         }
         object.name("doubted_settings", to: &output)
         append(doubts, to: &output)
+        if !certificates.isEmpty {
+            object.name("certificates", to: &output)
+            certificates.append(showsFiles: addresses != nil, at: time, to: &output)
+        }
         object.name("nodes", to: &output)
         var array = JSONArrayWriter(to: &output)
         for node in nodes {
@@ -130,6 +134,13 @@ package enum ClusterStatus {
         object.member("applied", status?.applied.value ?? 0, to: &output)
         object.member("last_index", status?.lastIndex.value ?? 0, to: &output)
         object.member("next_sequence", status?.nextSequence.value ?? 0, to: &output)
+        if let sequence = status?.differedFrom {
+            object.member("differed_from", sequence.value, to: &output)
+        }
+        if let status, status.treeSize > 0 {
+            object.member("tree_events", status.treeSize, to: &output)
+            object.member("signed_events", status.checkpointSize, to: &output)
+        }
         object.member("log_bytes", status?.logBytes ?? 0, to: &output)
         append(
             status?.storage ?? StorageStatus(), withheld: status?.withheldDifference, &object,

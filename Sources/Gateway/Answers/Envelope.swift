@@ -44,7 +44,7 @@ package enum Envelope {
 
     /// Appends what a receipt tells of one event.
     package static func appendReceipt(
-        _ receipt: Receipt, uniqueID: [UInt8], to output: inout [UInt8]
+        _ receipt: Receipt, uniqueID: [UInt8], proof: [UInt8]? = nil, to output: inout [UInt8]
     ) {
         JSONWriter.appendRaw("{\"unique_id\":", to: &output)
         JSONWriter.append(uniqueID.span, in: 0..<uniqueID.count, to: &output)
@@ -64,7 +64,10 @@ package enum Envelope {
         receipt.leafHash.appendHex(to: &output)
         JSONWriter.appendRaw("\",\"salt\":\"", to: &output)
         receipt.salt.appendHex(to: &output)
-        JSONWriter.appendRaw("\"}", to: &output)
+        guard let proof else { return JSONWriter.appendRaw("\"}", to: &output) }
+        JSONWriter.appendRaw("\",\"proof\":", to: &output)
+        JSONWriter.append(proof.span, in: 0..<proof.count, to: &output)
+        JSONWriter.appendRaw("}", to: &output)
     }
 
     static func appendFaults(_ faults: [ParameterFault], to output: inout [UInt8]) {

@@ -27,6 +27,23 @@ package struct GatewayMetrics: Sendable {
 
     package init() {}
 
+    mutating func add(_ other: Self) {
+        connections += other.connections
+        acceptedConnections += other.acceptedConnections
+        appendedEvents += other.appendedEvents
+        duplicateEvents += other.duplicateEvents
+        refusedEvents += other.refusedEvents
+        replayedBytes += other.replayedBytes
+        indexPages += other.indexPages
+        malformedRequests += other.malformedRequests
+        shedConnections += other.shedConnections
+        for place in requestsByStatus.indices {
+            requestsByStatus[place] += other.requestsByStatus[place]
+        }
+        for place in latencyCounts.indices { latencyCounts[place] += other.latencyCounts[place] }
+        latencySum += other.latencySum
+    }
+
     package mutating func answered(status: Int) { requestsByStatus[status] += 1 }
 
     /// An event was acknowledged `nanoseconds` after it was admitted.
@@ -43,8 +60,6 @@ package struct GatewayMetrics: Sendable {
         to output: inout [UInt8]
     ) {
         var text = Exposition()
-        text.metric("daybook_build_info", "gauge", "What runs here; always 1.")
-        text.sample("{version=\"\(version)\"}", 1)
         text.metric("daybook_gateway_requests_total", "counter", "Requests answered, by status.")
         for (status, count) in requestsByStatus.enumerated() where count > 0 {
             text.sample("{status=\"\(status)\"}", count)
@@ -88,10 +103,7 @@ package struct GatewayMetrics: Sendable {
             "Pages of the log that nodes read for indexes of events.", indexPages)
         histogram(&text)
         cluster(nodes, leader, &text)
-        text.one(
-            "daybook_process_resident_memory_bytes", "gauge", "Resident memory.", residentBytes)
-        text.metric("daybook_process_cpu_seconds_total", "counter", "Processor time used.")
-        text.sample("", Double(processorNanoseconds) / 1_000_000_000)
+        text.process(version, residentBytes: residentBytes, nanoseconds: processorNanoseconds)
         output.append(contentsOf: text.text.utf8)
     }
 
@@ -118,24 +130,20 @@ package struct GatewayMetrics: Sendable {
             leader == nil ? 0 : 1)
         text.metric("daybook_node_up", "gauge", "Whether the gateway hears the node.")
         for node in nodes { text.sample("{node=\"\(node.id)\"}", node.status == nil ? 0 : 1) }
-        text.metric("daybook_node_term", "gauge", "The node's term.")
-        for node in nodes {
-            text.sample("{node=\"\(node.id)\"}", node.status?.term.value ?? 0)
-        }
-        text.metric("daybook_node_commit_index", "gauge", "The node's commit index.")
-        for node in nodes {
-            text.sample("{node=\"\(node.id)\"}", node.status?.commit.value ?? 0)
-        }
-        text.metric("daybook_node_log_bytes", "gauge", "Bytes of the node's log.")
-        for node in nodes { text.sample("{node=\"\(node.id)\"}", node.status?.logBytes ?? 0) }
-        text.metric(
-            "daybook_node_log_ahead_seconds", "gauge",
-            "How far the log's time is ahead of the node's clock.")
-        for node in nodes {
-            text.sample("{node=\"\(node.id)\"}", (node.status?.logAhead ?? 0) / 1_000_000)
-        }
         members(nodes, leader, &text)
-        StorageMetrics.append(nodes, to: &text)
+        NodeMetrics.append(nodes.compactMap(\.status), to: &text)
+    }
+
+    /// Appends how many events of the log each witness has signed.
+    package static func append(witnesses: [(name: String, size: UInt64)], to output: inout [UInt8])
+    {
+        guard !witnesses.isEmpty else { return }
+        var text = Exposition()
+        text.metric(
+            "daybook_witness_signed_events", "gauge",
+            "Events in the checkpoint that it signed last.")
+        for witness in witnesses { text.sample("{witness=\"\(witness.name)\"}", witness.size) }
+        output.append(contentsOf: text.text.utf8)
     }
 
     /// What the leader says of the members; nothing while none is heard.
@@ -174,6 +182,16 @@ struct Exposition {
 
     mutating func sample(_ suffix: String, _ value: some CustomStringConvertible) {
         text += "\(name)\(suffix) \(value)\n"
+    }
+
+    /// What every server says of its process; `nanoseconds` of processor time.
+    mutating func process(_ version: String, residentBytes: Int, nanoseconds: UInt64) {
+        metric("daybook_build_info", "gauge", "What runs here; always 1.")
+        sample("{version=\"\(version)\"}", 1)
+        one(
+            "daybook_process_resident_memory_bytes", "gauge", "Resident memory.", residentBytes)
+        metric("daybook_process_cpu_seconds_total", "counter", "Processor time used.")
+        sample("", Double(nanoseconds) / 1_000_000_000)
     }
 
     mutating func one(

@@ -101,19 +101,6 @@ extension Views {
     }
 }
 
-extension JSONObjectWriter {
-    /// An array of strings.
-    mutating func member(_ name: StaticString, _ texts: [String], to output: inout [UInt8]) {
-        self.name(name, to: &output)
-        var array = JSONArrayWriter(to: &output)
-        for text in texts {
-            array.element(to: &output)
-            JSONWriter.append(text, to: &output)
-        }
-        array.close(to: &output)
-    }
-}
-
 /// Rows of the directory as objects: never a password, a secret or the digest of one.
 enum DirectoryRow {
     static func append(_ user: UserRow, to output: inout [UInt8]) {

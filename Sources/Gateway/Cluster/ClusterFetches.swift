@@ -2,8 +2,8 @@ package import Bytes
 package import PeerWire
 package import Records
 
-// Pieces of a node's files, for somebody who makes a backup. Each is asked of the node that was named
-// and of no other; who asked verifies what comes.
+// Pieces of a node's files, for somebody who makes a backup or checks the log. Each is asked of the node
+// that was named and of no other; who asked verifies what comes.
 
 struct PendingFetch {
     let exchange: ExchangeID
@@ -18,11 +18,14 @@ struct PendingFetch {
 }
 
 extension ClusterClient {
+    /// `node`: nil for the leader, or any other while none is known.
     package mutating func fetch(
-        _ item: FetchItem, from node: NodeID, exchange: ExchangeID, now: Instant
+        _ item: FetchItem, from node: NodeID?, exchange: ExchangeID, now: Instant
     ) {
-        guard nodes.contains(where: { $0.id == node && $0.isOpen }) else {
-            deliveries.append(.fetched(exchange, nil))
+        guard let node = node ?? leader ?? nodes.first(where: \.isOpen)?.id,
+            nodes.contains(where: { $0.id == node && $0.isOpen })
+        else {
+            deliveries.append(.fetched(exchange, item, nil))
             return
         }
         ask(
@@ -35,6 +38,11 @@ extension ClusterClient {
     private mutating func ask(_ fetch: PendingFetch) {
         let versions = nodes.first { $0.id == fetch.node }?.versions
         let version = versions.flatMap { PeerVersion(common: $0) } ?? .v3
+        if case .tree = fetch.item, version < .v5 {
+            let answer = Fetched(id: fetch.id, outcome: .absent)
+            deliveries.append(.fetched(fetch.exchange, fetch.item, answer))
+            return
+        }
         let part = version >= .v5 ? fetch.item.part(from: fetch.gathered.offset) : nil
         var next = fetch
         next.id = takeID()
@@ -63,7 +71,7 @@ extension ClusterClient {
             case .wrong: answer = Fetched(id: answer.id, outcome: .damaged)
             }
         }
-        deliveries.append(.fetched(fetch.exchange, answer))
+        deliveries.append(.fetched(fetch.exchange, fetch.item, answer))
     }
 
     mutating func failFetches(from node: NodeID) {
@@ -76,7 +84,7 @@ extension ClusterClient {
 
     private mutating func failFetches(where isOver: (PendingFetch) -> Bool) {
         for fetch in fetches where isOver(fetch) {
-            deliveries.append(.fetched(fetch.exchange, nil))
+            deliveries.append(.fetched(fetch.exchange, fetch.item, nil))
         }
         fetches.removeAll(where: isOver)
     }

@@ -21,7 +21,7 @@ package enum Delivery: Sendable {
     /// `wasSo`: it was so before anybody did anything for it.
     case cluster(ExchangeID, ClusterReply.Outcome, wasSo: Bool)
     /// nil: the node did not answer.
-    case fetched(ExchangeID, Fetched?)
+    case fetched(ExchangeID, FetchItem, Fetched?)
 }
 
 /// Why there is no receipt.

@@ -11,13 +11,19 @@ extension GatewayCore {
         let until = sequence(query, "until", &faults)
         var filter = filter(query, times(of: credential.application), &faults)
         filter.resources = resources(query, &faults)
-        let format = EventExport.Format(rawValue: query.word("format") ?? "csv")
+        let word = query.word("format") ?? "csv"
+        let isProof = word == "tar"
+        let format = isProof ? .csv : EventExport.Format(rawValue: word)
         if format == nil {
-            let names = EventExport.Format.allCases.map(\.rawValue).joined(separator: ", ")
-            faults.append(ParameterFault("format", .unrecognized, names))
+            let names = EventExport.Format.allCases.map(\.rawValue) + ["tar"]
+            let detail = names.joined(separator: ", ")
+            faults.append(ParameterFault("format", .unrecognized, detail))
         }
         switch query.word("revisions") {
         case nil, "all": break
+        case "newest" where isProof:
+            faults.append(
+                ParameterFault("revisions", .notAllowed, "a period is proven with all revisions"))
         case "newest": filter.newestBefore = .greatest
         default: faults.append(ParameterFault("revisions", .unrecognized, "all or newest"))
         }
@@ -25,21 +31,31 @@ extension GatewayCore {
             let detail = "a table has events or administration; all go with ndjson and json"
             faults.append(ParameterFault("resource", .notAllowed, detail))
         }
+        if isProof, let end = filter.recordedUntil, end > moment.wall {
+            faults.append(
+                ParameterFault("recorded_until", .notAllowed, "nothing proves a time to come"))
+        }
         let access = try access(credential, to: .export(filter.resources))
         filter.reach = access.reach
         guard faults.isEmpty, let format else { throw Refusal.judging(faults) }
         let slice = SliceRequest(
-            from: from, until: until, form: .rows, byteLimit: GatewayLimits.pageBytes,
-            filter: filter)
+            from: from, until: until, form: isProof ? .evidence : .rows,
+            byteLimit: GatewayLimits.pageBytes, filter: filter)
         let export = EventExport(format, ofAdministration: filter.resources == .administration)
         let replay = ReplayAdmission(
             access: access, slice: slice, newest: nil, form: StreamForm(export), follow: false,
             stale: false, after: nil)
+        let asked = query.json(without: "unique_id")
+        let origin = ProofArchive.Origin(
+            version: settings.version, madeAt: moment.wall, madeBy: "\(credential.id)",
+            request: asked)
+        let admission =
+            isProof ? .period(PeriodAdmission(replay, origin)) : Admission.replay(replay)
         // Older rules have no such records.
-        guard knowsOwners else { return .replay(replay) }
+        guard knowsOwners else { return admission }
         return .command(
             look(
-                "events/export", at: filter.uniqueID ?? [], query.json(without: "unique_id"),
-                credential, request, then: .replay(replay)))
+                "events/export", at: filter.uniqueID ?? [], asked, credential, request,
+                then: admission))
     }
 }

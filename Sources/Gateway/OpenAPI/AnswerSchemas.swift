@@ -85,6 +85,7 @@ enum AnswerSchemas {
         .optional("revision", .integer()), .optional("recorded_at", .time),
         .required("duplicate", .flag), .optional("erased", .constant(true)),
         .optional("leaf_hash", .hexadecimal(64)), .optional("salt", .hexadecimal(32)),
+        .optional("proof", .text()),
     ])
 
     // MARK: The directory
@@ -241,11 +242,14 @@ enum AnswerSchemas {
         case .appendEvents, .dryRunEvents: [("application/x-ndjson", nil)]
         case .replayEvents: [("application/x-ndjson", nil), ("text/event-stream", nil)]
         case .exportEvents:
-            [("text/csv", nil), ("application/x-ndjson", nil), ("application/json", exported)]
+            [
+                ("text/csv", nil), ("application/x-ndjson", nil), ("application/json", exported),
+                ("application/x-tar", nil),
+            ]
         case .nativeEvent:
             [("application/json", .reference("Event")), ("application/x-ndjson", nil)]
-        case .clusterFiles: [("application/octet-stream", nil)]
-        case .live, .ready, .metrics: [("text/plain", nil)]
+        case .clusterFiles, .tile: [("application/octet-stream", nil)]
+        case .live, .ready, .metrics, .checkpoint, .logKey, .inclusionProof: [("text/plain", nil)]
         default: [("application/json", object(action))]
         }
     }
@@ -411,7 +415,13 @@ enum AnswerSchemas {
             .required("upgrade", upgrade), .optional("access", access),
             .optional("sinks", .array(sink)),
             .required("doubted_settings", .array(doubt)),
+            .optional("certificates", .array(certificate)),
         ], isOpen: true)
+
+    private static let certificate = Schema.object([
+        .required("holder", .text()), .optional("file", .text()), .required("expires_at", .time),
+        .required("days_left", .number),
+    ])
 
     private static let doubt = Schema.object([
         .required("application", .text()), .required("host_name", .text()),

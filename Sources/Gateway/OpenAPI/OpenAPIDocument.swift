@@ -255,9 +255,10 @@ extension Route {
         if surface == .compatible { codes.formUnion([500, 503]) }
         switch action {
         case .ready: codes.insert(503)
+        case .checkpoint, .logKey, .inclusionProof, .tile: codes.insert(404)
         case .transfer, .clusterFiles, .addMember, .moveMember, .promoteMember, .removeMember,
             .compact,
-            .addHold, .removeHold, .eraseNative:
+            .addHold, .removeHold, .eraseNative, .readSubscription, .acknowledge:
             codes.insert(409)
         case .readSession, .deleteSession, .registerClient, .permissions: codes.insert(403)
         default: break

@@ -66,7 +66,7 @@ enum NativeParameters {
     static let export =
         rows + [
             .query(
-                "format", .words(EventExport.Format.allCases.map(\.rawValue)),
+                "format", .words(EventExport.Format.allCases.map(\.rawValue) + ["tar"]),
                 "the form of the file; csv by default"),
             .query(
                 "revisions", .words(["all", "newest"]),
@@ -114,6 +114,15 @@ enum NativeParameters {
         .query("index", .number(.max >> 2), "the segment's first index, or the SEAL's"),
         .query("generation", .number(UInt64(UInt32.max)), "how often it was compacted"),
         .query("chunk", .number(UInt64(UInt32.max)), "the number of the chunk"),
+    ]
+
+    static let proof: [NativeParameter] = [
+        .query("sequence", .number(.max >> 2), "that of the event")
+    ]
+    static let tile: [NativeParameter] = [
+        .path(
+            "tile",
+            "as C2SP tlog-tiles writes it: a level or entries, the number, .p/ and a width")
     ]
 
     static let readiness: [NativeParameter] = [

@@ -6,6 +6,7 @@ package enum RouteAction: Sendable {
     case createEvent, readEvent, eventHistory
     case createToken, indexTokens, revokeToken
     case appendEvents, dryRunEvents, replayEvents, exportEvents, nativeEvent
+    case checkpoint, logKey, inclusionProof, tile
     case cluster, transfer, seal, clusterFiles, live, ready, metrics, openAPI
     case indexMembers, addMember, moveMember, promoteMember, removeMember, finishUpgrade
     case eraseEvent, compact, indexHolds, addHold, removeHold, eraseNative
@@ -44,7 +45,7 @@ package struct Route: Sendable {
     package let action: RouteAction
     package let surface: Surface
     package let methods: [HTTPMethod]
-    /// Matched byte for byte; a path that ends in `/` takes one more segment.
+    /// Matched byte for byte; a path that ends in `/` takes one more segment, that of tiles any number.
     package let path: StaticString
     /// What stands behind that segment.
     var pathEnd: StaticString = ""
@@ -283,6 +284,10 @@ package enum RouteTable {
         native(
             .eraseNative, [.post], "/v1/erasures", form: .parameters,
             permission: ("audit_events_fmp", "erase"), parameters: RouteParameters.erasure),
+        native(.checkpoint, [.get, .head], "/tlog/checkpoint"),
+        native(.logKey, [.get, .head], "/tlog/vkey"),
+        native(.inclusionProof, [.get, .head], "/tlog/proof", query: NativeParameters.proof),
+        native(.tile, [.get, .head], "/tlog/tile/", query: NativeParameters.tile),
         native(.live, [.get, .head], "/health/live", needsToken: false),
         native(
             .ready, [.get, .head], "/health/ready", needsToken: false,
@@ -316,7 +321,9 @@ package enum RouteTable {
     }()
 
     /// The routes' paths alone, for a search that touches nothing else.
-    private static let paths = routes.map { (start: $0.path, end: $0.pathEnd) }
+    private static let paths = routes.map {
+        (start: $0.path, end: $0.pathEnd, isDeep: $0.action == .tile)
+    }
 
     /// Bytes of a body that a request may have.
     package static func bodyLimit(
@@ -386,7 +393,8 @@ package enum RouteTable {
     }
 
     private static func matches(
-        _ route: (start: StaticString, end: StaticString), _ path: Range<Int>, _ bytes: Span<UInt8>
+        _ route: (start: StaticString, end: StaticString, isDeep: Bool), _ path: Range<Int>,
+        _ bytes: Span<UInt8>
     ) -> Bool {
         let count = route.start.utf8CodeUnitCount
         guard hasPrefix(route.start, path, bytes) else { return false }
@@ -396,7 +404,7 @@ package enum RouteTable {
         guard end > path.lowerBound + count, hasPrefix(route.end, end..<path.upperBound, bytes)
         else { return false }
         let segment = (path.lowerBound + count)..<end
-        return !segment.isEmpty && !segment.contains { bytes[$0] == UInt8(ascii: "/") }
+        return route.isDeep || !segment.contains { bytes[$0] == UInt8(ascii: "/") }
     }
 
     private static func hasPrefix(

@@ -19,6 +19,12 @@ package struct SinkMetrics: Sendable {
         requests[sink, default: [:]][name, default: 0] += 1
     }
 
+    mutating func add(_ other: Self) {
+        for (sink, outcomes) in other.requests {
+            requests[sink, default: [:]].merge(outcomes, uniquingKeysWith: +)
+        }
+    }
+
     package func append(_ sinks: [SubscriptionRow], logEnd: Sequence, to output: inout [UInt8]) {
         var text = Exposition()
         text.metric(

@@ -9,23 +9,35 @@ package struct StreamForm: Sendable {
     /// Silence after which a followed stream says that it is there.
     package static let aliveNanoseconds: UInt64 = 15_000_000_000
 
+    private enum Content {
+        case rows
+        /// A page of a subscription.
+        case page(EventPage)
+        case export(EventExport)
+        case archive(ProofArchive)
+    }
+
     /// https://html.spec.whatwg.org/multipage/server-sent-events.html
     let isEventStream: Bool
     let isCloudEvents: Bool
     /// Lines only if the reader asks for them: released clients take each for a row.
     let keepsAlive: Bool
-    private var export: EventExport?
-    private var page: EventPage?
+    private var content = Content.rows
 
     package init(_ page: EventPage) {
         self.init(keepsAlive: true)
-        self.page = page
+        content = .page(page)
     }
 
     package init(_ export: EventExport) {
         // Between rows JSON may have empty lines; a table may not.
         self.init(keepsAlive: export.format != .csv)
-        self.export = export
+        content = .export(export)
+    }
+
+    init(_ archive: ProofArchive) {
+        self.init()
+        content = .archive(archive)
     }
 
     package init(isEventStream: Bool = false, isCloudEvents: Bool = false, keepsAlive: Bool = false)
@@ -36,17 +48,30 @@ package struct StreamForm: Sendable {
     }
 
     package var contentType: StaticString {
-        if page != nil { return "application/json; charset=utf-8" }
-        return export?.contentType ?? (isEventStream ? "text/event-stream" : "application/x-ndjson")
+        switch content {
+        case .rows: isEventStream ? "text/event-stream" : "application/x-ndjson"
+        case .page: "application/json; charset=utf-8"
+        case .export(let export): export.contentType
+        case .archive: "application/x-tar"
+        }
+    }
+
+    /// Bytes that it keeps until there are more.
+    package var heldBytes: Int {
+        if case .archive(let archive) = content { return archive.heldBytes }
+        return 0
     }
 
     /// For proxies, which would keep what comes until there is more (nginx), and for caches.
     package func headers(until: Sequence?) -> [(StaticString, String)] {
-        if page != nil { return [("Cache-Control", "no-store")] }
-        guard let export else {
-            return [("Cache-Control", "no-cache"), ("X-Accel-Buffering", "no")]
+        let format: String
+        switch content {
+        case .rows: return [("Cache-Control", "no-cache"), ("X-Accel-Buffering", "no")]
+        case .page: return [("Cache-Control", "no-store")]
+        case .export(let export): format = export.format.rawValue
+        case .archive: format = "tar"
         }
-        let name = "attachment; filename=\"daybook.\(export.format.rawValue)\""
+        let name = "attachment; filename=\"daybook.\(format)\""
         let fields: [(StaticString, String)] = [
             ("Cache-Control", "no-store"), ("Content-Disposition", name),
         ]
@@ -55,7 +80,11 @@ package struct StreamForm: Sendable {
 
     /// Whether it ends though more may come. `isAtEnd`: the log has nothing more yet.
     package func isOver(isAtEnd: Bool, now: Instant) -> Bool {
-        page?.isOver(isAtEnd: isAtEnd, now: now) ?? (export?.next != nil)
+        switch content {
+        case .rows, .archive: false
+        case .page(let page): page.isOver(isAtEnd: isAtEnd, now: now)
+        case .export(let export): export.next != nil
+        }
     }
 
     /// What readers pass over; nil where none is sent.
@@ -66,20 +95,38 @@ package struct StreamForm: Sendable {
     /// What stands behind the last row. `place`: everything in front of it was looked at.
     package mutating func ending(before place: Sequence) -> [UInt8] {
         var output: [UInt8] = []
-        export?.finish(&output)
-        page?.finish(before: place, &output)
+        switch content {
+        case .rows: break
+        case .page(var page): page.finish(before: place, &output)
+        case .export(var export): export.finish(&output)
+        case .archive(var archive): archive.finish(&output)
+        }
         return output
     }
 
     /// The rows in this form; each ends with a line feed. `cluster`: its public name.
     package mutating func written(_ rows: [UInt8], cluster: Identifier) -> [UInt8] {
-        if export != nil || page != nil {
-            var output: [UInt8] = []
-            output.reserveCapacity(rows.count)
-            export?.append(rows.span, to: &output)
-            page?.append(rows.span, to: &output)
-            return output
+        var output: [UInt8] = []
+        output.reserveCapacity(rows.count)
+        // Taken out meanwhile, so that what it holds is not copied.
+        let taken = content
+        content = .rows
+        switch taken {
+        case .rows: return streamed(rows, cluster)
+        case .page(var page):
+            page.append(rows.span, to: &output)
+            content = .page(page)
+        case .export(var export):
+            export.append(rows.span, to: &output)
+            content = .export(export)
+        case .archive(var archive):
+            archive.append(rows.span, to: &output)
+            content = .archive(archive)
         }
+        return output
+    }
+
+    private func streamed(_ rows: [UInt8], _ cluster: Identifier) -> [UInt8] {
         guard isEventStream || isCloudEvents else { return rows }
         let bytes = rows.span
         var writer = CloudEventWriter(cluster: cluster)

@@ -5,7 +5,7 @@ package import Records
 // - numbers of mail and of notifications rise and are never given twice
 // - mail of which an attempt failed, or that nobody tried in time, has a notification
 
-/// Bounds of mail, and how it is tried again. Times are the log's.
+/// Bounds of mail. Times are the log's.
 package enum MailLimits {
     /// Mail that is owed at once. More is not: a notification says so.
     package static let owed = 1_000
@@ -18,22 +18,10 @@ package enum MailLimits {
     /// Events at once that wait for their stop_time. Further ones are not watched: a notification
     /// says so.
     package static let watches = 10_000
-    /// Microseconds from a failed attempt to the next; doubles with each.
-    static let firstPause = 5 * 1_000_000
-    static let longestPause = 900 * 1_000_000
     /// Microseconds after which mail that could not be handed over is given up.
     package static let lifetime = 86_400 * 1_000_000
     /// Microseconds for which one gateway is the one that delivers.
     package static let lease = 20 * 1_000_000
-
-    /// Microseconds from the failed attempt of this number, from 1, to the next.
-    package static func pause(after attempt: UInt32) -> Int {
-        attempt > 8 ? longestPause : min(firstPause << Int(attempt - 1), longestPause)
-    }
-
-    /// The same behind an attempt without an answer, when the mail was owed for so many microseconds: it may be
-    /// under way, and nobody is to get it more than four times.
-    static func pauseUnanswered(age: Int) -> Int { max(3_600 * 1_000_000, 2 * age) }
 }
 
 /// One mail to one address that has yet to be handed over.
@@ -221,10 +209,10 @@ package struct MailBook: Equatable, Sendable {
             owed.removeAll { $0.id == id }
             update(id, at: time) { $0.state = .delivered }
         case .failed(let id, let attempt, let reason):
-            postpone(id, attempt, reason, by: MailLimits.pause(after: attempt), at: time)
+            postpone(id, attempt, reason, by: MailRetries.pause(after: attempt), at: time)
         case .unanswered(let id, let attempt, let reason):
             let age = owed(id).map { Int(time.microseconds - $0.owedAt.microseconds) } ?? 0
-            postpone(id, attempt, reason, by: MailLimits.pauseUnanswered(age: age), at: time)
+            postpone(id, attempt, reason, by: MailRetries.pauseUnanswered(age: age), at: time)
         case .refused(let id, let attempt, let reason):
             postpone(id, attempt, reason, by: 0, at: time)
             giveUp(id, at: time)

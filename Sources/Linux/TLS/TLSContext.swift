@@ -40,6 +40,8 @@ package struct TLSFiles: Equatable, Sendable {
 /// of references is atomic.
 @safe package final class TLSContext: @unchecked Sendable {
     let pointer: OpaquePointer
+    /// What it presents, and the authority inside a cluster; set before the context is handed out.
+    package private(set) var certificates: [TLSCertificate] = []
 
     private init() throws(TLSFailure) {
         // A write to a connection that is gone is an error of that write (TLS writes by write(2)).
@@ -64,6 +66,10 @@ package struct TLSFiles: Equatable, Sendable {
         let context = try TLSContext()
         try context.present(files)
         try context.trust(authority)
+        // While an authority is replaced, its file has the old and the new one.
+        if let last = try TLSCertificate.all(in: authority).max(by: { $0.end < $1.end }) {
+            context.certificates.append(last)
+        }
         unsafe daybook_tls_require_peer(context.pointer)
         return context
     }
@@ -88,6 +94,9 @@ package struct TLSFiles: Equatable, Sendable {
         guard unsafe SSL_CTX_use_PrivateKey_file(pointer, files.key, SSL_FILETYPE_PEM) == 1,
             unsafe SSL_CTX_check_private_key(pointer) == 1
         else { throw TLSFailure("key \(files.key)") }
+        if let own = unsafe SSL_CTX_get0_certificate(pointer) {
+            unsafe certificates.append(TLSCertificate(own, file: files.certificate))
+        }
     }
 
     private func trust(_ authority: String) throws(TLSFailure) {

@@ -46,6 +46,14 @@ internal import COpenSSL
             decoding: text.prefix(Int(count)).map { UInt8(bitPattern: $0) }, as: UTF8.self)
     }
 
+    /// The peer's verified certificate, once the handshake is over.
+    var peerCertificate: TLSCertificate? {
+        guard isReady, let certificate = unsafe SSL_get0_peer_certificate(pointer) else {
+            return nil
+        }
+        return unsafe TLSCertificate(certificate, file: "")
+    }
+
     /// As `StreamSocket.read`; an error of TLS ends the connection.
     func read(into bytes: inout [UInt8], room: Int) -> Transfer {
         ERR_clear_error()

@@ -116,6 +116,19 @@ package enum RFC3339 {
         return String(decoding: output, as: UTF8.self)
     }
 
+    /// Reads what `text` wrote; nil for everything else.
+    package static func timestamp(_ written: String) -> Timestamp? {
+        let digits = written.utf8.filter { (0x30...0x39).contains($0) }.map { Int($0) - 0x30 }
+        guard digits.count == 20 else { return nil }
+        let number = { (range: Range<Int>) in digits[range].reduce(0) { $0 * 10 + $1 } }
+        guard (1...12).contains(number(4..<6)), (1...31).contains(number(6..<8)) else { return nil }
+        var time = CivilTime(year: number(0..<4), month: number(4..<6), day: number(6..<8))
+        (time.hour, time.minute, time.second) = (number(8..<10), number(10..<12), number(12..<14))
+        time.microsecond = number(14..<20)
+        let found = time.timestamp()
+        return text(found) == written ? found : nil
+    }
+
     /// By a clock that is so far ahead of UTC, to the second: `YYYY-MM-DD HH:MM:SS+HH:MM`.
     package static func text(_ timestamp: Timestamp, secondsAhead: Int) -> String {
         let local = text(timestamp.advanced(byMicroseconds: secondsAhead * 1_000_000))

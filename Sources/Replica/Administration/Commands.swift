@@ -96,7 +96,8 @@ extension ReplicatedLog {
                     guard mayErase else { return .refused }
                 }
                 if ledger.retention.hold(of: id) != nil { return .held }
-                return newest == nil ? .unknownID : nil
+                // Damage of the index is met here, before a record names too few events.
+                return events(of: id, &turn).isEmpty || turn.failure != nil ? .unknownID : nil
             } catch {
                 turn.failure = .index(error.reason)
                 return .refused
@@ -133,7 +134,7 @@ extension ReplicatedLog {
         case .erase(let id, let reason):
             kind = .erase
             let mark = ledger.mark(of: id)
-            body = Self.record(request.record, about: mark)
+            body = Self.record(request.record, about: mark, naming: events(of: id, &turn))
             ControlPayload.erase(
                 Erasure(
                     request: command.request, author: command.author, closedMark: mark,
@@ -146,9 +147,26 @@ extension ReplicatedLog {
         return index
     }
 
+    /// The newest 1,000 events of a unique_id, in ascending order. The record of its erasure names them, and
+    /// so is a receipt: outsiders cannot tell what a mark stands for.
+    private func events(of id: [UInt8], _ turn: inout Turn) -> [Sequence] {
+        var sequences: [Sequence] = []
+        do {
+            try ledger.index.visit(ledger.index.key(id.span, 0..<id.count), withOverlay: true) {
+                sequences.append($0.sequence)
+                return sequences.count < 1_000
+            }
+        } catch {
+            turn.failure = .index(error.reason)
+        }
+        return sequences.reversed()
+    }
+
     /// The administrative record with the mark of a unique_id as its subject: the record itself
     /// stays when the unique_id is erased.
-    private static func record(_ record: [UInt8], about mark: Digest) -> [UInt8] {
+    private static func record(
+        _ record: [UInt8], about mark: Digest, naming events: [Sequence] = []
+    ) -> [UInt8] {
         let bytes = record.span
         guard let view = try? RecordView(decoding: bytes, at: 0, end: record.count) else {
             preconditionFailure("a command's record was not checked")
@@ -156,10 +174,16 @@ extension ReplicatedLog {
         func text(_ range: Range<Int>) -> String {
             String(decoding: record[range], as: UTF8.self)
         }
+        var details = view.notes.map { bytes.copy($0) } ?? []
+        if !events.isEmpty, details.last == UInt8(ascii: "}") {
+            let list = events.map { "\($0)" }.joined(separator: ",")
+            let member = (details.count > 2 ? "," : "") + "\"sequences\":[\(list)]"
+            details.insert(contentsOf: member.utf8, at: details.count - 1)
+        }
         var made: [UInt8] = []
         RecordEncoder.appendAdministration(
             action: text(view.uniqueID), subject: mark.description,
-            details: view.notes.map { bytes.copy($0) } ?? [], application: text(view.application),
+            details: details, application: text(view.application),
             writtenBy: text(view.writtenBy), to: &made)
         return made
     }

@@ -34,6 +34,29 @@ struct DeletedUserSearch {
     }
 }
 
+/// Erasures that come one soon after the other, as when a person's events go.
+struct ErasureBurst {
+    /// In so many pauses the bytes go in any case.
+    private static let longestPauses: UInt64 = 30
+
+    private var newest = LogIndex.zero
+    private var heard = Instant.zero
+    private var since = Instant.zero
+    /// Whether the newest one followed another within the pause.
+    private var isGoingOn = false
+
+    /// Whether more may be about to come behind `erasure`, the newest.
+    mutating func mayGoOn(_ erasure: LogIndex, pause: UInt64, now: Instant) -> Bool {
+        if erasure != newest {
+            isGoingOn = newest > .zero && now.nanoseconds(since: heard) < pause
+            if !isGoingOn { since = now }
+            (newest, heard) = (erasure, now)
+        }
+        return isGoingOn && now.nanoseconds(since: heard) < pause
+            && now.nanoseconds(since: since) < Self.longestPauses * pause
+    }
+}
+
 /// What a leader knows of the compaction that is open, and when it begins the next.
 struct CompactionLead {
     private var userSearch: DeletedUserSearch?
@@ -45,6 +68,7 @@ struct CompactionLead {
     private var waiting: (compaction: LogIndex, since: Instant)?
     /// After a compaction without a majority.
     private var retryAt = Instant.zero
+    private var burst = ErasureBurst()
 
     mutating func note(_ report: CompactionReport?, of member: NodeID) { reports[member] = report }
 
@@ -58,6 +82,8 @@ struct CompactionLead {
         if let open = log.ledger.retention.open {
             judge(open, &log, &turn)
         } else if let newest = log.ledger.retention.newestErasure {
+            let pause = log.settings.erasurePauseNanoseconds
+            guard !burst.mayGoOn(newest, pause: pause, now: turn.now) else { return }
             beginErasure(through: newest, &log, &turn)
         } else if let run = log.ledger.retention.run {
             beginStep(of: run, &log, &turn)

@@ -96,6 +96,7 @@ struct Archive {
             turn.maintenance.append(.removeTables(log.index.adopt(table).map(\.file)))
             mergeIndex(log, &turn)
         case .compaction(let report): compacted(report, &log, &turn)
+        case .tree: preconditionFailure("\(report) is not of the archive")
         case .done: break
         }
     }

@@ -91,7 +91,7 @@ extension Archive {
             case .stateTable(let seal): takeState(seal, bytes, log)
             case .chunkDigests(let name), .chunk(let name, _):
                 takePiece(of: name, item, bytes, log, &turn)
-            case .entry, .entryAt, .manifestPart, .stateTablePart: false
+            case .entry, .entryAt, .manifestPart, .stateTablePart, .tree: false
             }
         if !isRight {
             fetcher.reject(now: turn.now)

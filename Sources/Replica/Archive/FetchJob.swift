@@ -13,6 +13,8 @@ package struct FetchJob: Sendable {
         case damaged(SegmentName)
         /// The state table of this SEAL is.
         case damagedState(LogIndex)
+        /// The files of the tree are not what the log says.
+        case damagedTree
         /// Whoever asked wants a file whole, as before `PeerVersion.v5`, and it fits into no frame: the
         /// answer is that it is not there.
         case tooLong(FetchItem, byteCount: Int)
@@ -34,13 +36,14 @@ package struct FetchJob: Sendable {
     private let committed: LogIndex
     private let version: PeerVersion
     private let partBytes: Int
+    private let log: PublishedLog?
 
     /// `committed`: the last entry of which this node knows it. `version`: what the asker speaks.
-    /// `partBytes`: of a state table.
+    /// `partBytes`: of a state table. `log`: what is told of the tree over all events.
     package init(
         destination: Destination, fetch: Fetch, catalogue: Catalogue, standing: LogStanding,
         committed: LogIndex, speaking version: PeerVersion,
-        partBytes: Int = ReplicaSettings().filePartBytes
+        partBytes: Int = ReplicaSettings().filePartBytes, log: PublishedLog? = nil
     ) {
         self.destination = destination
         self.fetch = fetch
@@ -48,12 +51,15 @@ package struct FetchJob: Sendable {
         place =
             switch fetch.item {
             case .entry(let index, _), .entryAt(let index): catalogue.place(of: index)
-            case .manifest, .stateTable, .chunkDigests, .chunk, .manifestPart, .stateTablePart: nil
+            case .manifest, .stateTable, .chunkDigests, .chunk, .manifestPart, .stateTablePart,
+                .tree:
+                nil
             }
         self.standing = standing
         self.committed = committed
         self.version = version
         self.partBytes = partBytes
+        self.log = log
     }
 
     /// Reads what was asked for and appends the answer's frame to `output`.
@@ -69,6 +75,7 @@ package struct FetchJob: Sendable {
         return switch fetch.item {
         case .chunkDigests(let name), .chunk(let name, _): .damaged(name)
         case .stateTable(let seal), .stateTablePart(let seal, _): .damagedState(seal)
+        case .tree: .damagedTree
         case .manifest, .entry, .entryAt, .manifestPart: nil
         }
     }
@@ -144,6 +151,7 @@ package struct FetchJob: Sendable {
             return encoded(
                 FilePart(
                     digest: segment.stateTable, byteCount: UInt64(byteCount), bytes: bytes))
+        case .tree(let item): return try log?.read(item, source)
         }
     }
 
@@ -198,7 +206,8 @@ extension FetchItem {
     var isEntry: Bool {
         switch self {
         case .entry, .entryAt: true
-        case .manifest, .stateTable, .chunkDigests, .chunk, .manifestPart, .stateTablePart: false
+        case .manifest, .stateTable, .chunkDigests, .chunk, .manifestPart, .stateTablePart, .tree:
+            false
         }
     }
 }

@@ -213,7 +213,7 @@ extension FetchItem {
     fileprivate var segment: SegmentName? {
         switch self {
         case .chunkDigests(let name), .chunk(let name, _): name
-        case .manifest, .stateTable, .entry, .entryAt, .manifestPart, .stateTablePart: nil
+        case .manifest, .stateTable, .entry, .entryAt, .manifestPart, .stateTablePart, .tree: nil
         }
     }
 }

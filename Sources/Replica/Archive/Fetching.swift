@@ -2,13 +2,18 @@ import Consensus
 import PeerWire
 import Records
 import SegmentLog
+import Transparency
 
 // Pieces of files between nodes: answering what peers ask, and asking them.
 
 extension ReplicatedLog {
     /// Has a question for a piece of this node's files answered.
-    func answer(_ fetch: Fetch, to destination: Destination, _ turn: inout Turn) {
+    func answer(
+        _ fetch: Fetch, to destination: Destination, tree: TreeRoot? = nil, _ turn: inout Turn
+    ) {
         var version = PeerVersion.newest
+        var published: PublishedLog?
+        if case .tree(let item) = fetch.item { published = publishedLog(item, tree) }
         if case .peer(let peer) = destination { version = speakers.version(of: peer) }
         turn.fetches.append(
             FetchJob(
@@ -18,7 +23,14 @@ extension ReplicatedLog {
                     leads: consensus.role == .leader && consensus.durableTerm == consensus.term,
                     last: catalogue.lastPosition),
                 committed: consensus.commitIndex, speaking: version,
-                partBytes: settings.filePartBytes))
+                partBytes: settings.filePartBytes, log: published))
+    }
+
+    /// A leader ends the open segment, unless another one is on its way to the archive.
+    mutating func extendArchive(_ turn: inout Turn) {
+        guard serves, !catalogue.tail.contains(where: \.isSealed) else { return }
+        if catalogue.lastHeader?.kind == .seal { propose(.noOperation, &turn) }
+        seal(&turn)
     }
 
     /// A peer, or a backup, asked for what this node could not give.
@@ -26,13 +38,10 @@ extension ReplicatedLog {
         switch finding {
         case .tooLong(let item, let byteCount):
             turn.notices.append(.tooLong("\(item)", byteCount: byteCount))
+        case .damagedTree: break
         case .damagedState(let seal):
             // A node that is far behind cannot do without: the next SEAL writes another one.
-            guard serves, seal == catalogue.archive.lastIndex,
-                !catalogue.tail.contains(where: \.isSealed)
-            else { return }
-            if catalogue.lastHeader?.kind == .seal { propose(.noOperation, &turn) }
-            self.seal(&turn)
+            if seal == catalogue.archive.lastIndex { extendArchive(&turn) }
         case .damaged(let name):
             guard let place = catalogue.archive.place(holding: name.firstIndex),
                 case let segment = catalogue.archive.segments[place],

@@ -1,4 +1,5 @@
 import Consensus
+import Maintenance
 import PeerWire
 import Records
 import SegmentLog
@@ -10,9 +11,11 @@ import SegmentLog
 struct DiskWatch {
     /// How often peers are told.
     static let periodNanoseconds: UInt64 = 1_000_000_000
-    /// Growth is measured over this many samples of a minute at most.
-    static let samples = 60
-    static let sampleNanoseconds: UInt64 = 60_000_000_000
+    /// Growth is measured over this many samples of five minutes at most, and over an hour at least: a burst says
+    /// nothing of a day.
+    static let samples = 72
+    static let sampleNanoseconds: UInt64 = 300_000_000_000
+    static let leastSeconds: UInt64 = 3_600
 
     var own = DiskSpace.unknown
     /// Bytes of the log that were on it when that was measured.
@@ -20,7 +23,7 @@ struct DiskWatch {
     /// What peers said last, and when.
     var peers: [(id: NodeID, disk: DiskSpace, heard: Instant)] = []
     var healthDeadline = Instant.zero
-    /// Bytes of the log, a minute apart.
+    /// Bytes of the log, five minutes apart.
     private var growth: [(time: Instant, byteCount: UInt64)] = []
 
     mutating func note(_ disk: DiskSpace, of peer: NodeID, now: Instant) {
@@ -36,11 +39,11 @@ struct DiskWatch {
         if growth.count > Self.samples { growth.removeFirst() }
     }
 
-    /// Bytes in a day at the rate since the oldest sample.
+    /// Bytes in a day at the rate since the oldest sample; 0 while that is not known.
     func bytesPerDay(_ byteCount: UInt64, now: Instant) -> UInt64 {
         guard let oldest = growth.first, byteCount > oldest.byteCount else { return 0 }
         let seconds = now.nanoseconds(since: oldest.time) / 1_000_000_000
-        guard seconds > 0 else { return 0 }
+        guard seconds >= Self.leastSeconds else { return 0 }
         return UInt64(
             clamping: UInt128(byteCount - oldest.byteCount) * 86_400 / UInt128(seconds))
     }
@@ -76,7 +79,9 @@ extension Replica {
         guard turn.now >= log.disks.healthDeadline else { return }
         log.disks.healthDeadline = turn.now.advanced(byNanoseconds: DiskWatch.periodNanoseconds)
         archive.continueForgetting(&turn)
-        let health = NodeHealth(disk: log.disks.own, clock: turn.wall)
+        let health = NodeHealth(
+            disk: log.disks.own, clock: turn.wall, tree: tree.report?.root,
+            agreed: tree.vouched(log))
         for peer in log.peers {
             turn.send(to: .peer(peer)) { bytes in
                 Frame.append(.nodeHealth, to: &bytes) {

@@ -1,9 +1,11 @@
 import Consensus
 import Ledger
+import Maintenance
 package import PeerWire
 import Reading
 package import Records
 import SegmentLog
+import Transparency
 
 // What gateways are told: the node's status and the directory.
 
@@ -102,7 +104,11 @@ extension Replica {
         status.olderClients = olderClients
         status.clockDifference = clocks.difference(now: now)
         status.elsewhere = elsewhere
+        status.certificateEnd = certificateEnd
         status.logAhead = logAhead(now: now)
+        status.differedFrom = log.settings.differedFrom
+        status.treeSize = tree.report?.root.size ?? 0
+        status.checkpointSize = log.ledger.checkpoint?.size ?? 0
         if let withheld = archive.compacting.withheld,
             withheld.run == status.storage.compaction.run?.index
         {

@@ -2,9 +2,10 @@ import Consensus
 package import PeerWire
 package import Records
 package import SegmentLog
+package import Transparency
 
 /// What a node does in the place of running while it lacks something that its start needs: it asks its
-/// peers, and answers what they ask. `StartTailRepair` and `StartSegmentRepair` are the two.
+/// peers, and answers what they ask. See `StartTailRepair`, `StartSegmentRepair` and `StartLogReplacement`.
 package protocol StartRepair {
     /// When `endTurn` has something to do.
     var deadline: Instant { get }
@@ -27,6 +28,8 @@ package enum RepairNotice: Equatable, Sendable {
     case discarded(from: LogIndex)
     /// Nobody gave a piece of the segment in this file.
     case segmentLacking(String)
+    /// The first event of this log that is not the majority's.
+    case differs(DifferenceSearch.Difference)
     case fetchedWrong(NodeID)
     case peerRefused(NodeID, String)
 }

@@ -71,7 +71,7 @@ package struct StartSegmentRepair<D: Disk>: StartRepair {
     }
 
     /// What is damaged may hold the newest entry about them; then the ones before say whom to ask.
-    private static func members(of recovered: Recovered, _ source: ArchiveSource<D>) -> MemberList {
+    static func members(of recovered: Recovered, _ source: ArchiveSource<D>) -> MemberList {
         (try? MemberList.members(of: recovered, source))
             ?? (try? MemberList.startingMembers(of: recovered, source).list) ?? MemberList()
     }
@@ -128,22 +128,11 @@ package struct StartSegmentRepair<D: Disk>: StartRepair {
             isRefused = isRefused || answer.outcome != .found
             return
         }
-        var tasks: [MaintenanceTask] = []
-        guard wanted.take(item, bytes, hash, &tasks) else {
+        guard try wanted.take(item, bytes, hash, &maintainer, &fetcher, &outcome) else {
             fetcher.reject(now: now)
             return outcome.notices.append(.fetchedWrong(peer))
         }
-        while !tasks.isEmpty {
-            switch try maintainer.perform(tasks.removeFirst()) {
-            case .surveyed(_, let bad):
-                wanted.surveyed(bad: bad, &fetcher)
-                if wanted.isDone { try describe() }
-            case .stored:
-                outcome.fetchedChunkCount += 1
-                wanted.stored(&tasks)
-            default: break
-            }
-        }
+        if wanted.isDone { try describe() }
     }
 
     private mutating func describe() throws(ReadFailure) {
@@ -166,6 +155,28 @@ package struct StartSegmentRepair<D: Disk>: StartRepair {
                 term: recovered.vote.term, leads: false, last: catalogue.lastPosition),
             committed: catalogue.archive.lastIndex, speaking: version)
         outcome.append(to: peer) { job.run(source, into: &$0) }
+    }
+}
+
+extension SegmentFetch {
+    /// Takes an answer, and works on the file at once. False when it is not what the manifest says.
+    mutating func take(
+        _ item: FetchItem, _ bytes: [UInt8], _ hash: SHA256,
+        _ maintainer: inout Maintainer<some Disk>, _ fetcher: inout Fetcher,
+        _ outcome: inout RepairOutcome
+    ) throws(ReadFailure) -> Bool {
+        var tasks: [MaintenanceTask] = []
+        guard take(item, bytes, hash, &tasks) else { return false }
+        while !tasks.isEmpty {
+            switch try maintainer.perform(tasks.removeFirst()) {
+            case .surveyed(_, let bad): surveyed(bad: bad, &fetcher)
+            case .stored:
+                outcome.fetchedChunkCount += 1
+                stored(&tasks)
+            default: break
+            }
+        }
+        return true
     }
 }
 

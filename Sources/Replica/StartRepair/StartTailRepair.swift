@@ -138,7 +138,8 @@ package struct StartTailRepair<D: Disk>: StartRepair {
         case .entry(let index, let checksum):
             header.index == index && header.checksum == checksum
         case .entryAt(let index): header.index == index
-        case .manifest, .stateTable, .chunkDigests, .chunk, .manifestPart, .stateTablePart: false
+        case .manifest, .stateTable, .chunkDigests, .chunk, .manifestPart, .stateTablePart, .tree:
+            false
         }
     }
 
@@ -284,7 +285,8 @@ extension FetchItem {
     var index: LogIndex {
         switch self {
         case .entry(let index, _), .entryAt(let index): index
-        case .manifest, .stateTable, .chunkDigests, .chunk, .manifestPart, .stateTablePart: .zero
+        case .manifest, .stateTable, .chunkDigests, .chunk, .manifestPart, .stateTablePart, .tree:
+            .zero
         }
     }
 }

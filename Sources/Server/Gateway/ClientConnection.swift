@@ -21,6 +21,9 @@ final class ClientConnection {
         case index(SearchRun)
         case bulk(BulkExchange)
         case replay(ReplayExchange)
+        /// What an export has to know before it begins.
+        case period(PeriodAdmission)
+        case proof(ProofExchange)
     }
 
     let socket: StreamSocket
@@ -85,7 +88,9 @@ final class ClientConnection {
         switch exchange {
         case .index(let search): return held + search.heldBytes
         case .bulk(let bulk): return held + bulk.reading.heldBytes
-        case .none, .directory, .thread, .event, .read, .command, .cluster, .replay: return held
+        case .replay(let replay): return held + replay.form.heldBytes
+        case .none, .directory, .thread, .event, .read, .command, .cluster, .period, .proof:
+            return held
         }
     }
 
@@ -93,8 +98,9 @@ final class ClientConnection {
     /// something to write.
     func probeEnd(now: Instant) -> Bool {
         switch exchange {
-        case .index, .bulk: http.probeEnd(now: now.nanoseconds)
-        case .none, .directory, .thread, .event, .read, .command, .cluster, .replay: false
+        case .index, .bulk, .proof: http.probeEnd(now: now.nanoseconds)
+        case .none, .directory, .thread, .event, .read, .command, .cluster, .replay, .period:
+            false
         }
     }
 

@@ -62,6 +62,11 @@ extension GatewayServer {
     }
 
     func admit(_ connection: ClientConnection, isOversized: Bool, now: Instant) {
+        if loops.areSeveral, let version = core.directory?.version, loops.isAhead(of: version),
+            asksDirectory(connection)
+        {
+            return wait(connection, isOversized: isOversized)
+        }
         let (admission, route) = core.admit(
             connection.http.head, body: connection.http.body, isOversized: isOversized,
             in: connection.http.bytes.span, requestID: connection.requestID,
@@ -70,15 +75,24 @@ extension GatewayServer {
             entropy: { RandomBytes.make(count: Entropy.byteCount) })
         connection.access?.credential = core.credentialID
         if core.credentialID != nil { connection.isIdentified = true }
-        let needsDirectory =
-            route.map { $0.needsToken || $0.surface == .compatible } ?? false
-        if !core.knowsDirectory, needsDirectory {
+        if !core.knowsDirectory, route.map(needsDirectory) ?? false {
             wait(connection, isOversized: isOversized)
         } else if case .awaitUse = admission {
             wait(connection, isOversized: isOversized)
         } else {
             carryOut(admission, connection, now: now)
         }
+    }
+
+    private func asksDirectory(_ connection: ClientConnection) -> Bool {
+        let (head, bytes) = (connection.http.head, connection.http.bytes)
+        let match = RouteTable.match(head.method, path: head.path, in: bytes.span)
+        if case .route(let route) = match { return needsDirectory(route) }
+        return false
+    }
+
+    private func needsDirectory(_ route: Route) -> Bool {
+        route.needsToken || route.surface == .compatible
     }
 
     private func wait(_ connection: ClientConnection, isOversized: Bool) {
@@ -152,7 +166,7 @@ extension GatewayServer {
         drive(connection, now: now)
     }
 
-    private func carryOut(_ admission: Admission, _ connection: ClientConnection, now: Instant) {
+    func carryOut(_ admission: Admission, _ connection: ClientConnection, now: Instant) {
         switch admission {
         case .answer(let answer): respond(answer, on: connection, now: now)
         case .append(let event): append(event, connection, now: now)
@@ -167,6 +181,7 @@ extension GatewayServer {
                 read.subject,
                 anywhere: read.after != nil, exchange: connection.exchangeID, now: now)
         case .replay(let replay): beginReplay(replay, connection, now: now)
+        case .period(let period): ask(for: period, connection, now: now)
         case .command(let command):
             begin(.command(command), connection)
             cluster.command(
@@ -185,6 +200,12 @@ extension GatewayServer {
             begin(.cluster, connection)
             cluster.request(action, author: author, exchange: connection.exchangeID, now: now)
         case .fetch(let item, let node):
+            // Anybody may ask a public log, but not hold its connections.
+            if case .tree(.inclusion(let sequence)) = item, connection.isIdentified,
+                awaitsProof(of: sequence, posted: nil, connection, now: now)
+            {
+                return
+            }
             begin(.cluster, connection)
             cluster.fetch(item, from: node, exchange: connection.exchangeID, now: now)
         case .clusterStatus(let showsAddresses, let tellsAccess, let doubts):
@@ -236,252 +257,6 @@ extension GatewayServer {
         cluster.append(
             core.draft, 0..<core.draft.count, expected: event.expected,
             exchange: connection.exchangeID, item: 0, now: now)
-    }
-
-    // MARK: What the cluster says
-
-    /// Hands every delivery to the connection that waits for it.
-    func deliverAll(now: Instant) {
-        guard !cluster.deliveries.isEmpty else { return }
-        // Others may come meanwhile: they get the room of the last ones.
-        var deliveries: [Delivery] = []
-        swap(&deliveries, &spareDeliveries)
-        swap(&deliveries, &cluster.deliveries)
-        for delivery in deliveries { deliver(delivery, now: now) }
-        deliveries.removeAll(keepingCapacity: true)
-        spareDeliveries = deliveries
-    }
-
-    func connection(_ exchange: ExchangeID) -> ClientConnection? {
-        let slot = Int(UInt32(truncatingIfNeeded: exchange.value))
-        guard slot < slots.count, let connection = slots[slot],
-            connection.exchangeID == exchange
-        else { return nil }
-        return connection
-    }
-
-    private func deliver(_ delivery: Delivery, now: Instant) {
-        switch delivery {
-        case .receipt(let exchange, let item, let receipt):
-            count(receipt)
-            guard let connection = connection(exchange) else { return }
-            deliver(receipt, item: item, connection, now: now)
-        case .notAppended(let exchange, let item, let why):
-            metrics.refusedEvents += 1
-            guard let connection = connection(exchange) else { return }
-            deliverFailure(item: item, why, connection, now: now)
-        case .rows(let exchange, let head, let rows):
-            guard let connection = connection(exchange) else { return }
-            deliver(head, rows, connection, now: now)
-        case .slice(let exchange, let slice):
-            if SinkDesk.isOfSink(exchange) {
-                return sinks.desk.take(slice, of: exchange, now: now)
-            }
-            guard let connection = connection(exchange) else { return }
-            deliver(slice, connection, now: now)
-        case .noRows(let exchange):
-            if SinkDesk.isOfSink(exchange) { return sinks.desk.take(nil, of: exchange, now: now) }
-            guard let connection = connection(exchange) else { return }
-            deliverNoRows(connection, now: now)
-        case .unspoken(let exchange):
-            guard let connection = connection(exchange) else { return }
-            deliverUnspoken(connection, now: now)
-        case .command(let exchange, let outcome):
-            guard let connection = connection(exchange),
-                case .command(let command) = connection.exchange
-            else { return }
-            if awaitsMail(outcome, command, connection, now: now) { return }
-            if let admission = command.then, case .done = outcome {
-                carryOut(admission, connection, now: now)
-                return drive(connection, now: now)
-            }
-            respond(
-                core.answer(outcome, command, requestID: connection.requestID), on: connection,
-                now: now)
-            drive(connection, now: now)
-        case .cluster(let exchange, let outcome, let wasSo):
-            guard let connection = connection(exchange), case .cluster = connection.exchange else {
-                return
-            }
-            respond(
-                core.answer(outcome, wasSo: wasSo, requestID: connection.requestID),
-                on: connection, now: now)
-            drive(connection, now: now)
-        case .fetched(let exchange, let fetched):
-            guard let connection = connection(exchange), case .cluster = connection.exchange else {
-                return
-            }
-            respond(
-                core.answer(fetched, requestID: connection.requestID), on: connection, now: now)
-            drive(connection, now: now)
-        }
-    }
-
-    private func count(_ receipt: Receipt) {
-        switch receipt.verdict {
-        case .appended: metrics.appendedEvents += 1
-        case .duplicate, .erased: metrics.duplicateEvents += 1
-        case .conflict, .tokenRefused, .foreign, .unjudged: metrics.refusedEvents += 1
-        }
-    }
-
-    /// `isMailLate`: nil until mail that the event may owe was looked for.
-    func deliver(
-        _ receipt: Receipt, item: Int, _ connection: ClientConnection,
-        isMailLate: Bool? = nil, now: Instant
-    ) {
-        if isMailLate == nil {
-            if case .event(let event) = connection.exchange {
-                metrics.appended(after: now.nanoseconds(since: connection.admittedAt))
-                core.note(receipt, of: event)
-            }
-            if awaitsMail(receipt, item: item, connection, now: now) { return }
-        }
-        switch connection.exchange {
-        case .event(let event):
-            respond(
-                to: receipt, of: event, isMailLate: isMailLate ?? false, on: connection, now: now)
-            drive(connection, now: now)
-        case .bulk(let bulk):
-            guard case .waiting(let uniqueID, let refusalOfNew) = bulk.lines[item] else { return }
-            var line: [UInt8] = []
-            GatewayCore.appendLine(
-                receipt, uniqueID: uniqueID, refusalOfNew: refusalOfNew,
-                isMailLate: isMailLate ?? false, to: &line)
-            if bulk.finish(item, line, isSettled: receipt.verdict != .unjudged) {
-                continueBulk(connection, now: now)
-            }
-        case .none, .directory, .thread, .read, .command, .cluster, .index, .replay:
-            log.write(.error, "a receipt for a request that is no append")
-        }
-    }
-
-    private func respond(
-        to receipt: Receipt, of event: EventAdmission, isMailLate: Bool,
-        on connection: ClientConnection, now: Instant
-    ) {
-        let answer: Answer
-        do throws(Refusal) {
-            answer = try GatewayCore.answer(
-                receipt, event, isMailLate: isMailLate, requestID: connection.requestID)
-        } catch {
-            answer = core.refuse(error, on: .compatible, requestID: connection.requestID)
-        }
-        respond(answer, on: connection, now: now)
-    }
-
-    private func deliverFailure(
-        item: Int, _ why: NotAppended, _ connection: ClientConnection, now: Instant
-    ) {
-        let refusal = Refusal(why)
-        switch connection.exchange {
-        case .event:
-            respond(
-                core.refuse(refusal, on: .compatible, requestID: connection.requestID),
-                on: connection, now: now)
-            drive(connection, now: now)
-        case .bulk(let bulk):
-            var line: [UInt8] = []
-            GatewayCore.appendLine(refusal, to: &line)
-            if bulk.finish(item, line, isSettled: false) { continueBulk(connection, now: now) }
-        case .none, .directory, .thread, .read, .command, .cluster, .index, .replay:
-            log.write(.error, "a failed append for a request that is none")
-        }
-    }
-
-    private func deliver(
-        _ head: RowsHead, _ rows: [UInt8], _ connection: ClientConnection, now: Instant
-    ) {
-        switch connection.exchange {
-        case .read(let read):
-            respond(
-                core.answer(head, rows: rows, read, requestID: connection.requestID),
-                on: connection, now: now)
-            drive(connection, now: now)
-        case .index(let search): continueIndex(search, head, rows, connection, now: now)
-        case .none, .directory, .thread, .event, .command, .cluster, .bulk, .replay:
-            log.write(.error, "rows for a request that is no read")
-        }
-    }
-
-    private func deliver(_ slice: Slice, _ connection: ClientConnection, now: Instant) {
-        switch connection.exchange {
-        case .index(let search): continueIndex(search, slice, connection, now: now)
-        case .replay: continueReplay(slice, connection, now: now)
-        case .none, .directory, .thread, .event, .read, .command, .cluster, .bulk:
-            log.write(.error, "a slice for a request that reads none")
-        }
-    }
-
-    private func deliverNoRows(_ connection: ClientConnection, now: Instant) {
-        switch connection.exchange {
-        case .read(let read):
-            respond(
-                core.refuse(
-                    Refusal(.notReady), on: read.surface, requestID: connection.requestID),
-                on: connection, now: now)
-            drive(connection, now: now)
-        case .index: failIndex(connection, now: now)
-        case .replay: failReplay(connection, now: now)
-        case .none, .directory, .thread, .event, .command, .cluster, .bulk:
-            log.write(.error, "a failed read for a request that is none")
-        }
-    }
-
-    // MARK: Answers of the gateway itself
-
-    private func clusterAnswer(
-        _ showsAddresses: Bool, _ tellsAccess: Bool, _ doubts: [ToldDoubt]
-    ) -> Answer {
-        var body: [UInt8] = []
-        var addresses: [NodeID: String] = [:]
-        for link in links { addresses[link.peer] = link.address }
-        ClusterStatus.append(
-            cluster.nodes, addresses: showsAddresses ? addresses : nil,
-            clusterID: configuration.clusterID,
-            version: configuration.version, mail: core.directory?.mail,
-            access: tellsAccess ? core.directory : nil, doubts: doubts, at: Self.wall, to: &body)
-        return Answer(
-            status: 200, contentType: "application/json; charset=utf-8", body: body,
-            isPackable: true)
-    }
-
-    private func readiness(_ verbose: Bool) -> Answer {
-        var reasons: [String] = []
-        if core.directory == nil { reasons.append("no node has told the directory yet") }
-        let silence = Self.now.nanoseconds(since: core.heardAt)
-        if core.directory != nil, silence > GatewayCore.silenceNanoseconds {
-            reasons.append("no leader was heard for more than 10 seconds")
-        }
-        if cluster.leader == nil { reasons.append("no node leads and takes events") }
-        return health(
-            reasons.isEmpty ? 200 : 503, reasons.isEmpty ? "ready" : "not ready",
-            verbose || !reasons.isEmpty ? reasons : [])
-    }
-
-    private func health(_ status: Int, _ word: String, _ reasons: [String]) -> Answer {
-        let text = ([word] + reasons.map { "- " + $0 }).joined(separator: "\n") + "\n"
-        let headers: [(StaticString, String)] =
-            status == 503 ? [("Retry-After", "\(configuration.settings.retryAfterSeconds)")] : []
-        return Answer(
-            status: status, contentType: "text/plain; charset=utf-8", body: Array(text.utf8),
-            headers: headers)
-    }
-
-    private func metricsAnswer() -> Answer {
-        var body: [UInt8] = []
-        metrics.append(
-            nodes: cluster.nodes, leader: cluster.leader, resent: cluster.resentCount,
-            limited: core.rateRefusals, droppedLines: accessLog?.droppedLines ?? 0,
-            residentBytes: Process.residentBytes,
-            processorNanoseconds: Process.processorNanoseconds, version: configuration.version,
-            to: &body)
-        mail.metrics.append(
-            core.directory?.mail, isDelivering: mail.desk.isDelivering(at: Self.now), to: &body)
-        sinks.metrics.append(core.directory?.sinks ?? [], logEnd: core.logEnd, to: &body)
-        return Answer(
-            status: 200, contentType: "text/plain; version=0.0.4; charset=utf-8", body: body,
-            isPackable: true)
     }
 }
 

@@ -1,52 +1,12 @@
 import Crypto
-package import Gateway
+import Gateway
 import HTTPWire
 import Ledger
 package import Linux
 import PeerWire
-package import Records
+import Records
 
-/// How a gateway is run.
-package struct GatewayConfiguration: Sendable {
-    /// `host:port` of its HTTP.
-    package var listen: String
-    package var clusterID: Identifier
-    package var members: [Member]
-    /// Nodes that are reached at another address from here than the log says.
-    package var addresses: [Member] = []
-    /// What names of nodes mean.
-    package var names = AddressBook()
-    package var settings = GatewaySettings()
-    /// Where the tz database is.
-    package var zones = ZoneDatabase.standardPath
-    package var version: String
-    /// Of its links to the nodes.
-    package var security = PeerSecurity.plain
-    /// HTTPS; nil for plain HTTP.
-    package var web: TLSContext?
-    /// How it hands mail over; nil where it leaves that to others.
-    package var mail: MailDelivery?
-    /// How it reaches the receivers of sinks; nil where it leaves them to others.
-    package var sinks: SinkDelivery?
-    /// Where each answered request leaves a line; nil for nowhere.
-    package var accessLog: AccessLog?
-    /// Connections at once.
-    package private(set) var connectionLimit = GatewayServer.connectionLimit
-
-    /// Leaves a quarter of the process's descriptors to its files, whoever connects.
-    package mutating func share(descriptors: Int) {
-        connectionLimit = min(GatewayServer.connectionLimit, descriptors / 4 * 3)
-    }
-
-    package init(listen: String, clusterID: Identifier, members: [Member], version: String) {
-        self.listen = listen
-        self.clusterID = clusterID
-        self.members = members
-        self.version = version
-    }
-}
-
-/// A running gateway: one event loop that owns all sockets. Made and run on one thread.
+/// A running gateway, or one of its event loops (`GatewayLoops`), which owns its sockets. Made and run on one thread.
 package final class GatewayServer {
     /// What other threads say.
     enum Message: Sendable {
@@ -57,6 +17,9 @@ package final class GatewayServer {
         case stop
         /// For connections to come; those that are there go on.
         case renew(TLSContext)
+        case witnessed(Int, WitnessPost.Outcome)
+        /// A connection that another loop accepted.
+        case accepted(GatewayLoops.HandedSocket)
     }
 
     static let listenToken: UInt64 = 0
@@ -74,13 +37,17 @@ package final class GatewayServer {
     static let silenceNanoseconds: UInt64 = 3_000_000_000
 
     let configuration: GatewayConfiguration
-    let log = ServerLog(source: "gateway")
+    let log: ServerLog
+    let loops: GatewayLoops
+    /// Of this one among them.
+    let place: Int
     /// Watches the links and the clients that have shown a good token.
     let poller: Poller
     /// Watches the listener and all other clients. Each turn serves a few of them, so that identified
     /// clients do not wait for them, however many there are.
     let unidentified: Poller
-    let listener: Listener
+    /// Of the first loop, which accepts for all.
+    let listener: Listener?
     let handshake: Handshake
     let inbox: Mailbox<Message>
     let passwords: PasswordThreads
@@ -89,8 +56,10 @@ package final class GatewayServer {
     var passwordsAtWork = 0
     /// For connections to come; nil for plain HTTP.
     private var web: TLSContext?
+    private var certificateWatch = CertificateWatch()
     var mail: MailPost
     var sinks: SinkPost
+    var witnesses: WitnessPost
     var core: GatewayCore
     var cluster: ClusterClient
     var metrics = GatewayMetrics()
@@ -129,22 +98,28 @@ package final class GatewayServer {
     private(set) var standstill = Standstill()
     /// Told to stop, it ends when neither mail nor events are being handed over, and then at the latest.
     private var stopsBy: Instant?
+    var isStopping: Bool { stopsBy != nil }
     /// The notification of the newest doubt that was logged.
     private var loggedDoubt: UInt64 = 0
     var lastSilenceCheck = Instant.zero
 
     /// Listens; the links to the nodes are opened by the first turn.
-    package init(_ configuration: GatewayConfiguration) throws {
+    package convenience init(_ configuration: GatewayConfiguration) throws {
+        let loops = try GatewayLoops(count: configuration.loopCount)
+        try self.init(configuration, loops, place: 0)
+    }
+
+    init(_ configuration: GatewayConfiguration, _ loops: GatewayLoops, place: Int) throws {
         self.configuration = configuration
+        self.loops = loops
+        self.place = place
+        log = ServerLog(source: place == 0 ? "gateway" : "gateway-\(place + 1)")
         web = configuration.web
         accessLog = configuration.accessLog
         poller = try Poller()
         unidentified = try Poller()
-        listener = try Listener(configuration.listen, by: configuration.names)
-        listener.socket.reserveDescriptors(configuration.connectionLimit)
-        try listener.socket.limitBuffers(
-            received: GatewayLimits.receivedBytes, unsent: GatewayLimits.unsentBytes)
-        let inbox = try Mailbox<Message>()
+        listener = place == 0 ? try Self.listen(configuration) : nil
+        let inbox = loops.places[place].inbox
         self.inbox = inbox
         passwords = try PasswordThreads { inbox.put(.hashed($0)) }
         let name = configuration.clusterID.publicName
@@ -157,6 +132,9 @@ package final class GatewayServer {
         sinks = SinkPost(
             configuration.sinks, gateway: gateway, cluster: name, version: configuration.version
         ) { inbox.put(.delivered($0, $1)) }
+        witnesses = try WitnessPost(
+            place == 0 ? configuration.witnesses : [], version: configuration.version
+        ) { inbox.put(.witnessed($0, $1)) }
         handshake = Handshake(
             role: .gateway, clusterID: configuration.clusterID, node: nil,
             incarnation: Identifier(high: 0, low: 0))
@@ -180,33 +158,43 @@ package final class GatewayServer {
             OutboundLink(peer: $0.id, address: $0.address, security: configuration.security)
         }
         input.reserveCapacity(256 * 1_024)
-        try unidentified.register(
-            listener.socket.descriptor, token: Self.listenToken, interest: .read)
+        if let listener {
+            try unidentified.register(
+                listener.socket.descriptor, token: Self.listenToken, interest: .read)
+            log.write(.info, "listens", [("address", configuration.listen)])
+        }
         try poller.register(unidentified, token: Self.unidentifiedToken)
         try poller.register(
             inbox.wakeup.descriptor, token: Self.inboxToken, interest: .read)
-        log.write(.info, "listens", [("address", configuration.listen)])
     }
 
-    package func localPort() throws -> UInt16 { try listener.socket.localPort() }
+    private static func listen(_ configuration: GatewayConfiguration) throws -> Listener {
+        let listener = try Listener(configuration.listen, by: configuration.names)
+        listener.socket.reserveDescriptors(configuration.connectionLimit)
+        try listener.socket.limitBuffers(
+            received: GatewayLimits.receivedBytes, unsent: GatewayLimits.unsentBytes)
+        return listener
+    }
 
-    /// Something that ends the loop from another thread.
+    package func localPort() throws -> UInt16 { try listener?.socket.localPort() ?? 0 }
+
+    /// Something that ends the gateway from another thread.
     package var stopper: @Sendable () -> Void {
-        let inbox = inbox
-        return { inbox.put(.stop) }
+        let loops = loops
+        return { loops.tell(.stop) }
     }
 
     /// Something that gives connections to come another certificate, from another thread.
     package var renewer: @Sendable (TLSContext) -> Void {
-        let inbox = inbox
-        return { inbox.put(.renew($0)) }
+        let loops = loops
+        return { loops.tell(.renew($0)) }
     }
 
     static var now: Instant { Instant(nanoseconds: Clock.monotonicNanoseconds()) }
     static var wall: Timestamp { Timestamp(microseconds: Clock.wallMicroseconds()) }
 
-    /// Runs turns until it is stopped.
-    package func run() throws {
+    /// Runs this loop's turns until it is stopped.
+    func serve() throws {
         var ready: [Readiness] = []
         while true {
             try poller.wait(timeoutNanoseconds: timeout(), into: &ready)
@@ -250,6 +238,11 @@ package final class GatewayServer {
         }
     }
 
+    /// Those that it presents, and the cluster's authority.
+    var ownCertificates: [TLSCertificate] {
+        (web?.certificates ?? []) + configuration.security.certificates
+    }
+
     private func reportUses(now: Instant) {
         cluster.report(core.takeUses(now: now))
         cluster.report(core.takeSubscriptionUses(at: moment(now)))
@@ -257,8 +250,8 @@ package final class GatewayServer {
 
     /// Writes a line for each doubt about a setting that the directory has and this log has not.
     private func logDoubts() {
-        guard let doubts = core.directory?.doubts, let newest = doubts.last?.notification,
-            newest > loggedDoubt
+        guard place == 0, let doubts = core.directory?.doubts,
+            let newest = doubts.last?.notification, newest > loggedDoubt
         else { return }
         for told in doubts where told.notification > loggedDoubt {
             log.write(
@@ -277,10 +270,9 @@ package final class GatewayServer {
         cluster.report(sinks.desk.leave())
         sendFrames(now: now)
         for case let connection? in slots where connection.http.isIdle {
-            try? connection.socket.shutdownWrite()
+            _ = try? connection.socket.shutdownWrite()
         }
         passwords.stop()
-        accessLog?.stop()
         mail.stop()
         sinks.stop()
     }
@@ -306,15 +298,18 @@ package final class GatewayServer {
             case .hashed(let result): resume(result, now: now)
             case .mailed(let result): note(result)
             case .delivered(let attempt, let outcome): note(attempt, outcome, now: now)
+            case .witnessed(let place, let outcome): take(outcome, ofWitness: place, now: now)
             case .tested(let exchange, let outcome): answer(outcome, to: exchange, now: now)
             case .renew(let context):
                 web = context
-                log.write(.info, "has another certificate", [])
+                if place == 0 { log.write(.info, "has another certificate", []) }
+            case .accepted(let socket): take(socket, now: now)
             case .stop:
                 mail.desk.close()
                 sinks.desk.close()
                 stopsBy =
                     stopsBy ?? now.advanced(byNanoseconds: MailDesk.endingNanoseconds)
+                for case let connection? in slots { advanceProof(connection, now: now) }
             }
         }
     }
@@ -322,15 +317,12 @@ package final class GatewayServer {
     // MARK: Clients
 
     func acceptAll(now: Instant) {
+        guard let listener else { return }
         let end = Self.now.advanced(byNanoseconds: GatewayLimits.turnNanoseconds)
         repeat {
             do {
                 guard let socket = try listener.socket.accept() else { return }
-                if let web {
-                    try take(try socket.accepting(by: web), now: now)
-                } else {
-                    try take(socket, now: now)
-                }
+                try share(socket, now: now)
             } catch {
                 log.write(.warning, "accept failed", [("why", "\(error)")])
                 return listener.pause(unidentified, token: Self.listenToken, now: now)
@@ -338,11 +330,22 @@ package final class GatewayServer {
         } while Self.now < end
     }
 
-    private func take(_ socket: consuming StreamSocket, now: Instant) throws(SystemError) {
+    /// Takes a connection that counts as this loop's.
+    func take(_ socket: consuming StreamSocket, now: Instant) throws {
+        var isTaken = false
+        defer { if !isTaken { loops.closed(in: place) } }
         // When all are owed an answer, this one is closed by being let go of.
-        guard metrics.connections < configuration.connectionLimit || makeRoom(now: now) else {
-            return
+        let limit = max(1, configuration.connectionLimit / loops.places.count)
+        guard metrics.connections < limit || makeRoom(now: now) else { return }
+        if let web {
+            try open(try socket.accepting(by: web), now: now)
+        } else {
+            try open(socket, now: now)
         }
+        isTaken = true
+    }
+
+    private func open(_ socket: consuming StreamSocket, now: Instant) throws(SystemError) {
         let slot = freeSlots.last ?? slots.count
         let token = nextClientToken
         nextClientToken += 1
@@ -451,18 +454,26 @@ package final class GatewayServer {
         freeSlots.append(connection.slot)
         slotOfToken[connection.token] = nil
         metrics.connections -= 1
+        loops.closed(in: place)
     }
 
     private func sweep(now: Instant) {
         nextSweep = now.advanced(byNanoseconds: Self.sweepNanoseconds)
         standstill.beat(now: now, next: nextSweep)
-        listener.resume(unidentified, token: Self.listenToken, now: now)
+        listener?.resume(unidentified, token: Self.listenToken, now: now)
+        if loops.areSeveral { loops.note(counters, of: place) }
         dropSilentLinks(now: now)
+        Supervisor.present.beat(log.source, now: now.nanoseconds)
+        if place == 0 {
+            certificateWatch.look(at: ownCertificates, now: now, wall: Self.wall, log)
+        }
         tellUnknownZones()
+        advanceWitnesses(now: now)
         for case let connection? in slots {
             guard judgeAgain(connection, now: now) else { continue }
             if connection.probeEnd(now: now) { queue(connection) }
             keepAlive(connection, now: now)
+            advanceProof(connection, now: now)
             if connection.isOverdue(now: now) || canGoOn(connection) { waitForTurn(connection) }
         }
         flushQueued(now: now)

@@ -17,7 +17,7 @@ extension GatewayServer {
             beginIndex(search, connection, now: now)
         case .replay(let replay):
             breakOff(connection, refusal, hasBegun: replay.hasBegun, now: now)
-        case .none, .directory, .thread, .event, .read, .command, .cluster, .bulk:
+        case .none, .directory, .thread, .event, .read, .command, .cluster, .bulk, .period, .proof:
             log.write(.error, "an older node for a request that reads no slice")
         }
     }

@@ -154,6 +154,31 @@ extension GatewayServer {
 
     // MARK: Replay
 
+    /// Asks what an export has to know next.
+    func ask(for period: PeriodAdmission, _ connection: ClientConnection, now: Instant) {
+        begin(.period(period), connection)
+        cluster.fetch(
+            .tree(period.question), from: nil, exchange: connection.exchangeID, now: now)
+    }
+
+    func goOn(
+        with period: PeriodAdmission, _ answer: [UInt8], _ connection: ClientConnection,
+        now: Instant
+    ) {
+        var period = period
+        do throws(Refusal) {
+            guard let replay = try period.take(answer) else {
+                return ask(for: period, connection, now: now)
+            }
+            beginReplay(replay, connection, now: now)
+        } catch {
+            respond(
+                core.refuse(error, on: .native, requestID: connection.requestID), on: connection,
+                now: now)
+        }
+        drive(connection, now: now)
+    }
+
     func beginReplay(
         _ admission: ReplayAdmission, _ connection: ClientConnection, now: Instant
     ) {

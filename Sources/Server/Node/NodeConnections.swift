@@ -44,7 +44,7 @@ final class NodeConnections {
     /// By peer.
     private(set) var links: [OutboundLink] = []
     private let listener: Listener?
-    private let security: PeerSecurity
+    let security: PeerSecurity
     private let names: AddressBook
     private let log: ServerLog
     /// By token.

@@ -62,6 +62,12 @@ package enum NodeDirectory {
         _ = consume lock
     }
 
+    /// Whether a founding was cut short: the directory has an identity, and its log no genesis entry.
+    package static func lacksGenesis(_ path: String) throws -> Bool {
+        let disk = try DirectoryDisk(path: path)
+        return (try? LogDirectory.inspect(disk: disk))?.catalogue.isEmpty ?? false
+    }
+
     /// Throws a FaultyTail when peers may have what is damaged, else a NodeFailure.
     static func recover(_ path: String, settings: LogSettings) throws -> Recovered {
         let disk = try DirectoryDisk(path: path)
@@ -86,6 +92,9 @@ package enum NodeDirectory {
     static func openIndex(
         _ path: String, of archive: Manifest, _ log: ServerLog
     ) throws -> IndexTables {
+        let count = Counted.text(archive.segments.count, "archived segment")
+        Supervisor.present.works(on: "opens the index of \(count)")
+        defer { Supervisor.present.works(on: "reads the state of the log") }
         let bytes = RandomBytes.make(count: RevisionKey.byteCount)
         let seed = RevisionKey.Seed(
             high: bytes.span.littleEndian(at: 0), low: bytes.span.littleEndian(at: 8))
@@ -103,7 +112,7 @@ package enum NodeDirectory {
     }
 
     /// How a node comes back whose directory is not good for anything any more.
-    static func comeback(of node: NodeID?) -> String {
+    package static func comeback(of node: NodeID?) -> String {
         let id = node.map { "\($0)" } ?? "ID"
         return "An empty directory joins again, and gets all from the other nodes: `daybook member "
             + "remove \(id)`, `daybook init node --node \(id) --join`, `daybook member add \(id)`, start "

@@ -58,12 +58,9 @@ extension NodeServer: NodeSpeaker {
 
     /// Keeps links to the members of the log, and drops connections that it no longer allows.
     func followMembers(now: Instant) {
-        let version = replica.membersVersion
-        guard
-            version != linkedVersion || replica.serves != linkedServing
-                || replica.rules != linkedRules
-        else { return }
-        (linkedVersion, linkedServing, linkedRules) = (version, replica.serves, replica.rules)
+        let basis = read { LinkBasis(of: $0) }
+        guard basis != linked else { return }
+        linked = basis
         let handshake = handshake
         // What the applied log has said once, it decides about from then on.
         addresses.removeAll { replica.ledger.membership.row($0.id)?.address == $0.address }
@@ -88,5 +85,18 @@ extension NodeServer: NodeSpeaker {
                 [("node", "\(given.id)"), ("address", given.address), ("log", member.address)])
         }
         return given
+    }
+}
+
+/// What decides to whom a node has links, and whom it lets in.
+struct LinkBasis: Equatable {
+    private let membersVersion: UInt64
+    private let serves: Bool
+    private let rules: LogRules
+
+    init(of replica: borrowing Replica) {
+        membersVersion = replica.membersVersion
+        serves = replica.serves
+        rules = replica.rules
     }
 }

@@ -9,6 +9,7 @@ import Reading
 package import Records
 package import Replica
 import SegmentLog
+import Transparency
 
 /// Why a node does not start or does not go on.
 package struct NodeFailure: Error, CustomStringConvertible, Sendable {
@@ -30,6 +31,8 @@ package struct NodeConfiguration: Sendable {
     package var names = AddressBook()
     package var settings = ReplicaSettings()
     package var security = PeerSecurity.plain
+    /// Is told how the node is.
+    package var monitor: NodeMonitor?
 
     package init(directory: String) { self.directory = directory }
 
@@ -49,6 +52,8 @@ package final class NodeServer {
     }
 
     static let mailboxToken: UInt64 = 1
+    /// To the service manager.
+    static let loopName = "node"
 
     let log: ServerLog
     let inbox: Mailbox<Message>
@@ -65,9 +70,7 @@ package final class NodeServer {
     /// As in the configuration, without those that the log has named since.
     var addresses: [Member]
     /// As of when the links are those of the members.
-    var linkedVersion: UInt64?
-    var linkedServing = false
-    var linkedRules: LogRules?
+    var linked: LinkBasis?
     /// Told to stop; until then at most it waits for another node to lead.
     private var stopDeadline: Instant?
     private var wantsReopening = false
@@ -77,6 +80,8 @@ package final class NodeServer {
     private let sources: [DirectoryDisk]
     private var diskDeadline = Instant.zero
     private var measuredAt = Instant.zero
+    private let monitor: NodeMonitor?
+    private var certificateWatch = CertificateWatch()
     /// As long as this server lives: two on one directory are refused.
     private let lock: FileLock
 
@@ -88,21 +93,20 @@ package final class NodeServer {
         let recovered = try NodeDirectory.recover(
             configuration.directory, settings: configuration.settings.log)
         log = ServerLog(source: "node-\(recovered.identity.nodeID)")
-        if let cut = recovered.cut {
-            log.write(
-                .warning, "cut a torn write, which was never acknowledged",
-                [("file", cut.file), ("offset", "\(cut.offset)"), ("found", "\(cut.defect)")])
-        }
-        if recovered.damagedCopies > 0 {
-            log.write(
-                .warning, "wrote damaged copies of persist records anew",
-                [("copies", "\(recovered.damagedCopies)")])
-        }
+        Self.write(recovered, to: log)
+        if try StartLogReplacement.isDue(on: disk) { throw StartShortage.DifferingLog() }
+        monitor = configuration.monitor
         let inbox = try Mailbox<Message>()
         self.inbox = inbox
         introduction = Handshake(
             role: .node, clusterID: recovered.identity.clusterID, node: recovered.identity.nodeID,
             incarnation: recovered.identity.incarnation)
+        if let name = configuration.settings.signer?.key.name,
+            name != recovered.identity.clusterID.logName
+        {
+            throw NodeFailure(
+                "the tlog-key of \(configuration.directory) is that of another log, \(name)")
+        }
         let index = try NodeDirectory.openIndex(
             configuration.directory, of: recovered.catalogue.archive, log)
         sources = [
@@ -172,7 +176,7 @@ package final class NodeServer {
         var wantsTurn = true
         while true {
             let deadline = min(
-                replica.nextDeadline(), connections.deadline, diskDeadline,
+                read { $0.nextDeadline() }, connections.deadline, diskDeadline,
                 stopDeadline ?? Instant(nanoseconds: .max))
             let timeout = wantsTurn ? 0 : deadline.nanoseconds(since: Self.now)
             try connections.poller.wait(timeoutNanoseconds: timeout, into: &ready)
@@ -180,10 +184,19 @@ package final class NodeServer {
             turn.wall = Self.wall
             let now = turn.now
             try measureDisk(now: now)
-            for event in ready { connections.take(event, for: self, now: now) }
-            messages.removeAll(keepingCapacity: true)
-            inbox.take(into: &messages)
-            for message in messages { try take(message, now: now) }
+            var hasMail = !inbox.isEmpty
+            for event in ready {
+                if event.token == Self.mailboxToken {
+                    hasMail = true
+                } else {
+                    connections.take(event, for: self, now: now)
+                }
+            }
+            if hasMail {
+                messages.removeAll(keepingCapacity: true)
+                inbox.take(into: &messages)
+                for message in messages { try take(message, now: now) }
+            }
             followMembers(now: now)
             connections.advance(for: self, now: now)
             replica.endTurn(&turn)
@@ -200,13 +213,21 @@ package final class NodeServer {
         }
     }
 
+    /// What the replica says. A call on a member of a class has the whole value copied first; this one reads it in
+    /// its place.
+    func read<Found>(_ find: (inout Replica) -> Found) -> Found { find(&replica) }
+
     /// How much room there is: once a second, and while there is work much more often.
     private func measureDisk(now: Instant) throws {
         guard now.nanoseconds(since: measuredAt) >= 20_000_000 else { return }
         measuredAt = now
         diskDeadline = now.advanced(byNanoseconds: 1_000_000_000)
-        replica.measured(
-            free: UInt64(try disk.freeByteCount()), total: UInt64(try disk.totalByteCount()), &turn)
+        let room = try disk.room()
+        replica.measured(free: room.free, total: room.total, &turn)
+        replica.certificateEnd = connections.security.certificates.first?.end ?? 0
+        monitor?.note(read { $0.status(now: now) }, now: now)
+        Supervisor.present.beat(Self.loopName, now: now.nanoseconds)
+        certificateWatch.look(at: connections.security.certificates, now: now, wall: turn.wall, log)
     }
 
     /// The room of a removed file comes back when nobody has it open.
@@ -278,90 +299,5 @@ package final class NodeServer {
         connections.flush(for: self, now: now)
         if case .index(let reason) = failure { return reopen(reason) }
         if let failure { throw NodeFailure("the node stops: \(failure)") }
-    }
-
-    private func write(_ event: ReplicaNotice) {
-        switch event {
-        case .standing(let standing):
-            log.write(
-                .info, standing.role.rawValue,
-                [
-                    ("term", "\(standing.term)"),
-                    ("leader", standing.leader.map { "\($0)" } ?? "none"),
-                ])
-        case .serving(let term): log.write(.info, "serves", [("term", "\(term)")])
-        case .followerNeedsInstall(let node):
-            log.write(.warning, "a node needs segments", [("node", "\(node)")])
-        case .needsInstall(let hint):
-            log.write(
-                .warning, "needs segments",
-                [("from", "\(hint.from)"), ("through", "\(hint.base)")])
-        case .handsOver(let node): log.write(.info, "hands over", [("to", "\(node)")])
-        case .transferAbandoned(let node):
-            log.write(.warning, "did not hand over", [("to", "\(node)")])
-        case .truncated(let index):
-            log.write(.warning, "cut uncommitted entries", [("from", "\(index)")])
-        case .archived(let index):
-            log.write(.info, "archived a segment", [("through", "\(index)")])
-        case .fetched(let file, let byteCount, let takeover):
-            var fields = [("file", file), ("bytes", "\(byteCount)")]
-            if let takeover {
-                fields.append(("takeover", "\(takeover.fetchedBytes)/\(takeover.totalBytes)"))
-            }
-            log.write(.info, "fetched from peers", fields)
-        case .damaged(let file):
-            log.write(
-                .warning, "a file of the archive is damaged: asks its peers for it",
-                [("file", file)])
-        case .fetchedWrong(let peer):
-            log.write(.warning, "got something else than was asked for", [("peer", "\(peer)")])
-        case .compacted(let index, let text):
-            log.write(.info, "compacted", [("entry", "\(index)"), ("what", text)])
-        case .compactionFailed(let index, let reason):
-            log.write(
-                .warning, "takes no part in a compaction",
-                [("entry", "\(index)"), ("why", reason)])
-        case .compactionAbandoned(let index):
-            log.write(
-                .warning, "no majority made the same files; the compaction is given up",
-                [("entry", "\(index)")])
-        case .diskLow, .logAhead, .tooLong: warn(event)
-        case .sealed(let index): log.write(.info, "sealed a segment", [("entry", "\(index)")])
-        case .membersChange(let index):
-            let rows = replica.memberRows.map { "\($0.id):\($0.role)" }
-            log.write(
-                .info, "changes the members",
-                [("entry", "\(index)"), ("members", rows.joined(separator: " "))])
-        case .retired(let peer, let reason):
-            log.write(
-                .error, "stands for no election: a leader does not take this node for a member",
-                [("leader", "\(peer)"), ("why", reason)])
-        case .rulesRaised(let rules):
-            log.write(
-                .info, "the log has new rules",
-                [("rules", "\(rules.version.rawValue)"), ("since", "\(rules.since)")])
-        case .peerRefused(let peer, let reason):
-            log.write(.warning, "refused a frame", [("peer", "\(peer)"), ("why", reason)])
-        }
-    }
-
-    /// What is wrong around the node.
-    private func warn(_ event: ReplicaNotice) {
-        switch event {
-        case .diskLow(true, let free):
-            log.write(
-                .warning, "short of disk: events are not taken", [("free_bytes", "\(free)")])
-        case .diskLow(false, let free):
-            log.write(.info, "there is room again", [("free_bytes", "\(free)")])
-        case .logAhead(let microseconds):
-            log.write(
-                .warning, "the log's time is ahead of this node's clock",
-                [("seconds", "\(microseconds / 1_000_000)")])
-        case .tooLong(let what, let byteCount):
-            log.write(
-                .warning, "too long for who asked: upgrade it",
-                [("what", what), ("bytes", "\(byteCount)")])
-        default: break
-        }
     }
 }

@@ -1,3 +1,4 @@
+import Bytes
 import Crypto
 import Ledger
 import Linux
@@ -5,6 +6,7 @@ import PeerWire
 import Records
 import Replica
 import SegmentLog
+import Transparency
 
 /// A node that lacks something to start, before it is a member again: it asks its peers for it and
 /// answers what they ask, and nothing else. Not Sendable: made and run on one thread.
@@ -18,8 +20,10 @@ final class RepairServer {
     private let connections: NodeConnections
     private var repair: any StartRepair
     /// What is damaged, in words.
-    private let what: String
+    let what: String
     private(set) var outcome = RepairOutcome()
+    /// The first event that was not the majority's, once that is known.
+    private(set) var differedFrom: Sequence?
     private let lock: FileLock
 
     /// Listens. `failure`: what the start ended with; throws a NodeFailure that says so when nobody can help.
@@ -48,6 +52,7 @@ final class RepairServer {
         try connections.poller.register(
             inbox.wakeup.descriptor, token: Self.mailboxToken, interest: .read)
         log.write(.warning, "\(what) is damaged: asks its peers for it", shortage.fields)
+        Supervisor.present.report("\(what) is damaged: asks its peers for it")
     }
 
     /// Something that ends the loop from another thread.
@@ -65,6 +70,7 @@ final class RepairServer {
             let timeout = deadline.nanoseconds(since: NodeServer.now)
             try connections.poller.wait(timeoutNanoseconds: timeout, into: &ready)
             let now = NodeServer.now
+            Supervisor.present.beat(NodeServer.loopName, now: now.nanoseconds)
             for event in ready { connections.take(event, for: self, now: now) }
             inbox.take(into: &messages)
             if !messages.isEmpty { return .stopped }
@@ -119,6 +125,15 @@ final class RepairServer {
                         "otherwise",
                         "if all others run: \(NodeDirectory.comeback(of: handshake.node))"
                     ),
+                ])
+        case .differs(let difference):
+            differedFrom = Sequence(difference.leaf)
+            log.write(
+                .error, "the first event that is not the majority's",
+                [
+                    ("sequence", "\(difference.leaf)"),
+                    ("leaf_hash_here", difference.own?.description ?? "unreadable"),
+                    ("leaf_hash", difference.other.description),
                 ])
         case .fetchedWrong(let peer):
             log.write(.warning, "got something else than was asked for", [("peer", "\(peer)")])

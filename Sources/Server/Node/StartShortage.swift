@@ -8,6 +8,11 @@ import SegmentLog
 
 /// What a node lacks to start and peers may have, as the failure of its start tells.
 struct StartShortage {
+    /// Ends the start of a node whose log has to be replaced.
+    struct DifferingLog: Error, CustomStringConvertible {
+        let description = "its events are not those of a majority"
+    }
+
     let identity: DiskIdentity
     /// Whom it asks.
     let members: MemberList
@@ -19,6 +24,7 @@ struct StartShortage {
     /// Whether a start that ended with `failure` lacks something.
     static func causes(_ failure: any Error) -> Bool {
         failure is FaultyTail || failure is ReadFailure || failure is ReplicaFailure
+            || failure is DifferingLog
     }
 
     /// Reads what is left of the log. Throws a NodeFailure when no peer can help.
@@ -60,6 +66,14 @@ struct StartShortage {
     ) throws -> StartShortage? {
         let recovered = try NodeDirectory.recover(
             configuration.directory, settings: configuration.settings.log)
+        if let replacement = try StartLogReplacement(
+            recovered: recovered, disk: disk, settings: configuration.settings,
+            seed: RandomBytes.makeSeed())
+        {
+            return StartShortage(
+                identity: recovered.identity, members: replacement.members, repair: replacement,
+                what: "the log", fields: [("found", "\(failure)")])
+        }
         let repair = StartSegmentRepair(
             after: failure, recovered: recovered, disk: disk, settings: configuration.settings,
             seed: RandomBytes.makeSeed())

@@ -4,6 +4,7 @@ import Reading
 package import Records
 import Replica
 package import SegmentLog
+import Transparency
 
 /// The events of a log, by sequence.
 package struct LogAudit {
@@ -40,6 +41,7 @@ package struct LogAudit {
     package var revocations: [(token: TokenID, sequence: Int)] = []
     /// How often the rules of the log were raised.
     package var upgradeCount = 0
+    private var checkpoint: TreeRoot?
     /// What was taken away by the end of the log.
     package var retention = RetentionModel()
 
@@ -61,6 +63,7 @@ package struct LogAudit {
             try add(entry, leaf: &leaf)
             index = index.next
         }
+        try checkTree()
     }
 
     /// Reads the entries of a log as they were proposed.
@@ -68,6 +71,7 @@ package struct LogAudit {
         var leaf = Leaf(hash: SHA256())
         retention.begin(cluster: cluster)
         for entry in entries { try add(entry, leaf: &leaf) }
+        try checkTree()
     }
 
     private mutating func add(_ entry: Entry, leaf: inout Leaf) throws {
@@ -143,6 +147,16 @@ package struct LogAudit {
         return row
     }
 
+    /// Makes the root of the newest checkpoint anew: a tree that was wrong once stays wrong.
+    private func checkTree() throws {
+        guard let checkpoint else { return }
+        var hash = TreeHash()
+        let leaves = rows.prefix(Int(checkpoint.size)).map(\.leafHash)
+        guard TreeCheck.root(leaves[...], &hash) == checkpoint.hash else {
+            throw Violation("the checkpoint of \(checkpoint.size) events has another root")
+        }
+    }
+
     /// Takes note of what an entry says behind its records, from `offset` on.
     private mutating func follow(_ entry: Entry, from offset: Int) throws {
         let header = entry.header
@@ -169,6 +183,12 @@ package struct LogAudit {
             if header.kind == .upgrade { upgradeCount += 1 }
             retention.apply(
                 try ControlPayload(header.kind, &cursor, bytes), at: header, rows: rows)
+        case .checkpoint:
+            guard
+                case .checkpoint(let size, let root) = try ControlPayload(
+                    .checkpoint, &cursor, bytes), size <= UInt64(rows.count)
+            else { throw Violation("entry \(header.index) is no checkpoint") }
+            checkpoint = TreeRoot(size: size, hash: root)
         case .seal: retention.seal(header)
         case .genesis: retention.begin(try Genesis(entry))
         default: break

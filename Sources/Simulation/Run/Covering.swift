@@ -36,7 +36,7 @@ extension Simulation {
         case .diskLow(let isLow, free: _): statistics.cover(isLow ? .diskLow : .diskRoomAgain)
         case .serving, .followerNeedsInstall, .sealed, .compacted, .fetched, .damaged,
             .peerRefused, .membersChange, .retired, .tooLong,
-            .logAhead:
+            .logAhead, .treeDiffers:
             break
         }
     }

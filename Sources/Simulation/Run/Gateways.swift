@@ -214,7 +214,7 @@ extension Simulation {
         case .noRows(let exchange), .unspoken(let exchange): (exchange, .noRows)
         case .command(let exchange, let outcome): (exchange, .command(outcome))
         case .cluster(let exchange, let outcome, _): (exchange, .cluster(outcome))
-        case .fetched(let exchange, _): (exchange, .noRows)
+        case .fetched(let exchange, _, _): (exchange, .noRows)
         }
     }
 }

@@ -281,6 +281,8 @@ extension Simulation {
                 }
             case .peerRefused(let peer, let reason):
                 throw Violation("node \(node.id) refuses what node \(peer) sent: \(reason)")
+            case .treeDiffers(_, let size):
+                throw Violation("node \(node.id) has another tree over \(size) events")
             case .sealed: statistics.sealCount += 1
             case .damaged: history.hasMetDamage = true
             case .rulesRaised: raisesRules = true

@@ -253,7 +253,7 @@ extension Simulation {
             case .peerRefused(let peer, let reason):
                 throw Violation("node \(node.id) refuses what node \(peer) sent: \(reason)")
             case .lacking: statistics.cover(.tailLacking)
-            case .segmentLacking: break
+            case .segmentLacking, .differs: break
             case .discarded: statistics.cover(.tailDiscarded)
             }
         }

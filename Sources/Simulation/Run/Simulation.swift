@@ -9,6 +9,7 @@ import Reading
 import Records
 import Replica
 import SegmentLog
+import Transparency
 
 /// One run: nodes, gateways, clients and faults on one clock, all of it a function of the seed.
 package final class Simulation {
@@ -130,6 +131,10 @@ package final class Simulation {
         settings.statusNanoseconds = options.statusPeriod
         settings.pageWaitNanoseconds = 300_000_000
         settings.scrubPeriodNanoseconds = options.scrubPeriod
+        settings.treeNanoseconds = 200_000_000
+        settings.checkpointNanoseconds = 1_000_000_000
+        settings.signer = LogSigner(
+            name: "simulation", secret: [UInt8](repeating: 1, count: Ed25519.keyByteCount))
         settings.compactionSegments = options.compactionSegments
         settings.compactionNanoseconds = options.compactionPatience
         settings.compactionReportNanoseconds = options.compactionReport

@@ -4,45 +4,50 @@ import JSON
 import Linux
 import Records
 import SegmentLog
+import TreeFiles
 
 /// `daybook backup DIR`: the cluster's sealed segments, those that DIR has not yet.
 enum BackupCommand {
     static func run(_ arguments: Arguments) throws -> ExitCode {
         let path = arguments.positional[0]
-        let wait = try arguments.number("wait", in: 0...86_400) ?? Patience.standardSeconds
-        let source = BackupSource(client: try HTTPClient(arguments), patienceSeconds: wait)
-        var target = try BackupTarget(path)
-        let sealed = try source.seal()
-        try target.take(from: source, through: sealed)
-        let marker = try target.finish()
-        let copied = target.copied
-        if arguments.isSet("json") {
-            StandardStream.output.write(json(marker, copied))
-        } else {
+        let start = Clock.monotonicNanoseconds()
+        let metrics = arguments.value("metrics").map { BackupMetrics(file: $0, directory: path) }
+        do {
+            let result = try make(path, arguments)
             StandardStream.output.write(
-                "\(path): \(marker.events) of cluster \(marker.clusterID)\n"
-                    + "\(Counted.text(copied.segments, "segment")) copied "
-                    + "(\(ByteText.text(copied.bytes))), "
-                    + "\(Counted.text(copied.kept, "was", "were")) there already, "
-                    + "\(copied.removed) removed\n")
+                arguments.isSet("json") ? result.json : Array(result.text(path).utf8))
+            try metrics?.write(result, nanoseconds: Clock.monotonicNanoseconds() - start)
+            return .done
+        } catch {
+            // The reason of the run counts, not one of the metrics.
+            try? metrics?.write(nil, nanoseconds: Clock.monotonicNanoseconds() - start)
+            throw error
         }
-        return .done
     }
 
-    private static func json(
-        _ marker: BackupMarker, _ copied: BackupTarget.Copied
-    ) -> [UInt8] {
-        var output: [UInt8] = []
-        var object = JSONObjectWriter(to: &output)
-        object.member("cluster_id", "\(marker.clusterID)", to: &output)
-        object.member("next_sequence", marker.nextSequence, to: &output)
-        object.member("last_index", marker.lastIndex, to: &output)
-        object.member("segments_copied", UInt64(copied.segments), to: &output)
-        object.member("bytes_copied", UInt64(copied.bytes), to: &output)
-        object.member("segments_kept", UInt64(copied.kept), to: &output)
-        object.member("segments_removed", UInt64(copied.removed), to: &output)
-        object.close(to: &output)
-        return output + [0x0A]
+    private static func make(_ path: String, _ arguments: Arguments) throws -> BackupRun.Result {
+        let wait = try arguments.number("wait", in: 0...86_400) ?? Patience.standardSeconds
+        let keeping = try arguments.value("keep").map(Keeping.init)
+        let run = BackupRun(
+            source: BackupSource(client: try HTTPClient(arguments), patienceSeconds: wait))
+        let command = arguments.value("pipe")
+        let result =
+            try keeping.map { try run.add(to: path, $0) }
+            ?? run.update(path, verifies: arguments.isSet("verify") || command != nil)
+        if let command { try pipe(result.generation.map { "\(path)/\($0)" } ?? path, to: command) }
+        return result
+    }
+
+    /// Hands the backup to the command as a tar. What that prints stays out of this one's own output.
+    private static func pipe(_ path: String, to command: String) throws {
+        let lock = try DirectoryLock(path)
+        let status = try Process.run(
+            script: "tar -C \"$1\" -cf - . | (\n\(command)\n) >&2", argument: path)
+        _ = consume lock
+        guard status == 0 else {
+            throw CommandFailure(
+                .local, "the backup in \(path) is good, but --pipe ended with \(status)")
+        }
     }
 }
 
@@ -82,9 +87,7 @@ struct BackupTarget {
             names = try disk.list()
             manifest = try Manifest.load(from: disk, hash)
         } catch { throw Self.failure(error, path) }
-        let isBackup =
-            names.contains(BackupMarker.name)
-            || names.allSatisfy { $0 == "lock" || $0.hasSuffix(".fetched") }
+        let isBackup = names.contains(BackupMarker.name) || names.allSatisfy(Self.isOfBackup)
         guard isBackup, !names.contains(FileName.identity) else {
             throw CommandFailure(
                 .local, "\(path) is not empty and holds no backup; give a directory of its own")
@@ -92,6 +95,14 @@ struct BackupTarget {
         do throws(SystemError) {
             lock = try DirectoryLock(path)
         } catch { throw .local(error) }
+    }
+
+    /// Whether a first run that was cut short may have left this file.
+    private static func isOfBackup(_ name: String) -> Bool {
+        name == "lock" || FileName.segment(named: name) != nil
+            || [".fetched", ".verified", ".state", ".new"].contains { name.hasSuffix($0) }
+            || [FileName.manifest(0), FileName.manifest(1)].contains(name)
+            || name.hasPrefix(FileName.treeHead)
     }
 
     /// Copies what is not there yet, from whichever node has it.
@@ -195,20 +206,48 @@ struct BackupTarget {
     }
 
     /// Says through which entry the backup goes, and removes what is no longer part of it.
-    mutating func finish() throws(CommandFailure) -> BackupMarker {
+    ///
+    /// `checkpoint`: for later checks of the events (`TreeCheck`), with the tree over them.
+    mutating func finish(
+        _ checkpoint: (note: [UInt8], key: [UInt8])?
+    ) throws(CommandFailure) -> BackupMarker {
         guard let manifest else { preconditionFailure("a backup without its manifest") }
+        try makeTree(of: manifest)
         let marker = BackupMarker(of: manifest, createdAt: Founding.now)
         do throws(DiskError) {
+            if let checkpoint {
+                try disk.replace(TreeCheck.keyName, with: checkpoint.key)
+                try disk.replace(TreeCheck.checkpointName, with: checkpoint.note)
+            }
             try disk.replace(BackupMarker.name, with: marker.encoded)
             var kept = Set(manifest.segments.map(\.file))
-            kept.formUnion([BackupMarker.name, "lock", FileName.manifest(0), FileName.manifest(1)])
+            kept.formUnion([
+                BackupMarker.name, TreeCheck.checkpointName, TreeCheck.keyName, "lock",
+                FileName.manifest(0),
+                FileName.manifest(1),
+            ])
             if let last = manifest.segments.last { kept.insert(FileName.state(last.lastIndex)) }
-            for name in try disk.list() where !kept.contains(name) {
+            for name in try disk.list()
+            where !kept.contains(name) && !name.hasPrefix(FileName.treeHead) {
                 if FileName.segment(named: name) != nil { copied.removed += 1 }
                 try disk.remove(name)
             }
         } catch { throw Self.failure(error, path) }
         return marker
+    }
+
+    /// Takes what was copied into the tree over all events.
+    private func makeTree(of manifest: Manifest) throws(CommandFailure) {
+        do throws(ReadFailure) {
+            var tree: EventTree
+            do { tree = try EventTree(on: disk, hash) } catch { throw .disk(error) }
+            while try tree.appendNext(of: manifest, on: disk) {}
+            try tree.store(on: disk)
+        } catch .disk(let error) {
+            throw Self.failure(error, path)
+        } catch {
+            throw CommandFailure(.local, "\(path): \(error)")
+        }
     }
 
     private static func failure(_ error: DiskError, _ path: String) -> CommandFailure {

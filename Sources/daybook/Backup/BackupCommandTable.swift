@@ -7,9 +7,21 @@ extension CommandTable {
                 "All that was acknowledged before the command began is in it. DIR is made, or brought "
                 + "up to\ndate: only segments that it has not yet are copied. Takes an administrator's "
                 + "token.",
-            flags: Flag.connection + [Flag.wait, .json],
+            flags: Flag.connection + [
+                Flag.wait,
+                .value(
+                    "keep", "N|Nd",
+                    "make a dated backup in DIR, and keep the newest N, or those of N days"),
+                .toggle("verify", "read all of it afterwards; --keep always does"),
+                .value("pipe", "COMMAND", "then hand the verified backup to it, as a tar"),
+                .value(
+                    "metrics", "FILE", "write when the last good backup was made, for Prometheus"),
+                .json,
+            ],
             examples: [
                 "daybook backup /backup/daybook --token-file admin-token",
+                "daybook backup /backup/nightly --keep 14 \\\n"
+                    + "    --metrics /var/lib/prometheus/node-exporter/daybook.prom",
                 "daybook backup /backup/daybook --to http://gateway:7400 --json",
             ], run: BackupCommand.run),
         Command(
@@ -37,12 +49,22 @@ extension CommandTable {
                     + "--node 2",
             ], run: RestoreCommand.run),
         Command(
-            words: ["verify"], operands: "DIR", operandCount: 1,
-            summary: "say whether a backup or a node's directory is as it was written",
+            words: ["verify"], operands: "PATH", operandCount: 1,
+            summary: "say whether a backup, a node's directory or an event's proof is right",
             details:
-                "Reads the files alone and changes nothing. Ends with 1 when something is damaged.",
-            flags: [.json],
-            examples: ["daybook verify /backup/daybook", "daybook verify /var/lib/daybook/1"],
+                "Reads the files alone and changes nothing. Ends with 1 when something is wrong.\nA proof is "
+                + "what a gateway answers to /tlog/proof?sequence=N. With --key a directory's events are\n"
+                + "held against those that were signed once, and the ones that differ are named.",
+            flags: [
+                .json, .value("key", "KEY", "what /tlog/vkey says"),
+                .value("checkpoint", "FILE", "what was signed; by default that of the backup"),
+                .value("tree", "DIR", "a backup with the tree that was signed; PATH by default"),
+            ],
+            examples: [
+                "daybook verify /backup/daybook", "daybook verify /var/lib/daybook/1",
+                "daybook verify /var/lib/daybook/1 --tree /backup/daybook --key \"$(cat log.vkey)\"",
+                "daybook verify event.tlog-proof --key \"$(cat log.vkey)\"",
+            ],
             run: VerifyCommand.run),
     ]
 }

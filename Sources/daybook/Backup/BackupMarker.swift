@@ -7,7 +7,7 @@ import SegmentLog
 /// The file that says that a directory is a backup, and through which entry. Written last.
 struct BackupMarker: Equatable {
     static let name = "backup"
-    private static let limit = 4_096
+    static let limit = 4_096
 
     let clusterID: Identifier
     /// RFC 3339.

@@ -39,6 +39,18 @@ struct BackupSource {
         return index
     }
 
+    /// The newest signed checkpoint and the log's key; nil where none is signed.
+    func checkpoint() throws -> (note: [UInt8], key: [UInt8])? {
+        do {
+            return (
+                try repeating { try send(HTTPRequest(target: "/tlog/checkpoint")) },
+                try repeating { try send(HTTPRequest(target: "/tlog/vkey")) }
+            )
+        } catch let refusal as Refused where refusal.status == 404 {
+            return nil
+        }
+    }
+
     /// The node to copy from: one that has archived through `index`, the leader last.
     func node(archivedThrough index: UInt64) throws -> Node {
         let start = Clock.monotonicNanoseconds()

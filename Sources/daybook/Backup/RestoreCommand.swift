@@ -46,6 +46,9 @@ enum RestoreCommand {
                     incarnation: Founding.makeIdentifier()),
                 archive: restored.manifest)
         } catch { throw failure(.target(error), backup, data) }
+        if let path = files?.genesis ?? arguments.value("genesis") {
+            try LogKeyFile.copy(beside: path, to: data)
+        }
         progress.clear()
         StandardStream.output.write(
             arguments.isSet("json")
@@ -61,7 +64,9 @@ enum RestoreCommand {
     private static func lostNode(
         _ directory: InspectedDirectory
     ) throws(CommandFailure) -> DiskIdentity? {
-        guard !SmallFile.exists(directory.path + "/" + BackupMarker.name) else { return nil }
+        guard !SmallFile.exists("\(directory.path)/\(directory.prefix)\(BackupMarker.name)") else {
+            return nil
+        }
         let identity: [UInt8]?
         do throws(DiskError) {
             identity = try directory.disk.contents(of: FileName.identity)

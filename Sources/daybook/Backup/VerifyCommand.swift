@@ -4,9 +4,11 @@ import Records
 import SegmentInspection
 import SegmentLog
 
-/// `daybook verify DIR`: whether a backup, or a node's directory, is as it was written.
+/// `daybook verify PATH`: whether a backup, a node's directory or a proof is as it was written.
 enum VerifyCommand {
     static func run(_ arguments: Arguments) throws -> ExitCode {
+        if let code = try ProofCheck.run(arguments.positional[0], arguments) { return code }
+        if let code = try ExportCheck.run(arguments.positional[0], arguments) { return code }
         let directory = try InspectedDirectory(arguments.positional[0])
         let isJSON = arguments.isSet("json")
         let marker = try marker(of: directory)
@@ -20,12 +22,36 @@ enum VerifyCommand {
             damaged.append(report)
             count += 1
         }
+        for report in try TreeCheck.reports(of: directory) {
+            count += 1
+            if !report.damage.isEmpty { damaged.append(report) }
+            if isJSON {
+                StandardStream.output.write(
+                    SegmentVerifyCommand.json(report, prefix: directory.prefix))
+            }
+        }
         if !isJSON {
             StandardStream.output.write(
                 text(
                     directory, marker, damaged, count: count, speed: progress.speed()))
         }
-        return damaged.isEmpty ? .done : .refused
+        guard arguments.value("key") != nil else { return damaged.isEmpty ? .done : .refused }
+        let code = try TreeCheck.run(directory, arguments)
+        return damaged.isEmpty ? code : .refused
+    }
+
+    /// What is wrong with a backup, after every byte of it was read.
+    static func damage(ofBackup path: String) throws -> [FileReport] {
+        let directory = try InspectedDirectory(path)
+        guard let marker = try marker(of: directory) else {
+            throw CommandFailure(.local, "\(path) holds no backup")
+        }
+        var damaged: [FileReport] = []
+        do throws(DiskError) {
+            (_, damaged, _) = try verify(directory, isNode: false, false)
+        } catch { throw directory.failure(error) }
+        if let report = try shortfall(of: directory, marker) { damaged.append(report) }
+        return damaged + (try TreeCheck.reports(of: directory)).filter { !$0.damage.isEmpty }
     }
 
     private enum Marker {

@@ -75,7 +75,7 @@ enum CanCommand {
         for operation in operations where answer.isTrue("may", operation) {
             table.append([answer.text("operation", operation), answer.text("reach", operation)])
         }
-        return Printable.text(title) + "\n" + table.text(width: .max)
+        return Printable.text(title) + "\n" + table.text()
     }
 }
 

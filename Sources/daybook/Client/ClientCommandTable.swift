@@ -1,5 +1,5 @@
 extension CommandTable {
-    static let clientCommands: [Command] = [
+    static let eventCommands: [Command] = [
         Command(
             words: ["append"], operands: "FILE|-", operandCount: 1,
             summary: "post the events of a file: JSON, CSV or a FileMaker export",
@@ -59,7 +59,9 @@ extension CommandTable {
                 .value("attribute", "NAME", "look for it in this alone, as search does"),
                 .value("revisions", "WHICH", "all (default), or the newest of each event"),
                 .value("resource", "NAME", "audit_events_fmp (default), administration or all"),
-                .value("format", "FORM", "csv, ndjson or json; as FILE ends, or csv"),
+                .value(
+                    "format", "FORM", "csv, ndjson, json, or tar with a proof; as FILE ends, or csv"
+                ),
                 .value("out", "FILE", "the new file; -o does, too. Else it is printed"), Flag.wait,
             ],
             examples: [
@@ -67,25 +69,6 @@ extension CommandTable {
                 "daybook export --filter host_name:fms01 --revisions newest -o fms01.csv",
                 "daybook export --resource administration --format json -o administration.json",
             ], run: ExportCommand.run),
-        Command(
-            words: ["status"], summary: "show the cluster's nodes and whether it takes events",
-            details: "Ends with 3 when the cluster takes no events.",
-            flags: Flag.connection + [.json],
-            examples: [
-                "daybook status --token-file admin-token",
-                "daybook status --to http://gateway:7400 --json",
-            ], run: StatusCommand.run),
-        Command(
-            words: ["transfer"], operands: "NODE", operandCount: 1,
-            summary: "make another node the leader",
-            details:
-                "Returns once NODE leads and takes events; meanwhile, for less than an election "
-                + "timeout as\na rule, events wait at the gateway. Takes an administrator's token.",
-            flags: Flag.connection + [.json],
-            examples: [
-                "daybook transfer 2 --token-file admin-token",
-                "daybook transfer 2 --to http://gateway:7400 --json",
-            ], run: TransferCommand.run),
         Command(
             words: ["history"], operands: "UNIQUE_ID", operandCount: 1,
             summary: "show all revisions of one event",
@@ -121,6 +104,31 @@ extension CommandTable {
                 "daybook search error --attribute notes --count",
                 "daybook search --filter not_host_name:fms01 --filter recorded_since:2026-11-24",
             ], run: SearchCommand.run),
+    ]
+
+    static let statusCommands: [Command] = [
+        Command(
+            words: ["status"], summary: "show the cluster's nodes and whether it takes events",
+            details: "Ends with 3 when the cluster takes no events.",
+            flags: Flag.connection + [.json],
+            examples: [
+                "daybook status --token-file admin-token",
+                "daybook status --to http://gateway:7400 --json",
+            ], run: StatusCommand.run),
+        Command(
+            words: ["transfer"], operands: "NODE", operandCount: 1,
+            summary: "make another node the leader",
+            details:
+                "Returns once NODE leads and takes events; meanwhile, for less than an election "
+                + "timeout as\na rule, events wait at the gateway. Takes an administrator's token.",
+            flags: Flag.connection + [.json],
+            examples: [
+                "daybook transfer 2 --token-file admin-token",
+                "daybook transfer 2 --to http://gateway:7400 --json",
+            ], run: TransferCommand.run),
+    ]
+
+    static let tokenCommands: [Command] = [
         Command(
             words: ["token", "create"], summary: "make a token and show its secret once",
             flags: Flag.connection + [

@@ -101,7 +101,7 @@ struct EstimateSum {
     }
 
     var text: String {
-        table.text(width: .max)
+        table.text()
             + "\(Counted.text(rows.count, "sealed segment")): "
             + "\(Counted.text(gone, "event")) would go, "
             + "\(Counted.text(kept, "stays", "stay")), "

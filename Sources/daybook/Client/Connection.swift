@@ -6,8 +6,14 @@ import Linux
 
 extension Flag {
     /// The flags of every command that talks to a gateway.
-    static let connection: [Flag] = [
-        .value("to", "URL", "the gateway; \(Endpoint.standard) by default"),
+    static let connection =
+        gateway + [
+            .value("as", "NAME", "a connection that `login` keeps, in place of these three")
+        ]
+    static let gateway: [Flag] = [
+        .value(
+            "to", "URL,…",
+            "the gateway, or several to try in turn; \(Endpoint.standard) by default"),
         .value("token-file", "FILE", "file with the token; else the variable DAYBOOK_TOKEN"),
         .value("ca", "FILE", "who certifies an https gateway; else those that the system knows"),
     ]
@@ -41,20 +47,57 @@ enum TokenSource {
     }
 }
 
+/// Where a command's requests go, and the token that they have.
+struct Gateways {
+    let endpoints: [Endpoint]
+    let token: String
+    private let authority: String?
+
+    init(_ arguments: Arguments) throws {
+        if let saved = try SavedConnections.chosen(arguments) {
+            endpoints = try Endpoint.list(saved.to)
+            token = saved.token
+            authority = saved.authority
+        } else {
+            endpoints = try Endpoint.list(arguments.value("to") ?? Endpoint.standard)
+            token = try TokenSource.read(arguments)
+            authority = arguments.value("ca")
+        }
+    }
+
+    /// What HTTPS needs; nil where no gateway speaks it.
+    func security() throws -> TLSContext? {
+        guard endpoints.contains(where: \.isSecure) else { return nil }
+        return try TLSContext.client(authority: authority)
+    }
+}
+
 extension HTTPClient {
     /// Largest answer that is held in memory.
     static let answerLimit = 64 * 1_024 * 1_024
 
-    /// The client of a command's gateway.
+    /// The client of a command's gateways.
     convenience init(_ arguments: Arguments) throws {
-        let endpoint = try Endpoint(arguments.value("to") ?? Endpoint.standard)
-        let security =
-            endpoint.isSecure ? try TLSContext.client(authority: arguments.value("ca")) : nil
-        try self.init(endpoint, token: try TokenSource.read(arguments), security: security)
+        let gateways = try Gateways(arguments)
+        try self.init(
+            gateways.endpoints, token: gateways.token, security: try gateways.security())
     }
 
-    /// One exchange without a second attempt; any status but 2xx is a failure.
+    /// One exchange; any status but 2xx is a failure. Gateways that cannot serve are passed over while
+    /// there are others; one alone gets no second attempt.
     func answer(to request: HTTPRequest) throws(CommandFailure) -> [UInt8] {
+        for _ in endpoints.dropFirst() {
+            do throws(CommandFailure) {
+                return try answerOnce(to: request)
+            } catch {
+                guard isWorthAnother else { throw error }
+                drop()
+            }
+        }
+        return try answerOnce(to: request)
+    }
+
+    private func answerOnce(to request: HTTPRequest) throws(CommandFailure) -> [UInt8] {
         var head = HTTPResponseHead()
         var body: [UInt8] = []
         do throws(HTTPFailure) {

@@ -66,8 +66,7 @@ enum DirectoryCall {
             for row in rows { table.append(columns.map { cell($0.member, row, answer) }) }
         }
         if !arguments.isSet("json") {
-            let width = StandardStream.output.terminalColumns ?? .max
-            StandardStream.output.write(table.text(width: width))
+            StandardStream.output.write(table.text())
         }
         return .done
     }

@@ -14,6 +14,26 @@ struct Endpoint: Equatable, Sendable {
         return String(authority[..<end].drop { $0 == "[" }.prefix { $0 != "]" })
     }
 
+    /// Most gateways that a command tries in turn.
+    static let limit = 16
+
+    /// The gateways of `--to`, separated by commas.
+    static func list(_ text: String) throws(UsageError) -> [Endpoint] {
+        let parts = text.split(separator: ",", omittingEmptySubsequences: false)
+        guard parts.count <= limit else {
+            throw UsageError("--to takes at most \(limit) gateways, not \(parts.count)")
+        }
+        var endpoints: [Endpoint] = []
+        for part in parts {
+            let endpoint = try Endpoint(String(part.drop { $0 == " " }))
+            if !endpoints.contains(endpoint) { endpoints.append(endpoint) }
+        }
+        return endpoints
+    }
+
+    /// As `--to` takes it.
+    var url: String { (isSecure ? "https://" : "http://") + authority }
+
     init(_ text: String) throws(UsageError) {
         guard let colon = text.firstRange(of: "://") else {
             throw UsageError("\"\(text)\" is no URL: write http://HOST:PORT")

@@ -7,10 +7,14 @@ enum EventTimes {
     /// The time in the member `name` of a row, which is RFC 3339; `-` when the row has none.
     static func local(_ name: StaticString, _ row: Int, _ answer: JSONAnswer) -> String {
         let text = answer.text(name, row)
-        let bytes = Array(text.utf8)
-        guard let time = try? TimeReading().moment(try WrittenTime(bytes.span, 0..<bytes.count))
-        else { return text }
+        guard let time = moment(text) else { return text }
         return RFC3339.text(time, secondsAhead: Clock.secondsAheadOfUTC(at: time.microseconds))
+    }
+
+    /// The moment that a text of the service names.
+    static func moment(_ text: String) -> Timestamp? {
+        let bytes = Array(text.utf8)
+        return try? TimeReading().moment(try WrittenTime(bytes.span, 0..<bytes.count))
     }
 
     /// When the event of a row started; as it was sent where an older node tells no more.

@@ -7,8 +7,19 @@ enum ExportCommand {
         var query = try ReplayQuery(arguments)
         query.isExport = true
         let path = arguments.value("out")
-        let format = try format(arguments.value("format"), path)
         let wait = try arguments.number("wait", in: 0...86_400) ?? Patience.standardSeconds
+        if arguments.value("format").map({ $0 == "tar" }) ?? path?.hasSuffix(".tar") ?? false {
+            guard let path else { throw UsageError("--out is missing: a tar is no text") }
+            query.format = "tar"
+            var download = ProofDownload(
+                client: try HTTPClient(arguments), target: query.target, path: path,
+                // A period is signed within a minute.
+                patience: Patience(
+                    seconds: max(wait, 90), now: Clock.monotonicNanoseconds()))
+            try download.carryOut()
+            return .done
+        }
+        let format = try format(arguments.value("format"), path)
         let files = try ExportFiles(
             path, format, ofAdministration: query.resource == "administration")
         var run = ReplayRun(
@@ -28,7 +39,7 @@ enum ExportCommand {
             return formats.first { $0.rawValue == end } ?? .csv
         }
         guard let format = EventExport.Format(rawValue: name) else {
-            let names = formats.map(\.rawValue).joined(separator: ", ")
+            let names = (formats.map(\.rawValue) + ["tar"]).joined(separator: ", ")
             throw UsageError("--format is one of \(names), not \"\(name)\"")
         }
         return format

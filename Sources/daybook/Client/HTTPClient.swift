@@ -42,6 +42,9 @@ enum HTTPFailure: Error, Equatable, CustomStringConvertible {
 
 /// A client that waits for its answers: one connection, kept for the next request where it may be.
 ///
+/// It may know several gateways of one cluster. The one that answered last is asked first; when it is gone
+/// or has no cluster behind it, the next one is.
+///
 /// Each wait has an end: `connectNanoseconds` for a connection, `idleNanoseconds` for the next
 /// byte in either direction.
 final class HTTPClient {
@@ -49,39 +52,49 @@ final class HTTPClient {
     static let idleNanoseconds: UInt64 = 30_000_000_000
     static let readBytes = 256 * 1_024
 
-    let endpoint: Endpoint
+    let endpoints: [Endpoint]
     private let token: String?
-    /// Of HTTPS; nil for plain HTTP.
+    /// Of HTTPS; nil where all of them speak plain HTTP.
     private let security: TLSContext?
     private let poller: Poller
     private var ready: [Readiness] = []
     private let names = AddressBook()
-    /// Which of the endpoint's addresses is tried first: the one that answered last.
+    /// Which of the endpoints' addresses is tried first: the one that answered last.
     private var turn = 0
+    /// Whether the present one said that it cannot serve: the next connection goes to another.
+    private var turnsAway = false
+    /// Whether the last exchange ended in a way that another gateway may not share.
+    private(set) var isWorthAnother = false
     private var connection: Connection?
 
     /// A connection and what was read of it.
     private final class Connection {
         let socket: StreamSocket
+        let endpoint: Endpoint
         var reader = HTTPResponseReader()
         /// Whether a response has begun and is not over.
         var isInBody = false
         /// Whether the request was answered before it was sent whole.
         var isCutShort = false
 
-        init(_ socket: consuming StreamSocket) { self.socket = socket }
+        init(_ socket: consuming StreamSocket, to endpoint: Endpoint) {
+            self.socket = socket
+            self.endpoint = endpoint
+        }
     }
 
+    /// `endpoints`: at least one.
     init(
-        _ endpoint: Endpoint, token: String?, security: TLSContext? = nil
+        _ endpoints: [Endpoint], token: String?, security: TLSContext? = nil
     ) throws(SystemError) {
-        self.endpoint = endpoint
+        precondition(!endpoints.isEmpty, "a client without a gateway")
+        self.endpoints = endpoints
         self.token = token
         self.security = security
         poller = try Poller()
     }
 
-    deinit { try? connection?.socket.shutdownWrite() }
+    deinit { _ = try? connection?.socket.shutdownWrite() }
 
     // MARK: Exchanges
 
@@ -90,20 +103,31 @@ final class HTTPClient {
         _ request: HTTPRequest, idleNanoseconds: UInt64 = idleNanoseconds
     ) throws(HTTPFailure) -> HTTPResponseHead {
         if connection?.isInBody == true { drop() }
-        let bytes = request.encoded(authority: endpoint.authority, token: token)
-        let isReused = connection != nil
-        do throws(HTTPFailure) {
-            return try sendOnce(bytes, idleNanoseconds)
-        } catch {
-            drop()
-            // A kept connection may have been closed meanwhile, which says nothing of the service.
-            guard isReused, case .lost = error else { throw error }
-        }
-        do throws(HTTPFailure) {
-            return try sendOnce(bytes, idleNanoseconds)
-        } catch {
-            drop()
-            throw error
+        isWorthAnother = false
+        // A kept connection may have been closed meanwhile, which says nothing of the service.
+        var isReused = connection != nil
+        var others = endpoints.count - 1
+        while true {
+            do throws(HTTPFailure) {
+                let head = try sendOnce(request, idleNanoseconds)
+                // Another gateway may reach the cluster that this one does not.
+                turnsAway = (502...504).contains(head.status)
+                isWorthAnother = turnsAway
+                return head
+            } catch {
+                // Without a connection all of them were tried.
+                let isLost = if case .lost = error { connection != nil } else { false }
+                let isOneOfMany = connection != nil && others > 0
+                drop()
+                if isReused, isLost {
+                    isReused = false
+                } else if isOneOfMany {
+                    others -= 1
+                    turn += 1
+                } else {
+                    throw error
+                }
+            }
         }
     }
 
@@ -120,6 +144,7 @@ final class HTTPClient {
             }
             return isMore
         } catch {
+            isWorthAnother = true
             drop()
             throw error
         }
@@ -139,8 +164,10 @@ final class HTTPClient {
 
     /// Lets go of the connection, with whatever is still to come on it.
     func drop() {
-        try? connection?.socket.shutdownWrite()
+        _ = try? connection?.socket.shutdownWrite()
         connection = nil
+        if turnsAway { turn += 1 }
+        turnsAway = false
     }
 
     /// Waits without doing anything; the connection is given up.
@@ -159,9 +186,10 @@ final class HTTPClient {
     // MARK: Bytes
 
     private func sendOnce(
-        _ bytes: [UInt8], _ idleNanoseconds: UInt64
+        _ request: HTTPRequest, _ idleNanoseconds: UInt64
     ) throws(HTTPFailure) -> HTTPResponseHead {
         let connection = try connected()
+        let bytes = request.encoded(authority: connection.endpoint.authority, token: token)
         var offset = 0
         while true {
             switch try next(connection) {
@@ -247,7 +275,7 @@ final class HTTPClient {
             case .wouldBlock: _ = try wait(connection, .read, idleNanoseconds)
             case .closed:
                 if let failure = connection.socket.tlsFailure {
-                    throw .unreachable("\(endpoint.authority): TLS: \(failure)")
+                    throw .unreachable("\(connection.endpoint.authority): TLS: \(failure)")
                 }
                 do throws(HTTPResponseDefect) {
                     _ = try connection.reader.endOfStream()
@@ -277,19 +305,28 @@ final class HTTPClient {
 
     // MARK: Connecting
 
+    /// One address of one endpoint.
+    private typealias Place = (endpoint: Endpoint, address: SocketAddress)
+
+    /// The connection that is there, or one to the first place in turn that takes it.
     private func connected() throws(HTTPFailure) -> Connection {
         if let connection { return connection }
-        let addresses = try resolved()
-        for _ in addresses.dropFirst() {
-            if let made = try? connected(to: addresses[turn % addresses.count]) { return made }
-            turn += 1
+        let places = try resolved()
+        var reasons: [String] = []
+        for _ in places {
+            do throws(HTTPFailure) {
+                return try connected(to: places[turn % places.count])
+            } catch {
+                if !reasons.contains(error.description) { reasons.append(error.description) }
+                turn += 1
+            }
         }
-        return try connected(to: addresses[turn % addresses.count])
+        throw .unreachable(reasons.joined(separator: "; "))
     }
 
-    private func connected(to address: SocketAddress) throws(HTTPFailure) -> Connection {
+    private func connected(to place: Place) throws(HTTPFailure) -> Connection {
         do throws(SystemError) {
-            let made = try opened(address)
+            let made = try opened(place)
             try poller.register(made.socket.descriptor, token: 0, interest: .write)
             if try becomesWritable() {
                 try made.socket.connectResult()
@@ -297,17 +334,21 @@ final class HTTPClient {
                 return made
             }
         } catch {
-            throw .unreachable("\(endpoint.authority): \(error.text)")
+            throw .unreachable("\(place.endpoint.authority): \(error.text)")
         }
         throw .unreachable(
-            "\(endpoint.authority): no answer in \(Self.connectNanoseconds / 1_000_000_000) s")
+            "\(place.endpoint.authority): no answer in "
+                + "\(Self.connectNanoseconds / 1_000_000_000) s")
     }
 
-    private func opened(_ address: SocketAddress) throws(SystemError) -> Connection {
-        let socket = try StreamSocket.connect(to: address)
-        guard let security else { return Connection(socket) }
+    private func opened(_ place: Place) throws(SystemError) -> Connection {
+        let socket = try StreamSocket.connect(to: place.address)
+        guard place.endpoint.isSecure, let security else {
+            return Connection(socket, to: place.endpoint)
+        }
         do throws(TLSFailure) {
-            return Connection(try socket.connecting(by: security, to: endpoint.host))
+            return Connection(
+                try socket.connecting(by: security, to: place.endpoint.host), to: place.endpoint)
         } catch {
             preconditionFailure("\(error)")
         }
@@ -322,12 +363,20 @@ final class HTTPClient {
         return false
     }
 
-    private func resolved() throws(HTTPFailure) -> [SocketAddress] {
-        do throws(AddressError) {
-            return try names.waitForAddresses(
-                of: endpoint.authority, nanoseconds: Self.connectNanoseconds)
-        } catch {
-            throw .unreachable("\(error)")
+    /// All places in order; those whose name nobody knows are left out, unless there are no others.
+    private func resolved() throws(HTTPFailure) -> [Place] {
+        var places: [Place] = []
+        var failure: AddressError?
+        for endpoint in endpoints {
+            do throws(AddressError) {
+                places += try names.waitForAddresses(
+                    of: endpoint.authority, nanoseconds: Self.connectNanoseconds
+                ).map { (endpoint, $0) }
+            } catch {
+                failure = error
+            }
         }
+        if places.isEmpty, let failure { throw .unreachable("\(failure)") }
+        return places
     }
 }

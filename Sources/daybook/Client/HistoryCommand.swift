@@ -12,8 +12,7 @@ enum HistoryCommand {
         if arguments.isSet("json") {
             StandardStream.output.write(body)
         } else {
-            let width = StandardStream.output.terminalColumns ?? .max
-            StandardStream.output.write(try table(body).text(width: width))
+            StandardStream.output.write(try table(body).text())
         }
         return .done
     }

@@ -64,7 +64,7 @@ enum MemberCommand {
                 answer.isTrue("disk_went_back", member) ? disk + " WENT BACK" : disk,
             ])
         }
-        return table.text(width: .max)
+        return table.text()
             + "members as of entry \(answer.text("entry", answer.document.root))\n"
     }
 }

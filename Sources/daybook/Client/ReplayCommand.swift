@@ -39,6 +39,8 @@ extension OutputFile: RowOutput {
 struct ReplayQuery: Sendable {
     /// Whether it is an export, which ends with a line that says so and shows one moment of the log.
     var isExport = false
+    /// Of an export.
+    var format = "ndjson"
     var revisions: String?
     /// The sequence that comes next; nil from the beginning.
     var from: UInt64?
@@ -87,7 +89,7 @@ struct ReplayQuery: Sendable {
     }
 
     var target: String {
-        var parts = [isExport ? "format=ndjson" : "keep_alive=true"]
+        var parts = [isExport ? "format=\(format)" : "keep_alive=true"]
         if let revisions { parts.append("revisions=\(revisions)") }
         if let from { parts.append("from=\(from)") }
         if let until { parts.append("until=\(until)") }

@@ -94,7 +94,7 @@ enum ReportCommand {
             ])
         }
         let total = answer.text("count", data)
-        return table.text(width: StandardStream.output.terminalColumns ?? .max)
+        return table.text()
             + Counted.text(total, "event") + "\n"
     }
 
@@ -107,7 +107,7 @@ enum ReportCommand {
                 bar(count, of: counts.max() ?? 0),
             ])
         }
-        return table.text(width: StandardStream.output.terminalColumns ?? .max)
+        return table.text()
     }
 
     /// What was recorded over time, whoever did.
@@ -136,7 +136,7 @@ enum ReportCommand {
                     bar(count, of: counts.max() ?? 0),
                 ])
             }
-            return table.text(width: StandardStream.output.terminalColumns ?? .max)
+            return table.text()
         }
     }
 

@@ -39,16 +39,27 @@ extension CommandTable {
                 "daybook hold remove nightly-import-17 --token-file admin-token",
             ], run: HoldCommand.remove),
         Command(
-            words: ["erase"], operands: "UNIQUE_ID", operandCount: 1,
-            summary: "take one event with all its revisions out of the store, for good",
+            words: ["erase"], operands: "[UNIQUE_ID]", operandCount: 1, isLastOptional: true,
+            summary: "take events with all their revisions out of the store, for good",
             details:
-                "It is hidden at once, and its bytes leave the files of all nodes soon after. The "
-                + "unique_id\nis closed: nothing more is recorded for it. Refused under a legal "
-                + "hold.",
-            flags: Flag.connection + [reason, waits, .json],
+                "They are hidden at once, and their bytes leave the files of all nodes soon after. The "
+                + "unique_ids\nare closed: nothing more is recorded for them. Events under a legal "
+                + "hold stay.\nWithout UNIQUE_ID the conditions select events by any of their "
+                + "revisions: first see them\nwith --dry-run, then name their number by --at-most.",
+            flags: Flag.connection + [
+                reason,
+                .value("search", "TERM", "events that have this text, as in a search"),
+                .value("attribute", "NAME", "look for it in this alone, as search does"), .filter,
+                .toggle("dry-run", "list the unique_ids that would be erased, and change nothing"),
+                .value("at-most", "N", "erase nothing if more unique_ids match"),
+                .value(
+                    "receipt", "FILE", "save a signed proof of the erasure, for `daybook verify`"),
+                waits, .json,
+            ],
             examples: [
                 "daybook erase nightly-import-17 --reason 'request 12' --wait",
-                "daybook erase nightly-import-17 --reason gdpr --json",
+                "daybook erase --search ada@example.com --dry-run",
+                "daybook erase --search ada@example.com --at-most 1277 --reason 'request 12'",
             ], run: EraseCommand.run),
     ]
 }

@@ -37,8 +37,7 @@ enum HoldCommand {
             target = "/v1/holds?after=\(id)"
         }
         if !arguments.isSet("json") {
-            let width = StandardStream.output.terminalColumns ?? .max
-            StandardStream.output.write(table.text(width: width))
+            StandardStream.output.write(table.text())
         }
         return .done
     }
@@ -51,34 +50,6 @@ enum HoldCommand {
                 method: "DELETE", target: "/v1/holds/\(PercentEncoding.encode(id))",
                 headers: [RetentionRequest.key]))
         StandardStream.output.write(Printable.text("no longer held: \(id)") + "\n")
-        return .done
-    }
-}
-
-/// `daybook erase`: takes a unique_id with all its revisions out of the store, for good.
-enum EraseCommand {
-    static func run(_ arguments: Arguments) throws -> ExitCode {
-        guard let reason = arguments.value("reason") else {
-            throw UsageError("--reason is missing")
-        }
-        let client = try HTTPClient(arguments)
-        let answer = try JSONAnswer(
-            try client.answer(
-                to: RetentionRequest.post(
-                    "/v1/erasures",
-                    [("unique_id", arguments.positional[0]), ("reason", reason)])))
-        let events = answer.text("events", answer.document.root)
-        var end = "; the bytes are being taken out of the files"
-        if arguments.isSet("wait") {
-            _ = try Settling.wait(client) { $0.hasErased }
-            end = ", and no file of a node that answers has the bytes"
-        }
-        if arguments.isSet("json") {
-            StandardStream.output.write(answer.bytes + [0x0A])
-        } else {
-            StandardStream.output.write(
-                "erased: \(Counted.text(events, "event is", "events are")) hidden\(end)\n")
-        }
         return .done
     }
 }

@@ -43,8 +43,7 @@ enum SearchCommand {
             }
         } while query.isWaiting(for: shown)
         if !arguments.isSet("json") {
-            let width = StandardStream.output.terminalColumns ?? .max
-            StandardStream.output.write(table.text(width: width))
+            StandardStream.output.write(table.text())
         }
         if let after = query.after {
             StandardStream.error.write("there may be more: go on with --after \(after)\n")

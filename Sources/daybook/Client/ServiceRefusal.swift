@@ -17,6 +17,8 @@ struct ServiceRefusal: Equatable, Sendable {
         if (try? document.parse(body.span)) != nil {
             self.init(code: head.status, document, document.root, body)
         } else {
+            // The page of a proxy says no more than its status.
+            let body = body.first == UInt8(ascii: "<") ? [] : body
             self.init(
                 code: head.status, slug: "HTTP \(head.status)",
                 message: String(decoding: body.prefix(200), as: UTF8.self), faults: [])

@@ -44,7 +44,7 @@ enum SinkCommand {
                     (["name", "kind", "state", "behind", "address", "reason"] as [StaticString])
                         .map { answer.text($0, sink) })
             }
-            return table.text(width: StandardStream.output.terminalColumns ?? .max)
+            return table.text()
         }
     }
 
@@ -102,7 +102,7 @@ extension CommandTable {
                 + "directory --sink-secrets\nof gateways. docs/guides/sinks.md has examples. Takes an "
                 + "administrator's token.",
             flags: Flag.connection + [
-                .value("kind", "KIND", "what kind of receiver it is"), .filter,
+                .value("kind", "KIND", "what kind of receiver it is", isRequired: true), .filter,
                 .value("search", "TEXT", "events with this text alone"),
                 .value("from", "SEQUENCE", "begin there; by default with what comes next"),
                 .toggle("batch", "several events in one request of a webhook"),

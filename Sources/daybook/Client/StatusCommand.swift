@@ -17,7 +17,8 @@ enum StatusCommand {
     static func describe(_ body: [UInt8]) throws(CommandFailure) -> (text: String, serves: Bool) {
         let answer = try JSONAnswer(body)
         let root = answer.document.root
-        let serves = answer.isTrue("serves", root)
+        let full = full(answer)
+        let serves = answer.isTrue("serves", root) && full.isEmpty
         var table = Table([
             ("NODE", .right), ("ADDRESS", .left), ("ROLE", .left), ("TERM", .right),
             ("COMMIT", .right), ("APPLIED", .right), ("LAG", .right), ("FREE", .right),
@@ -36,15 +37,17 @@ enum StatusCommand {
         let verdict =
             serves
             ? "takes events: node \(leader) leads in term \(answer.text("term", root))"
-            : "takes no events at the moment: no node leads with a majority behind it"
+            : "takes no events at the moment: "
+                + (full.isEmpty ? "no node leads with a majority behind it" : full)
         let text =
             Printable.text("cluster \(answer.text("cluster_id", root)), ")
             + Printable.text("version \(answer.text("version", root))") + "\n"
             + Printable.text(verdict) + "\n" + compaction(answer) + takeovers(answer)
+            + damage(answer) + trees(answer)
             + mail(answer) + sinks(answer) + AccessLines.text(answer) + doubts(answer)
             + clocks(answer)
-            + moved(answer)
-            + table.text(width: .max)
+            + moved(answer) + certificates(answer)
+            + table.text()
         return (text, serves)
     }
 
@@ -67,6 +70,25 @@ enum StatusCommand {
         return parts.isEmpty ? "" : Printable.text(parts.joined(separator: "; ")) + "\n"
     }
 
+    /// Why there is no room for events; empty where there is.
+    private static func full(_ answer: JSONAnswer) -> String {
+        let nodes = answer.elements("nodes", answer.document.root)
+        let full = nodes.filter { answer.isTrue("disk_low", $0) }.map { answer.text("id", $0) }
+        let leader = answer.text("leader", answer.document.root)
+        guard full.contains(leader) || full.count > nodes.count / 2 else { return "" }
+        return "too little room on the disk of node \(full.joined(separator: ", "))"
+    }
+
+    /// One line for each node with entries that it repairs, or that no peer has.
+    private static func damage(_ answer: JSONAnswer) -> String {
+        let lines = answer.elements("nodes", answer.document.root).compactMap { node -> String? in
+            let entries = answer.text("damaged_entries", node)
+            guard !entries.isEmpty, entries != "-" else { return nil }
+            return "node \(answer.text("id", node)) gets damaged entries from its peers: \(entries)"
+        }
+        return lines.map { Printable.text($0) + "\n" }.joined()
+    }
+
     /// One line for each node that takes over a peer's archive.
     private static func takeovers(_ answer: JSONAnswer) -> String {
         func mebibytes(_ name: StaticString, _ part: Int) -> UInt64 {
@@ -78,6 +100,21 @@ enum StatusCommand {
                     + "\(mebibytes("fetched_bytes", part)) of "
                     + "\(mebibytes("total_bytes", part)) MiB"
             }
+        }
+        return lines.map { Printable.text($0) + "\n" }.joined()
+    }
+
+    /// Events that a tree may lack unsaid: some seconds' worth.
+    private static let treeEvents: UInt64 = 200_000
+
+    /// One line for each node that makes the tree over all events, as after an upgrade.
+    private static func trees(_ answer: JSONAnswer) -> String {
+        let lines = answer.elements("nodes", answer.document.root).compactMap { node -> String? in
+            guard let made = UInt64(answer.text("tree_events", node)),
+                let all = UInt64(answer.text("next_sequence", node)), made + treeEvents < all
+            else { return nil }
+            return "node \(answer.text("id", node)) makes the signed tree: it has \(made) of "
+                + "\(all) events"
         }
         return lines.map { Printable.text($0) + "\n" }.joined()
     }
@@ -117,6 +154,28 @@ enum StatusCommand {
             }
         }
         return lines.map { Printable.text($0) + "\n" }.joined()
+    }
+
+    /// Days that a certificate has left when the status begins to tell of it.
+    private static let certificateDays: Int64 = 30
+
+    /// One line for each certificate that runs out soon.
+    private static func certificates(_ answer: JSONAnswer) -> String {
+        expiring(answer).map { Printable.text("the \($0): daybook tls renew") + "\n" }.joined()
+    }
+
+    /// For each of them, a sentence without its first word.
+    static func expiring(_ answer: JSONAnswer) -> [String] {
+        answer.elements("certificates", answer.document.root).compactMap {
+            certificate -> String? in
+            guard let days = Int64(answer.text("days_left", certificate)), days < certificateDays
+            else { return nil }
+            let file = answer.text("file", certificate)
+            let date = answer.text("expires_at", certificate).prefix(10)
+            return "certificate of \(answer.text("holder", certificate))"
+                + (file == "-" ? "" : " in \(file)")
+                + (days < 0 ? " has run out, on \(date)" : " runs out on \(date)")
+        }
     }
 
     /// One line on mail; none when none is owed and everything was read.

@@ -1,6 +1,11 @@
+import Linux
+
 /// Rows of text in columns, for people.
 struct Table {
     enum Alignment { case left, right }
+
+    /// Characters to which the last column may be shortened so that it stays beside the others.
+    private static let leastLastWidth = 20
 
     private let columns: [(title: String, alignment: Alignment)]
     private var rows: [[String]] = []
@@ -12,28 +17,39 @@ struct Table {
         rows.append(row.map(Printable.text))
     }
 
-    /// The table's lines. The last column is shortened so that none exceeds `width` characters.
-    func text(width: Int) -> String {
-        var widths = columns.map(\.title.count)
-        for row in rows {
-            for (place, cell) in row.enumerated() { widths[place] = max(widths[place], cell.count) }
+    /// The table's lines, none longer than `width` characters. The last column may be shortened; columns that
+    /// have no room follow below, behind the first one again.
+    func text(width: Int = StandardStream.output.terminalColumns ?? .max) -> String {
+        let lines = [columns.map(\.title)] + rows
+        var widths = columns.indices.map { place in lines.map(\.[place].count).max() ?? 0 }
+        if columns.count > 1, widths.reduce(-2, { $0 + $1 + 2 }) > width {
+            widths[0] = min(widths[0], max(width / 2, 1))
         }
-        let last = columns.count - 1
-        let before = widths.dropLast().reduce(0) { $0 + $1 + 2 }
-        widths[last] = max(columns[last].title.count, min(widths[last], width - before))
-        return ([columns.map(\.title)] + rows).map { line($0, widths) + "\n" }.joined()
+        var blocks = [[0]]
+        var room = width - widths[0] - 2
+        for place in columns.indices.dropFirst() {
+            let least = min(widths[place], place == columns.count - 1 ? Self.leastLastWidth : .max)
+            if least > room, place > 1 {
+                blocks.append([0])
+                room = width - widths[0] - 2
+            }
+            blocks[blocks.count - 1].append(place)
+            widths[place] = min(widths[place], max(room, 1))
+            room -= widths[place] + 2
+        }
+        return blocks.map { block in lines.map { line($0, block, widths) }.joined() }
+            .joined(separator: "\n")
     }
 
-    private func line(_ cells: [String], _ widths: [Int]) -> String {
+    private func line(_ cells: [String], _ places: [Int], _ widths: [Int]) -> String {
         var text = ""
-        for (place, cell) in cells.enumerated() {
-            let cell = Self.shorten(cell, to: widths[place])
+        for place in places {
+            let cell = Self.shorten(cells[place], to: widths[place])
             let padding = String(repeating: " ", count: widths[place] - cell.count)
-            text += columns[place].alignment == .left ? cell + padding : padding + cell
-            if place < cells.count - 1 { text += "  " }
+            text += (columns[place].alignment == .left ? cell + padding : padding + cell) + "  "
         }
         while text.last == " " { text.removeLast() }
-        return text
+        return text + "\n"
     }
 
     static func shorten(_ text: String, to width: Int) -> String {

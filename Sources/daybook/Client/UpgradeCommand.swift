@@ -78,6 +78,6 @@ enum UpgradeCommand {
                 ["For rules \(newest) it waits:"] + obstacles.map { "- " + $0 }
             }
         let lines = ["The log has rules \(rules), since entry \(answer.text("since", upgrade))."]
-        return (lines + next).map { Printable.text($0) + "\n" }.joined() + table.text(width: .max)
+        return (lines + next).map { Printable.text($0) + "\n" }.joined() + table.text()
     }
 }

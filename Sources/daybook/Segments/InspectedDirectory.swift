@@ -7,7 +7,7 @@ struct InspectedDirectory {
     /// What was given.
     let path: String
     /// In front of the names of its files, so that they are relative to `path`: `serve` keeps its
-    /// node one level down.
+    /// node one level down, and of dated backups the newest counts.
     let prefix: String
 
     init(_ path: String) throws(CommandFailure) {
@@ -15,10 +15,11 @@ struct InspectedDirectory {
         guard SmallFile.exists(path) else {
             throw CommandFailure(.local, "there is no directory \(path)")
         }
-        for prefix in ["", "node/"] where Self.holdsLog("\(path)/\(prefix)") {
+        for prefix in ["", "node/", "\(Generations.latest)/"]
+        where Self.holdsLog("\(path)/\(prefix)") {
             self.prefix = prefix
             do throws(SystemError) {
-                let directory = prefix.isEmpty ? path : "\(path)/node"
+                let directory = prefix.isEmpty ? path : "\(path)/\(prefix.dropLast())"
                 disk = try DirectoryDisk(path: directory, isReadOnly: true)
             } catch { throw .local(error) }
             return

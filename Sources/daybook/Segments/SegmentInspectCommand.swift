@@ -231,7 +231,7 @@ struct SegmentView {
                 "\(header.firstSequence)", "\(header.recordCount)",
             ])
         }
-        return table.text(width: .max)
+        return table.text()
             + damage.map { "DAMAGED \(SegmentVerifyCommand.text($0))\n" }.joined()
     }
 

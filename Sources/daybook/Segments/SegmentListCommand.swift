@@ -106,7 +106,7 @@ enum SegmentListCommand {
                         row.usage, byteCount: row.byteCount, largest: largest, width: width)
                 ])
         }
-        return table.text(width: .max) + "\n" + (try totals(listing, directory)) + picture.legend
+        return table.text() + "\n" + (try totals(listing, directory)) + picture.legend
             + "\n"
     }
 

@@ -1,38 +1,40 @@
 import Gateway
-import Server
 
 /// Flags of a gateway about who asks, how often, and what is kept of it.
 enum AbuseFlags {
     static let all: [Flag] = [
         .value(
             "requests-per-second-per-address", "N|off",
-            "beyond it 429; of IPv6 a /64 counts as one; 2000 by default"),
+            "requests that an address may make, of IPv6 a /64; beyond it 429", standard: "2000"),
         .value(
             "requests-per-second-per-token", "N|off",
-            "the same by token or session; 5000 by default"),
+            "requests that a token or session may make", standard: "5000"),
         .repeated(
             "trusted-proxy", "ADDRESS[/BITS]",
             "a proxy whose X-Forwarded-For is believed; any number of times"),
         .repeated(
             "allowed-origin", "ORIGIN",
             "whose pages may read answers, as https://orders.example.com; any number of times"),
+        .toggle(
+            "tlog-public",
+            "no token for /tlog/, which tells everybody when each event was recorded"),
         .value(
             "access-log", "FILE|-",
             "a line of JSON for each request, - on standard output; SIGHUP opens it anew"),
     ]
 
     static func read(
-        _ arguments: Arguments, into configuration: inout GatewayConfiguration
+        _ arguments: Arguments, into settings: inout GatewaySettings
     ) throws {
         let addresses = "requests-per-second-per-address"
         let tokens = "requests-per-second-per-token"
         if arguments.value(addresses) != nil {
-            configuration.settings.requestsPerSecondPerAddress = try rate(arguments, addresses)
+            settings.requestsPerSecondPerAddress = try rate(arguments, addresses)
         }
         if arguments.value(tokens) != nil {
-            configuration.settings.requestsPerSecondPerToken = try rate(arguments, tokens)
+            settings.requestsPerSecondPerToken = try rate(arguments, tokens)
         }
-        configuration.settings.trustedProxies = try arguments.all("trusted-proxy").map {
+        settings.trustedProxies = try arguments.all("trusted-proxy").map {
             text throws(UsageError) in
             guard let block = AddressBlock(text) else {
                 throw UsageError(
@@ -41,8 +43,8 @@ enum AbuseFlags {
             }
             return block
         }
-        configuration.settings.allowedOrigins = try arguments.all("allowed-origin").map(origin)
-        configuration.accessLog = try arguments.value("access-log").map { try AccessLog($0) }
+        settings.allowedOrigins = try arguments.all("allowed-origin").map(origin)
+        settings.publishesTree = arguments.isSet("tlog-public")
     }
 
     /// As a browser writes it: scheme, host and a port that is not the scheme's own.

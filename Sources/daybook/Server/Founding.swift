@@ -29,6 +29,7 @@ enum Founding {
     ) throws -> Entry {
         let (entry, token) = makeCluster(members, now: now)
         try SmallFile.writeDurably(tokenPath, Array((token + "\n").utf8), mode: 0o600)
+        try LogKeyFile.write(for: try Genesis(entry), beside: genesisPath)
         try SmallFile.writeDurably(genesisPath, entry.bytes, mode: 0o600)
         return entry
     }

@@ -5,19 +5,22 @@ import Server
 /// How a gateway is told to hand mail over.
 enum MailFlags {
     static let all: [Flag] = [
-        .value(
-            "mandrill-key-file", "FILE",
+        .credential(
+            "mandrill-key-file",
             "hand mail over with the Mandrill key in FILE's first line; without it others do"),
         .value(
             "mandrill-endpoint", "URL",
-            "where; \(MailDelivery.standardEndpoint) by default"),
+            "Mandrill's address", standard: MailDelivery.standardEndpoint),
         .value(
-            "mandrill-ca", "FILE", "the authority that certifies it; the system's by default"),
+            "mandrill-ca", "FILE",
+            "the authority that certifies Mandrill's address; the system's by default"),
         .value(
             "smtp-server", "URL",
             "hand mail over to this server instead: smtps://HOST, or smtp://HOST with STARTTLS"),
-        .value("smtp-login-file", "FILE", "user and password for it, a line each"),
-        .value("smtp-ca", "FILE", "the authority that certifies it; the system's by default"),
+        .credential("smtp-login-file", "user and password for the SMTP server, a line each"),
+        .value(
+            "smtp-ca", "FILE",
+            "the authority that certifies the SMTP server; the system's by default"),
         .toggle(
             "insecure-plain-mail",
             "hand mail over to other hosts without TLS, for all to read: key, addresses, texts"),

@@ -63,6 +63,7 @@ enum ServerCommands {
         try NodeDirectory.found(
             directory, genesis: entry, node: NodeID(number),
             incarnation: Founding.makeIdentifier(), joining: isJoining)
+        try LogKeyFile.copy(beside: try required(arguments, "genesis"), to: directory)
         StandardStream.output.write(
             "node \(number) of cluster \(genesis.clusterID): \(directory)\n"
                 + (isJoining
@@ -78,23 +79,40 @@ enum ServerCommands {
         configuration.addresses = try arguments.value("nodes").map(Founding.members) ?? []
         configuration.settings = try replicaSettings(arguments)
         configuration.security = try TLSFlags.security(arguments)
+        let web = try TLSFlags.monitorFiles(arguments)
+        try FirstStart.prepare(configuration.directory, arguments)
+        configuration.settings.signer = try LogKeyFile.read(for: configuration.directory)
         _ = try Process.raiseDescriptorLimit()
         let signals = try Signals.Watch()
+        renew(configuration.security, signals)
+        if let address = arguments.value("http-listen") {
+            let monitor = try NodeMonitor(
+                listen: address, web: try web.map(TLSContext.web), of: configuration,
+                version: Version.text)
+            renew(web, signals, monitor.renew)
+            configuration.monitor = monitor
+        }
         try NodeServer.run(configuration) { try signals.stop($0) }
     }
 
-    private static func replicaSettings(_ arguments: Arguments) throws -> ReplicaSettings {
+    static func replicaSettings(_ arguments: Arguments) throws -> ReplicaSettings {
         var settings = ReplicaSettings()
         let timeout = try milliseconds(arguments, "election-timeout-ms", default: 500)
         settings.consensus.electionTimeoutNanoseconds = timeout
         settings.consensus.heartbeatNanoseconds = timeout / 5
         settings.statusNanoseconds = min(timeout / 5, settings.statusNanoseconds)
         settings.compactionSchedule = try schedule(arguments)
+        settings.erasurePauseNanoseconds = 1_000_000_000
         if let bytes = try arguments.number("segment-bytes", in: 65_536...1 << 30) {
             settings.segmentBytes = Int(bytes)
         }
         if let seconds = try arguments.number("scrub-period-s", in: 1...31_536_000) {
             settings.scrubPeriodNanoseconds = seconds * 1_000_000_000
+        }
+        if let seconds = try arguments.number("checkpoint-every-s", in: 1...86_400) {
+            settings.checkpointNanoseconds = seconds * 1_000_000_000
+            settings.treeNanoseconds = min(
+                settings.treeNanoseconds, settings.checkpointNanoseconds / 4)
         }
         if let rate = try arguments.number("fetch-mib-per-s", in: 1...10_000) {
             settings.fetchBytesPerSecond = rate * 1_024 * 1_024
@@ -145,11 +163,31 @@ enum ServerCommands {
             try configuration.security.check(member.address)
         }
         configuration.share(descriptors: try Process.raiseDescriptorLimit())
+        configuration.loopCount =
+            try arguments.number("loops", in: 1...64).map { Int($0) }
+            ?? min(max(1, Process.coreCount / 2), 8)
         let server = try GatewayServer(configuration)
         try signals.stop(server.stopper)
         renew(try webFiles(arguments), signals, server.renewer)
+        renew(configuration.security, signals)
         if let log = configuration.accessLog { signals.onHangUp { log.reopen() } }
+        Supervisor.present.ready("listens on \(configuration.listen)")
         try server.run()
+    }
+
+    /// Reads the certificates inside the cluster anew at SIGHUP, for connections to come.
+    private static func renew(_ security: PeerSecurity, _ signals: Signals.Watch) {
+        guard case .mutual(let certificates) = security else { return }
+        signals.onHangUp {
+            do throws(TLSFailure) {
+                try certificates.renew()
+                _ = StandardStream.error.offer(
+                    "daybook: has read its certificate inside the cluster anew\n")
+            } catch {
+                _ = StandardStream.error.offer(
+                    "daybook: keeps its certificate inside the cluster: \(error)\n")
+            }
+        }
     }
 
     /// Reads the certificate of HTTPS anew at SIGHUP; one that cannot be read changes nothing.
@@ -167,7 +205,7 @@ enum ServerCommands {
         }
     }
 
-    private static func listenAddress(_ arguments: Arguments) -> String {
+    static func listenAddress(_ arguments: Arguments) -> String {
         arguments.value("listen") ?? "127.0.0.1:7400"
     }
 
@@ -199,13 +237,21 @@ enum ServerCommands {
         configuration.web = try webFiles(arguments).map { files throws(TLSFailure) in
             try .web(files)
         }
-        configuration.settings.requestDeadlineNanoseconds = try milliseconds(
-            arguments, "request-deadline-ms", default: 5_000)
+        configuration.settings = try gatewaySettings(arguments)
         configuration.mail = try MailFlags.delivery(arguments)
         configuration.sinks = try SinkFlags.delivery(arguments)
-        configuration.settings.clientRegistrationURL = arguments.value("client-registration-url")
-        configuration.settings.consoleApplication = arguments.value("console-application")
-        configuration.settings.consoleURL = try arguments.value("console-url").map {
+        configuration.witnesses = try WitnessFlags.witnesses(arguments)
+        configuration.accessLog = try arguments.value("access-log").map { try AccessLog($0) }
+        return configuration
+    }
+
+    static func gatewaySettings(_ arguments: Arguments) throws -> GatewaySettings {
+        var settings = GatewaySettings()
+        settings.requestDeadlineNanoseconds = try milliseconds(
+            arguments, "request-deadline-ms", default: 5_000)
+        settings.clientRegistrationURL = arguments.value("client-registration-url")
+        settings.consoleApplication = arguments.value("console-application")
+        settings.consoleURL = try arguments.value("console-url").map {
             text throws(UsageError) in
             guard (try? ServiceAddress(text)) != nil else {
                 throw UsageError(
@@ -213,8 +259,8 @@ enum ServerCommands {
             }
             return text.hasSuffix("/") ? text : text + "/"
         }
-        try AbuseFlags.read(arguments, into: &configuration)
-        return configuration
+        try AbuseFlags.read(arguments, into: &settings)
+        return settings
     }
 
     // MARK: serve
@@ -237,6 +283,7 @@ enum ServerCommands {
         if !SmallFile.exists(data + "/identity") {
             try NodeDirectory.found(
                 data, genesis: entry, node: NodeID(1), incarnation: Founding.makeIdentifier())
+            try LogKeyFile.copy(beside: genesisPath, to: data)
         }
         var gatewayConfiguration = try gatewayConfiguration(
             arguments, clusterID: genesis.clusterID, members: genesis.members)
@@ -244,11 +291,13 @@ enum ServerCommands {
         var nodeConfiguration = NodeConfiguration(directory: data)
         nodeConfiguration.inProcess = true
         nodeConfiguration.settings = try replicaSettings(arguments)
+        nodeConfiguration.settings.signer = try LogKeyFile.read(for: data)
         let files = try webFiles(arguments)
         try EmbeddedServer.run(nodeConfiguration, gatewayConfiguration) { port, stopper, renewer in
             try signals.stop(stopper)
             renew(files, signals, renewer)
             if let log = gatewayConfiguration.accessLog { signals.onHangUp { log.reopen() } }
+            Supervisor.present.ready("listens on \(listenAddress(arguments))")
             StandardStream.error.write(
                 "daybook serves \(files == nil ? "http" : "https")://127.0.0.1:\(port), "
                     + "with a console at /console/; administrator's token: \(tokenPath)\n")

@@ -36,8 +36,11 @@ enum Signals {
                     try? poller.wait(timeoutNanoseconds: nil, into: &ready)
                     guard !ready.isEmpty, let signal = try? watch.next() else { continue }
                     if signal == .hangUp {
-                        for action in hangUp.withLock({ $0 }) { action() }
+                        Supervisor.present.reload {
+                            for action in hangUp.withLock({ $0 }) { action() }
+                        }
                     } else {
+                        Supervisor.present.stopping()
                         hasCome.withLock { $0 = true }
                         return current.withLock { $0 }?() ?? ()
                     }

@@ -29,17 +29,22 @@ enum TLSCommand {
         let (file, name) = try holder(arguments)
         let files = paths(directory, file)
         try refuseExisting(files)
-        let authority = paths(directory, "ca")
         let days = try arguments.number("days", in: 1...3_650) ?? standardDays
         let made = try CertificateAuthority.issue(
-            by: CertifiedKey(
-                certificate: try SmallFile.read(authority.certificate, limit: limit),
-                key: try SmallFile.read(authority.key, limit: limit)),
-            name: name, hosts: arguments.all("host"), seconds: Int(days) * 86_400)
+            by: authority(in: directory), name: name, hosts: arguments.all("host"),
+            seconds: Int(days) * 86_400)
         try write(made, files)
         StandardStream.output.write(
             "\(name): \(files.certificate) and \(files.key), valid for \(days) days\n")
         return .done
+    }
+
+    /// That of `make-ca` or `daybook setup`.
+    static func authority(in directory: String) throws -> CertifiedKey {
+        let files = paths(directory, "ca")
+        return CertifiedKey(
+            certificate: try SmallFile.read(files.certificate, limit: limit),
+            key: try SmallFile.read(files.key, limit: limit))
     }
 
     /// The name of the files, and that in the certificate.
@@ -71,7 +76,7 @@ enum TLSCommand {
         }
     }
 
-    private static func paths(
+    static func paths(
         _ directory: String, _ name: String
     ) -> (certificate: String, key: String) {
         ("\(directory)/\(name).pem", "\(directory)/\(name).key")
@@ -84,7 +89,7 @@ enum TLSCommand {
     }
 
     /// The key first: a certificate without it is of no use.
-    private static func write(
+    static func write(
         _ made: CertifiedKey, _ files: (certificate: String, key: String)
     ) throws {
         try SmallFile.writeDurably(files.key, made.key, mode: 0o600)
@@ -119,7 +124,8 @@ extension CommandTable {
                 "daybook tls issue --dir tls --gateway front",
                 "daybook tls issue --dir tls --web --host audit.example.com --host 10.0.0.5",
             ], run: TLSCommand.issue),
+        renewalCommand,
     ]
 
-    private static let directory = Flag.value("dir", "DIR", "where the files are; . by default")
+    static let directory = Flag.value("dir", "DIR", "where the files are; . by default")
 }

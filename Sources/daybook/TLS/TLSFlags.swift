@@ -5,7 +5,7 @@ import Server
 enum TLSFlags {
     static let peers: [Flag] = [
         .value("peer-certificate", "FILE", "this process's certificate inside the cluster"),
-        .value("peer-key", "FILE", "its key"),
+        .credential("peer-key", "the key of --peer-certificate"),
         .value("peer-ca", "FILE", "the cluster's authority; others' certificates are refused"),
         .toggle(
             "insecure-plain-tcp",
@@ -15,11 +15,28 @@ enum TLSFlags {
     static let web: [Flag] = [
         .value(
             "tls-certificate", "FILE", "serve HTTPS with this certificate; SIGHUP reads it anew"),
-        .value("tls-key", "FILE", "its key"),
+        .credential("tls-key", "the key of --tls-certificate"),
         .toggle(
             "insecure-plain-http",
             "serve other hosts without TLS, for all to read: tokens, passwords, events"),
     ]
+    static let monitor: [Flag] = [
+        .value("http-listen", "ADDRESS", "serve this node's /health and /metrics there"),
+        .value("http-certificate", "FILE", "serve them by HTTPS, which other hosts need"),
+        .credential("http-key", "the key of --http-certificate"),
+    ]
+
+    /// The files of HTTPS for a node's `--http-listen`; nil for plain HTTP, which is for this host alone.
+    static func monitorFiles(_ arguments: Arguments) throws -> TLSFiles? {
+        guard let listen = arguments.value("http-listen") else { return nil }
+        let files = try files("http", arguments)
+        guard files != nil || SocketAddress.isLoopback(listen) else {
+            throw UsageError(
+                "--http-listen \(listen) can be reached by other hosts: give --http-certificate and "
+                    + "--http-key (`daybook tls issue --web` makes them), or listen on 127.0.0.1")
+        }
+        return files
+    }
 
     /// How connections inside the cluster are protected.
     static func security(_ arguments: Arguments) throws -> PeerSecurity {
@@ -35,22 +52,30 @@ enum TLSFlags {
             throw UsageError("--insecure-plain-tcp contradicts --peer-certificate")
         }
         return .mutual(
-            try .mutual(TLSFiles(certificate: certificate, key: key, authority: authority)))
+            try PeerCertificates(
+                TLSFiles(certificate: certificate, key: key, authority: authority)))
     }
 
     /// The files of HTTPS; nil for plain HTTP, which other hosts are served only when it is asked for.
     static func webFiles(_ arguments: Arguments, listen: String) throws -> TLSFiles? {
-        switch (arguments.value("tls-certificate"), arguments.value("tls-key")) {
-        case (let certificate?, let key?): return TLSFiles(certificate: certificate, key: key)
-        case (nil, nil):
-            guard SocketAddress.isLoopback(listen) || arguments.isSet("insecure-plain-http") else {
-                throw UsageError(
-                    "\(listen) can be reached by other hosts, which would send tokens in the clear. "
-                        + "Give --tls-certificate and --tls-key (`daybook tls issue` makes them), or "
-                        + "listen on 127.0.0.1 behind a TLS proxy, or say --insecure-plain-http")
-            }
-            return nil
-        default: throw UsageError("--tls-certificate and --tls-key belong together")
+        let files = try files("tls", arguments)
+        guard
+            files != nil || SocketAddress.isLoopback(listen)
+                || arguments.isSet("insecure-plain-http")
+        else {
+            throw UsageError(
+                "\(listen) can be reached by other hosts, which would send tokens in the clear. "
+                    + "Give --tls-certificate and --tls-key (`daybook tls issue` makes them), or "
+                    + "listen on 127.0.0.1 behind a TLS proxy, or say --insecure-plain-http")
+        }
+        return files
+    }
+
+    private static func files(_ prefix: String, _ arguments: Arguments) throws -> TLSFiles? {
+        switch (arguments.value("\(prefix)-certificate"), arguments.value("\(prefix)-key")) {
+        case (let certificate?, let key?): TLSFiles(certificate: certificate, key: key)
+        case (nil, nil): nil
+        default: throw UsageError("--\(prefix)-certificate and --\(prefix)-key belong together")
         }
     }
 }

@@ -237,6 +237,8 @@ enum AccessCases {
         AccessCase(
             route: "GET /v1/export", meaning: "administrative events",
             path: "?resource=administration"),
+        AccessCase(
+            route: "GET /v1/export", meaning: "a period with its proof", path: "?format=tar"),
         AccessCase(route: "POST /v1/subscriptions", body: "{\"name\":\"new\"}"),
         AccessCase(route: "GET /v1/subscriptions"),
         AccessCase(route: "GET /v1/subscriptions/*/events", path: "siem/events"),
@@ -258,6 +260,10 @@ enum AccessCases {
         AccessCase(route: "GET /v1/cluster"),
         AccessCase(route: "GET /v1/self"),
         AccessCase(route: "GET /v1/volume"),
+        AccessCase(route: "GET /tlog/checkpoint"),
+        AccessCase(route: "GET /tlog/vkey"),
+        AccessCase(route: "GET /tlog/proof", path: "?sequence=1"),
+        AccessCase(route: "GET /tlog/tile/", path: "0/000"),
         AccessCase(route: "GET /v1/sinks"),
         AccessCase(
             route: "POST /v1/sinks",

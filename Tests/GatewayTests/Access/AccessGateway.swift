@@ -80,6 +80,7 @@ struct AccessGateway {
                 admission = gateway.admit(request).admission
             case .read(let read): return answer(read)
             case .replay(let replay): return Self.reached(replay.slice.filter)
+            case .period(let period): return Self.reached(period.replay.slice.filter)
             case .index(let search): return Self.reached(search.filter)
             case .clusterStatus(let showsAddresses, let tellsAccess, _):
                 return Self.success + (showsAddresses ? ", with addresses" : "")

@@ -166,20 +166,20 @@ struct OutgoingConnection: ~Copyable {
 
     /// Says that nothing more comes, and waits until the peer has read everything and closes, too.
     mutating func finish() throws {
-        try socket.shutdownWrite()
-        try poller.modify(socket.descriptor, token: 0, interest: .read)
-        var ignored: [UInt8] = []
-        while true {
-            ignored.removeAll(keepingCapacity: true)
-            switch try socket.read(into: &ignored, limit: 65_536) {
-            case .count: break
-            case .wouldBlock: try wait("end of the connection")
-            case .closed:
-                if socket.tlsFailure != nil { throw closed("too early") }
-                return
+        guard try socket.shutdownWrite() else { throw closed("before all was read") }
+        try poller.modify(socket.descriptor, token: 0, interest: [])
+        try wait("end of the connection")
+        // The peer may have closed while bytes were on their way. No event tells of their acknowledgement.
+        try poller.remove(socket.descriptor)
+        while try !socket.hasEndedInOrder() {
+            guard Clock.monotonicNanoseconds() < deadline else {
+                throw closed("before all was read")
             }
+            try poller.wait(timeoutNanoseconds: 2_000_000, into: &ready)
         }
+        while case .count = try socket.read(into: &input, limit: 65_536) { input.removeAll() }
+        if socket.tlsFailure != nil { throw closed("too early") }
     }
 
-    func close() { try? socket.shutdownWrite() }
+    func close() { _ = try? socket.shutdownWrite() }
 }

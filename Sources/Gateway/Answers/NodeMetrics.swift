@@ -1,15 +1,32 @@
 import PeerWire
 import Records
 
-/// What the nodes say of their files, as metrics.
-enum StorageMetrics {
-    static func append(_ nodes: [ClusterClient.Node], to exposition: inout Exposition) {
+/// What the nodes say of themselves, as metrics. Of a node that is silent nothing is said: a counter that fell to 0
+/// would seem to begin anew.
+enum NodeMetrics {
+    static func append(_ nodes: [NodeStatus], to exposition: inout Exposition) {
         var text = NodeText(nodes: nodes, exposition: exposition)
+        appendLog(to: &text)
         appendFiles(to: &text)
         appendCare(to: &text)
         appendTakeover(to: &text)
         appendCompaction(to: &text)
         exposition = text.exposition
+    }
+
+    private static func appendLog(to text: inout NodeText) {
+        text.status("daybook_node_term", "The node's term.") { $0.term.value }
+        text.status("daybook_node_commit_index", "The node's commit index.") { $0.commit.value }
+        text.status("daybook_node_log_bytes", "Bytes of the node's log.") { $0.logBytes }
+        text.status(
+            "daybook_node_log_ahead_seconds", "How far the log's time is ahead of the node's clock."
+        ) { ($0.logAhead ?? 0) / 1_000_000 }
+        text.status("daybook_node_tree_events", "Events in the node's tree over all of them.") {
+            $0.treeSize
+        }
+        text.status("daybook_node_signed_events", "Events in the newest signed checkpoint.") {
+            $0.checkpointSize
+        }
     }
 
     private static func appendFiles(to text: inout NodeText) {
@@ -26,12 +43,15 @@ enum StorageMetrics {
         text.metric("daybook_node_disk_low", "1 while less is free than the watermark.") {
             $0.disk.isLow ? 1 : 0
         }
-        text.metric("daybook_node_log_growth_bytes_per_day", "At the rate of the last hour.") {
+        text.metric("daybook_node_log_growth_bytes_per_day", "At the rate of the last hours.") {
             $0.bytesPerDay
         }
     }
 
     private static func appendCare(to text: inout NodeText) {
+        text.status("daybook_node_differed", "1 when it has replaced a log with other events.") {
+            $0.differedFrom == nil ? 0 : 1
+        }
         text.metric(
             "daybook_scrub_bytes_total", "Bytes of the archive that were read and verified.",
             type: "counter"
@@ -97,17 +117,22 @@ enum StorageMetrics {
 
 /// Metrics with one sample for each node.
 private struct NodeText {
-    let nodes: [ClusterClient.Node]
+    let nodes: [NodeStatus]
     var exposition: Exposition
 
     mutating func metric(
         _ name: String, _ help: String, type: String = "gauge",
         _ value: (StorageStatus) -> UInt64
     ) {
+        status(name, help, type: type) { value($0.storage) }
+    }
+
+    mutating func status(
+        _ name: String, _ help: String, type: String = "gauge", _ value: (NodeStatus) -> UInt64
+    ) {
         exposition.metric(name, type, help)
-        for node in nodes {
-            exposition.sample(
-                "{node=\"\(node.id)\"}", node.status.map { value($0.storage) } ?? 0)
+        for status in nodes {
+            exposition.sample("{node=\"\(status.node)\"}", value(status))
         }
     }
 }

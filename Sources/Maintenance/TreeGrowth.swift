@@ -1,0 +1,92 @@
+import Crypto
+package import Records
+package import SegmentLog
+package import Transparency
+import TreeFiles
+
+/// What the tree over all events has, after a task that went on with it.
+package struct TreeReport: Equatable, Sendable {
+    /// The last entry whose events are leaves.
+    package let lastIndex: LogIndex
+    package let root: TreeRoot
+    /// Of the sizes that were asked for.
+    package let roots: [TreeRoot]
+    /// Why it has no more; nil when all that was handed over is in it.
+    package let failure: ReadFailure?
+}
+
+extension Maintainer {
+    /// Takes committed entries into the tree, and says which roots it had with some numbers of leaves.
+    /// What the archive has comes first, one segment at a time; of `entries` those that follow. `anew`: what
+    /// the tree has is not right.
+    mutating func growTree(
+        with entries: [Place], roots sizes: [UInt64], anew: Bool
+    ) throws(ReadFailure) -> TreeReport {
+        var failure: ReadFailure?
+        if anew { tree = EventTree(hash) }
+        do throws(ReadFailure) {
+            try grow(with: entries)
+        } catch {
+            // Damage is for those to mend who find it in the log, and room may come back.
+            guard error.isCorrupt || error.isUnreadable || error.isNoSpace else { throw error }
+            failure = error
+            tree = nil
+        }
+        var tree = try openTree()
+        self.tree = nil
+        var roots: [TreeRoot] = []
+        do throws(ReadFailure) {
+            for size in sizes where size <= tree.size {
+                roots.append(try tree.root(size: size, on: disk))
+            }
+        } catch {
+            // The tree's own files are damaged: it is made again.
+            guard error.isCorrupt || error.isUnreadable else { throw error }
+            failure = error
+            (tree, roots) = (EventTree(hash), [])
+        }
+        let root = try tree.root(size: tree.size, on: disk)
+        self.tree = tree
+        return TreeReport(lastIndex: tree.lastIndex, root: root, roots: roots, failure: failure)
+    }
+
+    private mutating func grow(with entries: [Place]) throws(ReadFailure) {
+        var tree = try openTree()
+        self.tree = nil
+        if try tree.appendNext(of: manifest, on: disk) {
+            try tree.store(on: disk)
+        } else {
+            let reader = LogReader(disk: disk)
+            for place in entries where place.header.index == tree.lastIndex.next {
+                let entry = try reader.read(place)
+                do { try tree.append(entry.header, in: entry.bytes.span, at: 0) } catch {
+                    throw .corrupt(file: place.file, offset: place.offset, defect: .entry(error))
+                }
+            }
+            do { try tree.write(to: disk) } catch { throw .disk(error) }
+        }
+        self.tree = tree
+    }
+
+    /// The tree has all events of a segment before the manifest names it, unless it is being made for an
+    /// archive that is there already.
+    mutating func growTree(through segment: SealedSegment) throws(ReadFailure) {
+        guard var tree, tree.lastIndex >= manifest.lastIndex else { return }
+        self.tree = nil
+        do throws(ReadFailure) {
+            try tree.append(
+                FileName.segment(segment.header.firstIndex), byteCount: segment.byteCount,
+                segment.header, on: disk)
+            try tree.store(on: disk)
+        } catch {
+            guard error.isNoSpace else { throw error }
+            return
+        }
+        self.tree = tree
+    }
+
+    private func openTree() throws(ReadFailure) -> EventTree {
+        if let tree { return tree }
+        do { return try EventTree(on: disk, hash) } catch { throw .disk(error) }
+    }
+}

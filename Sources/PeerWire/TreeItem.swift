@@ -1,0 +1,50 @@
+package import Records
+
+/// What is asked of the tree over all events.
+package enum TreeItem: Equatable, Sendable {
+    /// The newest signed checkpoint.
+    case checkpoint
+    /// The key that checkpoints are signed with, as others know it.
+    case key
+    /// The first hashes of a tile.
+    case tile(level: UInt32, number: UInt64, width: UInt32)
+    /// What the hashes of a tile of the lowest level are made of.
+    case leafEntries(number: UInt64, width: UInt32)
+    /// The proof that an event is in the newest checkpoint's tree.
+    case inclusion(Sequence)
+    /// The sequence of the first event that was recorded at that time or later.
+    case moment(Timestamp)
+    /// The proof that these events are in the newest checkpoint's tree, as far as that reaches.
+    case run(from: Sequence, count: UInt32)
+    /// What proves that the newest checkpoint continues the tree with so many leaves, and that checkpoint.
+    case consistency(from: UInt64)
+
+    /// Kind and numbers as they stand in a `Fetch`; nil for what cannot be.
+    init?(kind: UInt8, _ index: UInt64, _ first: UInt32, _ second: UInt32) {
+        let isTile = index < LogIndex.limit >> 8 && (1...256).contains(second)
+        switch kind {
+        case 9: self = .checkpoint
+        case 10: self = .key
+        case 11 where isTile: self = .tile(level: first, number: index, width: second)
+        case 12 where isTile: self = .leafEntries(number: index, width: second)
+        case 13 where index < LogIndex.limit: self = .inclusion(Sequence(index))
+        case 14 where index < LogIndex.limit: self = .moment(Timestamp(microseconds: Int64(index)))
+        case 15 where index < LogIndex.limit: self = .run(from: Sequence(index), count: first)
+        case 16 where index < LogIndex.limit: self = .consistency(from: index)
+        default: return nil
+        }
+    }
+
+    var encoded: (kind: UInt8, LogIndex, UInt32, UInt32) {
+        switch self {
+        case .checkpoint: (9, .zero, 0, 0)
+        case .key: (10, .zero, 0, 0)
+        case .tile(let level, let number, let width): (11, LogIndex(number), level, width)
+        case .leafEntries(let number, let width): (12, LogIndex(number), 0, width)
+        case .inclusion(let sequence): (13, LogIndex(sequence.value), 0, 0)
+        case .moment(let time): (14, LogIndex(UInt64(max(0, time.microseconds))), 0, 0)
+        case .run(let first, let count): (15, LogIndex(first.value), count, 0)
+        case .consistency(let old): (16, LogIndex(old), 0, 0)
+        }
+    }
+}

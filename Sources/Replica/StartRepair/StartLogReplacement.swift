@@ -1,0 +1,190 @@
+import Consensus
+import Crypto
+package import Ledger
+import Maintenance
+package import PeerWire
+import Reading
+package import Records
+import RevisionTables
+package import SegmentLog
+import Transparency
+import TreeFiles
+
+// Invariants:
+// - the node has no Replica meanwhile: it votes for nobody, acknowledges nothing and gives no file away
+// - the archive that replaces the log ends no earlier than that log, by term and index. It is committed, so
+//   it has every entry that this node acknowledged and that can ever count
+// - the mark goes last: after a crash everything is done again, with the chunks that are there
+
+/// Names the first event in which a log differs from the majority's, and replaces that log with a peer's
+/// archive.
+///
+/// Checksums did not show the difference, so nothing of the log is believed: each segment is held against
+/// the peer's digests, and state, index and tree are made anew. Segments that are the same stay.
+package struct StartLogReplacement<D: Disk>: StartRepair {
+    private enum Phase {
+        case searching(DifferenceSearch)
+        case manifest
+        case state(Manifest)
+        case segment(Int, SegmentFetch, Manifest, StateTableFile)
+        case done
+    }
+
+    package let members: MemberList
+    private var peers: [NodeID]
+    private let recovered: Recovered
+    private let disk: D
+    private var maintainer: Maintainer<D>
+    private var fetcher: Fetcher
+    private var phase = Phase.manifest
+    private let hash = SHA256()
+
+    /// Whether the log on `disk` has to be replaced before the node runs.
+    package static func isDue(on disk: D) throws(DiskError) -> Bool {
+        try DifferenceMark.root(on: disk) != nil
+    }
+
+    /// nil when it is not due.
+    package init?(
+        recovered: Recovered, disk: D, settings: ReplicaSettings, seed: UInt64
+    ) throws(DiskError) {
+        guard let root = try DifferenceMark.root(on: disk) else { return nil }
+        self.recovered = recovered
+        self.disk = disk
+        members = StartSegmentRepair.members(of: recovered, ArchiveSource(disk: disk))
+        peers = members.rows.map(\.id).filter { $0 != recovered.identity.nodeID }
+        maintainer = Maintainer(
+            disk: disk, manifest: recovered.catalogue.archive,
+            tables: IndexTables(seed: RevisionKey.Seed(0)))
+        fetcher = Fetcher(
+            bytesPerSecond: settings.fetchBytesPerSecond,
+            answerNanoseconds: settings.consensus.electionTimeoutNanoseconds, seed: seed)
+        goOn(with: DifferenceSearch(from: root))
+    }
+
+    package var deadline: Instant { fetcher.deadline }
+    package var firstLacking: LogIndex { LogIndex(1) }
+
+    package mutating func receive(
+        _ kind: FrameKind, _ payload: Range<Int>, in bytes: Span<UInt8>, from hello: Handshake,
+        now: Instant, into outcome: inout RepairOutcome
+    ) {
+        guard let peer = hello.node else { return }
+        if !peers.contains(peer) { peers.append(peer) }
+        guard kind == .fetched else { return }
+        do {
+            guard
+                let (item, found) = fetcher.take(try Fetched(payload, bytes), from: peer, now: now)
+            else { return }
+            if try !take(item, found, from: peer, &outcome) { fetcher.reject(now: now) }
+        } catch let failure as ReadFailure {
+            outcome.failure = RecoveryFailure(failure)
+        } catch let error as DiskError {
+            outcome.failure = .disk(error)
+        } catch {
+            outcome.notices.append(.peerRefused(peer, "\(error)"))
+        }
+    }
+
+    package mutating func endTurn(now: Instant, into outcome: inout RepairOutcome) {
+        // What no peer has any more was compacted or replaced meanwhile.
+        switch phase {
+        case .done: return outcome.isMended = true
+        case .state where fetcher.missesTransfer([]):
+            fetcher.forgetStateTables()
+            askForManifest()
+        case .segment(_, let fetch, _, _) where fetcher.missesTransfer([fetch.name]):
+            fetcher.forget(fetch.name)
+            askForManifest()
+        default: break
+        }
+        // Only logs with rules 3 have a tree.
+        fetcher.turn(now: now, speaking: { _ in .v5 }) { peer, fetch in
+            outcome.send(.fetch, to: peer) { fetch.append(to: &$0) }
+        }
+    }
+
+    /// False when the same is to be asked of another peer, or later.
+    private mutating func take(
+        _ item: FetchItem, _ bytes: [UInt8], from peer: NodeID, _ outcome: inout RepairOutcome
+    ) throws -> Bool {
+        switch phase {
+        case .searching(var search):
+            let asked = search.wanted
+            // A peer whose tree has the majority's root is asked first from now on.
+            peers.removeAll { $0 == peer }
+            let isRight = search.take(bytes, own: StoredHashes(disk))
+            peers.insert(peer, at: isRight ? 0 : peers.count)
+            guard isRight || search.wanted != asked else { return false }
+            if let difference = search.difference { outcome.notices.append(.differs(difference)) }
+            goOn(with: search)
+        case .manifest: return takeManifest(bytes, from: peer, &outcome)
+        case .state(let manifest):
+            guard StateTableFile.digest(of: bytes, hash) == manifest.segments.last?.stateTable
+            else { return false }
+            try begin(0, manifest, StateTableFile(seal: manifest.lastIndex, bytes: bytes))
+        case .segment(let place, var fetch, let manifest, let state):
+            guard try fetch.take(item, bytes, hash, &maintainer, &fetcher, &outcome) else {
+                return false
+            }
+            phase = .segment(place, fetch, manifest, state)
+            if fetch.isDone { try begin(place + 1, manifest, state) }
+        case .done: break
+        }
+        return true
+    }
+
+    private mutating func goOn(with search: DifferenceSearch) {
+        guard let tile = search.wanted else { return askForManifest() }
+        phase = .searching(search)
+        fetcher.want(
+            .tree(.tile(level: UInt32(tile.level), number: tile.number, width: UInt32(tile.width))),
+            from: peers)
+    }
+
+    private mutating func askForManifest() {
+        phase = .manifest
+        fetcher.want(.manifest, from: peers)
+    }
+
+    private mutating func takeManifest(
+        _ bytes: [UInt8], from peer: NodeID, _ outcome: inout RepairOutcome
+    ) -> Bool {
+        let own = recovered.catalogue
+        guard let manifest = Manifest(bytes.span, hash),
+            manifest.clusterID == recovered.identity.clusterID,
+            manifest.compactedThrough >= own.archive.compactedThrough
+        else { return false }
+        guard manifest.lastPosition >= own.lastPosition else {
+            let request = SealRequest(through: own.lastPosition)
+            outcome.send(.sealRequest, to: peer) { request.append(to: &$0) }
+            return false
+        }
+        phase = .state(manifest)
+        fetcher.want(.stateTable(manifest.lastIndex), from: peers)
+        return true
+    }
+
+    /// Goes on with that segment; behind the last one the log is replaced.
+    private mutating func begin(
+        _ place: Int, _ manifest: Manifest, _ state: StateTableFile
+    ) throws {
+        guard place < manifest.segments.count else { return try install(manifest, state) }
+        let segment = manifest.segments[place]
+        let isOwn = recovered.catalogue.archive.names(segment)
+        let fetch = SegmentFetch(
+            segment, for: .transfer, file: isOwn ? segment.file : FetchedFiles.name(of: segment),
+            peers: peers)
+        fetch.begin(&fetcher)
+        phase = .segment(place, fetch, manifest, state)
+    }
+
+    private mutating func install(_ manifest: Manifest, _ state: StateTableFile) throws {
+        try LogDirectory.raiseTerm(of: recovered, to: manifest.lastPosition.term, on: disk)
+        try IndexTables.removeAll(on: disk)
+        if try disk.byteCount(of: FileName.treeHead) != nil { try disk.remove(FileName.treeHead) }
+        _ = try maintainer.perform(.install(manifest, state, erased: []))
+        try disk.remove(FileName.difference)
+        phase = .done
+    }
+}

@@ -1,0 +1,241 @@
+import Bytes
+import Crypto
+import Ledger
+import PeerWire
+import Reading
+import Records
+import SegmentLog
+import Transparency
+import TreeFiles
+
+/// What a node tells those who check the log: checkpoints, tiles, leaf entries and proofs.
+package struct PublishedLog: Sendable {
+    /// What the tree's files have; nil before that is known.
+    let tree: TreeRoot?
+    let checkpoint: TreeRoot?
+    /// nil where this node has no key.
+    let signer: LogSigner?
+    /// Where the entries are whose events are asked for, as far as that is held.
+    let held: [Place]
+    let manifest: Manifest
+    /// The first event of the tail that was recorded at the time that is asked for or later.
+    let recent: Sequence
+
+    /// nil when this node does not have it.
+    func read(_ item: TreeItem, _ source: any EntrySource) throws(ReadFailure) -> [UInt8]? {
+        switch item {
+        case .key: return signer.map { Array("\($0.key)\n".utf8) }
+        case .checkpoint: return checkpoint.flatMap { signer?.note(of: $0) }.map { Array($0.utf8) }
+        case .tile(let level, let number, let width):
+            return try tile(Int(level), number, Int(width), source)
+        case .leafEntries(let number, let width):
+            let first = number * UInt64(TreeHash.tileWidth)
+            guard let tree, first + UInt64(width) <= tree.size else { return nil }
+            return try leafEntries(first..<(first + UInt64(width)), source).reduce(into: []) {
+                $0 += [UInt8($1.count >> 8), UInt8($1.count & 0xFF)] + $1
+            }
+        case .inclusion(let sequence): return try inclusion(of: sequence.value, source)
+        case .moment(let time):
+            var bytes: [UInt8] = []
+            bytes.append(littleEndian: try firstSequence(since: time, source).value)
+            return bytes
+        case .run(let first, let count):
+            return try run(first.value, UInt64(count), source)
+        case .consistency(let old): return try consistency(from: old, source)
+        }
+    }
+
+    private func hashes(_ source: any EntrySource) -> StoredHashes {
+        StoredHashes { file, range throws(ReadFailure) in
+            try source.contents(of: file, range: range)
+        }
+    }
+
+    private func tile(
+        _ level: Int, _ number: UInt64, _ width: Int, _ source: any EntrySource
+    ) throws(ReadFailure) -> [UInt8]? {
+        guard let tree, level < 8 else { return nil }
+        let known = tree.size >> (8 * UInt64(level))
+        guard number * UInt64(TreeHash.tileWidth) + UInt64(width) <= known else { return nil }
+        var hash = TreeHash()
+        let tile = try hashes(source).tile(
+            level: level, number, width: width, known: known / UInt64(TreeHash.tileWidth), &hash)
+        return tile.reduce(into: []) { $1.append(to: &$0) }
+    }
+
+    private func inclusion(
+        of leaf: UInt64, _ source: any EntrySource
+    ) throws(ReadFailure) -> [UInt8]? {
+        guard let signer, let checkpoint, leaf < checkpoint.size, checkpoint.size <= tree?.size ?? 0
+        else {
+            return nil
+        }
+        var hash = TreeHash()
+        let path = try hashes(source).inclusion(of: leaf, size: checkpoint.size, &hash)
+        let entry = try leafEntries(leaf..<(leaf + 1), source)[0]
+        var leafHash = Leaf(hash: SHA256())
+        guard
+            TreeProof.isIncluded(
+                leafHash.hash(entry: entry), at: leaf, size: checkpoint.size,
+                root: checkpoint.hash, path: path, &hash)
+        else {
+            throw .corrupt(file: FileName.tree(level: 0), offset: 0, defect: .digest)
+        }
+        let proof = InclusionProof(
+            leafEntry: entry, leaf: leaf, path: path, note: signer.note(of: checkpoint))
+        return Array(proof.text.utf8)
+    }
+
+    // MARK: Runs
+
+    private func firstSequence(
+        since time: Timestamp, _ source: any EntrySource
+    ) throws(ReadFailure) -> Sequence {
+        guard let number = manifest.place(since: time) else { return recent }
+        return try source.places(of: number, in: manifest).firstSequence(since: time)
+    }
+
+    private func run(
+        _ first: UInt64, _ count: UInt64, _ source: any EntrySource
+    ) throws(ReadFailure) -> [UInt8]? {
+        guard let signer, let checkpoint, checkpoint.size > 0, checkpoint.size <= tree?.size ?? 0
+        else {
+            return nil
+        }
+        let first = min(first, checkpoint.size)
+        let end = min(first + count, checkpoint.size)
+        var hash = TreeHash()
+        let outside = try hashes(source).outside(of: first..<end, size: checkpoint.size, &hash)
+        let proof = RunProof(
+            first: first, count: end - first, outside: outside, note: signer.note(of: checkpoint))
+        return Array(proof.text.utf8)
+    }
+
+    private func consistency(
+        from old: UInt64, _ source: any EntrySource
+    ) throws(ReadFailure) -> [UInt8]? {
+        guard let signer, let checkpoint, old <= checkpoint.size, checkpoint.size <= tree?.size ?? 0
+        else {
+            return nil
+        }
+        var hash = TreeHash()
+        let path = try hashes(source).consistency(from: old, to: checkpoint.size, &hash)
+        return Array(Cosignature.proof(path, under: signer.note(of: checkpoint)).utf8)
+    }
+
+    // MARK: Leaf entries
+
+    private func leafEntries(
+        _ range: Range<UInt64>, _ source: any EntrySource
+    ) throws(ReadFailure) -> [[UInt8]] {
+        var found: [[UInt8]] = []
+        var leaf = Leaf(hash: SHA256())
+        while found.count < range.count {
+            let next = range.lowerBound + UInt64(found.count)
+            let place = try place(holding: Sequence(next), source)
+            let entry = try source.entry(at: place)
+            var sequence = entry.header.firstSequence
+            var walk = StoredRecords(entry.header, at: 0)
+            do {
+                while let stored = try walk.next(entry.bytes.span),
+                    sequence.value < range.upperBound
+                {
+                    if sequence.value >= next {
+                        let ordinal = Int(sequence.value - entry.header.firstSequence.value)
+                        found.append(
+                            stored.leafEntry(
+                                &leaf, entry.bytes.span, sequence,
+                                entry.header.timestamp.advanced(byMicroseconds: ordinal)))
+                    }
+                    sequence = sequence.advanced(by: 1)
+                }
+            } catch {
+                throw .corrupt(file: place.file, offset: place.offset, defect: .entry(error))
+            }
+        }
+        return found
+    }
+
+    private func place(
+        holding sequence: Sequence, _ source: any EntrySource
+    ) throws(ReadFailure) -> Place {
+        let isHeld = { (place: Place) in
+            place.header.firstSequence <= sequence && sequence < place.header.nextSequence
+        }
+        if let place = held.first(where: isHeld) { return place }
+        guard let number = manifest.place(holding: sequence) else {
+            preconditionFailure("event \(sequence) is not in the log")
+        }
+        let places = try source.places(of: number, in: manifest)
+        let index = places.index(holding: sequence)
+        return places.place(of: index, term: manifest.term(at: index))
+    }
+}
+
+extension StoredRecords.Stored {
+    fileprivate func leafEntry(
+        _ leaf: inout Leaf, _ bytes: Span<UInt8>, _ sequence: Sequence, _ recordedAt: Timestamp
+    ) -> [UInt8] {
+        switch self {
+        case .record(let record):
+            leaf.entry(of: record, in: bytes, sequence: sequence, recordedAt: recordedAt)
+        case .stub(let stub): stub.leafEntry
+        }
+    }
+}
+
+extension ReplicatedLog {
+    /// What is told of the tree; `tree`: how far its files are.
+    func publishedLog(_ item: TreeItem, _ tree: TreeRoot?) -> PublishedLog {
+        PublishedLog(
+            tree: tree, checkpoint: ledger.checkpoint, signer: settings.signer,
+            held: places(of: item.leaves), manifest: catalogue.archive, recent: recent(item))
+    }
+
+    private func recent(_ item: TreeItem) -> Sequence {
+        guard case .moment(let time) = item else { return .zero }
+        let places = catalogue.tail.lazy.map { ($0.firstSequence(since: time), $0.nextSequence) }
+        return places.first { $0 < $1 }?.0 ?? catalogue.nextSequence
+    }
+
+    /// The entries with these events whose places are held.
+    private func places(of leaves: Range<UInt64>) -> [Place] {
+        var places: [Place] = []
+        var next = max(leaves.lowerBound, catalogue.firstHeldSequence.value)
+        while next < leaves.upperBound, let index = catalogue.index(holding: Sequence(next)),
+            let place = catalogue.place(of: index)
+        {
+            places.append(place)
+            next = place.header.nextSequence.value
+        }
+        return places
+    }
+}
+
+extension TreeItem {
+    /// Events whose leaf entries are wanted.
+    fileprivate var leaves: Range<UInt64> {
+        switch self {
+        case .leafEntries(let number, let width):
+            let first = number * UInt64(TreeHash.tileWidth)
+            return first..<(first + UInt64(width))
+        case .inclusion(let sequence): return sequence.value..<(sequence.value + 1)
+        case .checkpoint, .key, .tile, .moment, .run, .consistency: return 0..<0
+        }
+    }
+}
+
+extension LogSigner {
+    fileprivate func note(of root: TreeRoot) -> String {
+        Checkpoint(origin: key.name, root: root).signed(by: self)
+    }
+}
+
+extension Identifier {
+    /// The name of this cluster's log for others, from which the id does not follow.
+    package var logName: String {
+        var bytes: [UInt8] = []
+        append(to: &bytes)
+        return "daybook/" + Hex.encode(Array(SHA256().hash(bytes).prefix(16)))
+    }
+}

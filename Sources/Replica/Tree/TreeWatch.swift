@@ -1,0 +1,214 @@
+import BugZoo
+import Consensus
+import Ledger
+import Maintenance
+import PeerWire
+import Records
+import SegmentLog
+import Transparency
+
+// Invariants:
+// - the tree has committed entries alone that this node's disk has
+// - a checkpoint names a root that a majority of the voters has
+// - a log is given up only for a root that a majority has: two nodes that differ do not know who is right
+
+/// The tree over all events as this node has it, what peers say of theirs, and the checkpoints that a
+/// leader proposes of it.
+///
+/// Two trees with the same root have the same leaves in front of it. So it is enough to hold the root that
+/// a peer tells against the one that the own tree had with as many leaves.
+struct TreeWatch {
+    /// Entries, and their bytes, that go to the maintainer in one step.
+    static let stepEntries = 4_096
+    static let stepBytes = 8 * 1_024 * 1_024
+
+    private struct Peer {
+        let id: NodeID
+        /// The newest root that is the own tree's, too.
+        var agreed: TreeRoot?
+        /// What it told of its own tree and of a majority's, until that is compared. Newer roots do not
+        /// replace these: those of a peer that is always a little ahead would never be reached.
+        var told: TreeRoot?
+        var vouched: TreeRoot?
+        /// The last root of a majority that it told, and the own tree has.
+        var confirmed: TreeRoot?
+    }
+
+    /// How far the own tree is; nil before the maintainer has said so.
+    private(set) var report: TreeReport?
+    private var isGrowing = false
+    private var due = Instant.zero
+    private var peers: [Peer] = []
+    /// The greatest tree that a majority of the voters has.
+    private var agreed: TreeRoot?
+    /// The own tree is to be made again: it was not what others have, or its files were damaged.
+    private var isWrong = false
+    /// That was done, and no checkpoint agreed with it since. What differs then is the log.
+    private var isRenewed = false
+    /// The newest one in the log, and whether the own tree is known to have the same root.
+    private var checkpoint: (root: TreeRoot, isCompared: Bool)?
+    private var checkpointDue = Instant.zero
+    /// Leaves of the one that this leader proposed last, which may not be applied yet.
+    private var proposed: UInt64 = 0
+
+    // MARK: The own tree
+
+    /// When there is something to do for the tree; never while nothing happens.
+    func deadline(_ log: ReplicatedLog) -> Instant {
+        var deadline = isBehind(log) ? due : Instant(nanoseconds: .max)
+        if log.serves, isCheckpointWanted(log) { deadline = min(deadline, checkpointDue) }
+        return deadline
+    }
+
+    private func isBehind(_ log: ReplicatedLog) -> Bool {
+        guard !isGrowing, log.ledger.rules.version >= .v3 else { return false }
+        guard let report, !isWrong else { return true }
+        return report.lastIndex < Self.end(log) || !comparable(report).isEmpty
+    }
+
+    /// The last entry that is committed and on this disk.
+    private static func end(_ log: ReplicatedLog) -> LogIndex {
+        let durable = log.consensus.durablePosition.index
+        return PlantedBug.treeBeforeCommit.isPlanted ? durable : min(log.ledger.applied, durable)
+    }
+
+    /// Sizes of which others told a root that was not held against the own tree's.
+    private func comparable(_ report: TreeReport) -> [UInt64] {
+        var sizes = peers.compactMap(\.told?.size) + peers.compactMap(\.vouched?.size)
+        if let checkpoint, !checkpoint.isCompared { sizes.append(checkpoint.root.size) }
+        return sizes.filter { $0 <= report.root.size }
+    }
+
+    /// Hands the maintainer what is new.
+    mutating func grow(_ log: ReplicatedLog, _ turn: inout Turn) {
+        if let newest = log.ledger.checkpoint, newest != checkpoint?.root {
+            checkpoint = (newest, false)
+            checkpointDue = turn.now.advanced(byNanoseconds: log.settings.checkpointNanoseconds)
+        }
+        guard turn.now >= due, isBehind(log) else { return }
+        var entries: [Place] = []
+        if let report, report.lastIndex >= log.catalogue.archive.lastIndex {
+            var byteCount = 0
+            var index = report.lastIndex.next
+            while index <= Self.end(log), entries.count < Self.stepEntries,
+                byteCount < Self.stepBytes, let place = log.catalogue.place(of: index)
+            {
+                entries.append(place)
+                byteCount += place.byteCount
+                index = index.next
+            }
+        }
+        isGrowing = true
+        let sizes = Set(report.map(comparable) ?? []).sorted()
+        turn.maintenance.append(.growTree(entries, roots: sizes, anew: isWrong))
+        isWrong = false
+    }
+
+    /// The maintainer has done so.
+    mutating func grew(_ report: TreeReport, _ log: ReplicatedLog, _ turn: inout Turn) {
+        isGrowing = false
+        // What the archive has, and what one step had no room for, follows soon.
+        let isFar = report.failure == nil && report.lastIndex < Self.end(log)
+        let pause = log.settings.treeNanoseconds
+        due = turn.now.advanced(byNanoseconds: isFar ? pause / 16 : pause)
+        self.report = report
+        for root in report.roots { compare(root, log, &turn) }
+        findAgreed(log)
+    }
+
+    // MARK: Those of others
+
+    /// A peer tells how far its tree is.
+    mutating func note(_ health: NodeHealth, of id: NodeID) {
+        let place = peers.firstIndex { $0.id == id } ?? peers.count
+        if place == peers.count { peers.append(Peer(id: id)) }
+        let peer = peers[place]
+        if peer.told == nil, peer.agreed != health.tree { peers[place].told = health.tree }
+        if peer.vouched == nil, peer.confirmed != health.agreed {
+            peers[place].vouched = health.agreed
+        }
+    }
+
+    /// The root of a majority that peers are told. None before the own tree is known to continue the newest
+    /// checkpoint: a majority that was changed alike must not overrule what was signed.
+    func vouched(_ log: ReplicatedLog) -> TreeRoot? {
+        let isCurrent = log.catalogue.term(at: log.ledger.applied) == log.consensus.term
+        return isCurrent && checkpoint?.isCompared != false ? agreed : nil
+    }
+
+    /// Holds what others told against the root of the own tree.
+    private mutating func compare(_ own: TreeRoot, _ log: ReplicatedLog, _ turn: inout Turn) {
+        for place in peers.indices {
+            if peers[place].told?.size == own.size {
+                if peers[place].told.take() == own {
+                    peers[place].agreed = own
+                } else {
+                    turn.notices.append(.treeDiffers(from: peers[place].id, size: own.size))
+                }
+            }
+            if peers[place].vouched?.size == own.size, let root = peers[place].vouched.take() {
+                guard root == own else { return differ(from: root, log, &turn) }
+                peers[place].confirmed = own
+            }
+        }
+        guard let checkpoint, checkpoint.root.size == own.size, !checkpoint.isCompared else {
+            return
+        }
+        guard checkpoint.root == own else { return differ(from: checkpoint.root, log, &turn) }
+        self.checkpoint?.isCompared = true
+        isRenewed = false
+    }
+
+    /// The own tree is not that of a majority. Where the others can do without this node, it takes their log
+    /// (`StartLogReplacement`). Otherwise it makes sure that the log differs, not the tree alone, and stops.
+    private mutating func differ(from root: TreeRoot, _ log: ReplicatedLog, _ turn: inout Turn) {
+        guard !isWrong else { return }
+        turn.notices.append(.treeDiffers(from: nil, size: root.size))
+        if log.voters.count(where: { $0 != log.identity.nodeID }) > log.voters.count / 2 {
+            // The tree rests until everything is opened anew.
+            (isWrong, isGrowing) = (true, true)
+            return turn.maintenance.append(.markDifference(root))
+        }
+        guard isRenewed else { return renew() }
+        turn.failure = .storage(
+            "the first \(root.size) events of this node are not those that a majority had. "
+                + "`daybook verify DIR --tree BACKUP --key VKEY` names those that differ")
+    }
+
+    /// Has the own tree made again from the log, once.
+    mutating func renew() {
+        guard !isRenewed else { return }
+        (isWrong, isRenewed) = (true, true)
+    }
+
+    private mutating func findAgreed(_ log: ReplicatedLog) {
+        let voters = log.voters
+        let roots = voters.compactMap { voter in
+            voter == log.identity.nodeID
+                ? report?.root : peers.first { $0.id == voter }?.agreed
+        }
+        let needed = voters.count / 2 + 1
+        agreed =
+            roots.count < needed
+            ? nil : roots.sorted { $0.size > $1.size }[needed - 1]
+    }
+
+    // MARK: Checkpoints
+
+    private func isCheckpointWanted(_ log: ReplicatedLog) -> Bool {
+        guard let agreed, log.settings.signer != nil, log.ledger.rules.version >= .v3 else {
+            return false
+        }
+        return agreed.size > max(proposed, log.ledger.checkpoint?.size ?? 0)
+    }
+
+    /// A leader that can sign puts what a majority has into the log, from time to time.
+    mutating func proposeCheckpoint(_ log: inout ReplicatedLog, _ turn: inout Turn) {
+        // Whoever serves again has applied what it proposed before, or that is gone.
+        guard log.serves else { return proposed = 0 }
+        guard turn.now >= checkpointDue, isCheckpointWanted(log), let agreed else { return }
+        proposed = agreed.size
+        checkpointDue = turn.now.advanced(byNanoseconds: log.settings.checkpointNanoseconds)
+        log.propose(.checkpoint(size: agreed.size, root: agreed.hash), &turn)
+    }
+}

@@ -1,0 +1,224 @@
+import Gateway
+import Ledger
+import PeerWire
+import Records
+
+// From what the cluster says to the request that waits for it.
+
+extension GatewayServer {
+    /// Hands every delivery to the connection that waits for it.
+    func deliverAll(now: Instant) {
+        guard !cluster.deliveries.isEmpty else { return }
+        // Others may come meanwhile: they get the room of the last ones.
+        var deliveries: [Delivery] = []
+        swap(&deliveries, &spareDeliveries)
+        swap(&deliveries, &cluster.deliveries)
+        for delivery in deliveries { deliver(delivery, now: now) }
+        deliveries.removeAll(keepingCapacity: true)
+        spareDeliveries = deliveries
+    }
+
+    func connection(_ exchange: ExchangeID) -> ClientConnection? {
+        let slot = Int(UInt32(truncatingIfNeeded: exchange.value))
+        guard slot < slots.count, let connection = slots[slot],
+            connection.exchangeID == exchange
+        else { return nil }
+        return connection
+    }
+
+    private func deliver(_ delivery: Delivery, now: Instant) {
+        switch delivery {
+        case .receipt(let exchange, let item, let receipt):
+            count(receipt)
+            guard let connection = connection(exchange) else { return }
+            deliver(receipt, item: item, connection, now: now)
+        case .notAppended(let exchange, let item, let why):
+            metrics.refusedEvents += 1
+            guard let connection = connection(exchange) else { return }
+            deliverFailure(item: item, why, connection, now: now)
+        case .rows(let exchange, let head, let rows):
+            guard let connection = connection(exchange) else { return }
+            deliver(head, rows, connection, now: now)
+        case .slice(let exchange, let slice):
+            if SinkDesk.isOfSink(exchange) {
+                return sinks.desk.take(slice, of: exchange, now: now)
+            }
+            guard let connection = connection(exchange) else { return }
+            deliver(slice, connection, now: now)
+        case .noRows(let exchange):
+            if SinkDesk.isOfSink(exchange) { return sinks.desk.take(nil, of: exchange, now: now) }
+            guard let connection = connection(exchange) else { return }
+            deliverNoRows(connection, now: now)
+        case .unspoken(let exchange):
+            guard let connection = connection(exchange) else { return }
+            deliverUnspoken(connection, now: now)
+        case .command(let exchange, let outcome):
+            guard let connection = connection(exchange),
+                case .command(let command) = connection.exchange
+            else { return }
+            if let version = core.directory?.version { loops.answered(by: version) }
+            if awaitsMail(outcome, command, connection, now: now) { return }
+            if let admission = command.then, case .done = outcome {
+                carryOut(admission, connection, now: now)
+                return drive(connection, now: now)
+            }
+            respond(
+                core.answer(outcome, command, requestID: connection.requestID), on: connection,
+                now: now)
+            drive(connection, now: now)
+        case .cluster(let exchange, let outcome, let wasSo):
+            guard let connection = connection(exchange), case .cluster = connection.exchange else {
+                return
+            }
+            respond(
+                core.answer(outcome, wasSo: wasSo, requestID: connection.requestID),
+                on: connection, now: now)
+            drive(connection, now: now)
+        case .fetched(let exchange, let item, let found):
+            deliver(found, of: item, to: exchange, now: now)
+        }
+    }
+
+    private func deliver(
+        _ found: Fetched?, of item: FetchItem, to exchange: ExchangeID, now: Instant
+    ) {
+        if let place = WitnessPost.place(exchange) {
+            let proof = found?.outcome == .found ? found?.bytes : nil
+            return witnesses.send(proof, to: place, now: now)
+        }
+        guard let connection = connection(exchange) else { return }
+        if case .period(let period) = connection.exchange, found?.outcome == .found {
+            return goOn(with: period, found?.bytes ?? [], connection, now: now)
+        }
+        let fetched = item.endsWithNote ? found.map(cosigned) : found
+        if case .proof(let waiting) = connection.exchange {
+            return take(fetched, for: waiting, connection, now: now)
+        }
+        respond(
+            core.answer(fetched, to: item, requestID: connection.requestID), on: connection,
+            now: now)
+        drive(connection, now: now)
+    }
+
+    private func count(_ receipt: Receipt) {
+        switch receipt.verdict {
+        case .appended: metrics.appendedEvents += 1
+        case .duplicate, .erased: metrics.duplicateEvents += 1
+        case .conflict, .tokenRefused, .foreign, .unjudged: metrics.refusedEvents += 1
+        }
+    }
+
+    /// `isMailLate`: nil until mail that the event may owe was looked for.
+    func deliver(
+        _ receipt: Receipt, item: Int, _ connection: ClientConnection,
+        isMailLate: Bool? = nil, now: Instant
+    ) {
+        if isMailLate == nil {
+            if case .event(let event) = connection.exchange {
+                metrics.appended(after: now.nanoseconds(since: connection.admittedAt))
+                core.note(receipt, of: event)
+            }
+            if awaitsMail(receipt, item: item, connection, now: now) { return }
+        }
+        switch connection.exchange {
+        case .event(let event):
+            let isMailLate = isMailLate ?? false
+            if receipt.verdict == .appended || receipt.verdict == .duplicate,
+                awaitsProof(
+                    of: receipt.sequence, posted: (receipt, event, isMailLate), connection, now: now
+                )
+            {
+                return
+            }
+            respond(to: receipt, of: event, isMailLate: isMailLate, on: connection, now: now)
+            drive(connection, now: now)
+        case .bulk(let bulk):
+            guard case .waiting(let uniqueID, let refusalOfNew) = bulk.lines[item] else { return }
+            var line: [UInt8] = []
+            GatewayCore.appendLine(
+                receipt, uniqueID: uniqueID, refusalOfNew: refusalOfNew,
+                isMailLate: isMailLate ?? false, to: &line)
+            if bulk.finish(item, line, isSettled: receipt.verdict != .unjudged) {
+                continueBulk(connection, now: now)
+            }
+        case .none, .directory, .thread, .read, .command, .cluster, .index, .replay, .period,
+            .proof:
+            log.write(.error, "a receipt for a request that is no append")
+        }
+    }
+
+    func respond(
+        to receipt: Receipt, of event: EventAdmission, isMailLate: Bool, proof: [UInt8]? = nil,
+        on connection: ClientConnection, now: Instant
+    ) {
+        let answer: Answer
+        do throws(Refusal) {
+            answer = try GatewayCore.answer(
+                receipt, event, isMailLate: isMailLate, proof: proof,
+                requestID: connection.requestID)
+        } catch {
+            answer = core.refuse(error, on: .compatible, requestID: connection.requestID)
+        }
+        respond(answer, on: connection, now: now)
+    }
+
+    private func deliverFailure(
+        item: Int, _ why: NotAppended, _ connection: ClientConnection, now: Instant
+    ) {
+        let refusal = Refusal(why)
+        switch connection.exchange {
+        case .event:
+            respond(
+                core.refuse(refusal, on: .compatible, requestID: connection.requestID),
+                on: connection, now: now)
+            drive(connection, now: now)
+        case .bulk(let bulk):
+            var line: [UInt8] = []
+            GatewayCore.appendLine(refusal, to: &line)
+            if bulk.finish(item, line, isSettled: false) { continueBulk(connection, now: now) }
+        case .none, .directory, .thread, .read, .command, .cluster, .index, .replay, .period,
+            .proof:
+            log.write(.error, "a failed append for a request that is none")
+        }
+    }
+
+    private func deliver(
+        _ head: RowsHead, _ rows: [UInt8], _ connection: ClientConnection, now: Instant
+    ) {
+        switch connection.exchange {
+        case .read(let read):
+            respond(
+                core.answer(head, rows: rows, read, requestID: connection.requestID),
+                on: connection, now: now)
+            drive(connection, now: now)
+        case .index(let search): continueIndex(search, head, rows, connection, now: now)
+        case .none, .directory, .thread, .event, .command, .cluster, .bulk, .replay, .period,
+            .proof:
+            log.write(.error, "rows for a request that is no read")
+        }
+    }
+
+    private func deliver(_ slice: Slice, _ connection: ClientConnection, now: Instant) {
+        switch connection.exchange {
+        case .index(let search): continueIndex(search, slice, connection, now: now)
+        case .replay: continueReplay(slice, connection, now: now)
+        case .none, .directory, .thread, .event, .read, .command, .cluster, .bulk, .period, .proof:
+            log.write(.error, "a slice for a request that reads none")
+        }
+    }
+
+    private func deliverNoRows(_ connection: ClientConnection, now: Instant) {
+        switch connection.exchange {
+        case .read(let read):
+            respond(
+                core.refuse(
+                    Refusal(.notReady), on: read.surface, requestID: connection.requestID),
+                on: connection, now: now)
+            drive(connection, now: now)
+        case .index: failIndex(connection, now: now)
+        case .replay: failReplay(connection, now: now)
+        case .none, .directory, .thread, .event, .command, .cluster, .bulk, .period, .proof:
+            log.write(.error, "a failed read for a request that is none")
+        }
+    }
+}

@@ -1,0 +1,47 @@
+package import Gateway
+package import Linux
+package import Records
+
+/// How a gateway is run.
+package struct GatewayConfiguration: Sendable {
+    /// `host:port` of its HTTP.
+    package var listen: String
+    package var clusterID: Identifier
+    package var members: [Member]
+    /// Nodes that are reached at another address from here than the log says.
+    package var addresses: [Member] = []
+    /// What names of nodes mean.
+    package var names = AddressBook()
+    package var settings = GatewaySettings()
+    /// Where the tz database is.
+    package var zones = ZoneDatabase.standardPath
+    package var version: String
+    /// Of its links to the nodes.
+    package var security = PeerSecurity.plain
+    /// HTTPS; nil for plain HTTP.
+    package var web: TLSContext?
+    /// How it hands mail over; nil where it leaves that to others.
+    package var mail: MailDelivery?
+    /// How it reaches the receivers of sinks; nil where it leaves them to others.
+    package var sinks: SinkDelivery?
+    /// Who is asked to sign the log's checkpoints.
+    package var witnesses: [Witness] = []
+    /// Where each answered request leaves a line; nil for nowhere.
+    package var accessLog: AccessLog?
+    /// Event loops, each on a thread of its own.
+    package var loopCount = 1
+    /// Connections at once.
+    package private(set) var connectionLimit = GatewayServer.connectionLimit
+
+    /// Leaves a quarter of the process's descriptors to its files, whoever connects.
+    package mutating func share(descriptors: Int) {
+        connectionLimit = min(GatewayServer.connectionLimit, descriptors / 4 * 3)
+    }
+
+    package init(listen: String, clusterID: Identifier, members: [Member], version: String) {
+        self.listen = listen
+        self.clusterID = clusterID
+        self.members = members
+        self.version = version
+    }
+}

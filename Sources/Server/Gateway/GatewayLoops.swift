@@ -1,0 +1,173 @@
+import Gateway
+import Linux
+import Records
+import Synchronization
+
+// Several event loops in one gateway, each on a thread of its own. To the cluster each is a gateway by itself, with
+// links, a directory and limits of its own; a request never waits for another loop.
+
+/// The loops of one gateway, and the little that they know of each other.
+final class GatewayLoops: Sendable {
+    final class Place: Sendable {
+        let inbox: Mailbox<GatewayServer.Message>
+        /// Connections that it has, or was handed.
+        fileprivate let connections = Atomic<Int>(0)
+        fileprivate let counters = Locked(GatewayCounters())
+
+        init() throws(SystemError) { inbox = try Mailbox() }
+    }
+
+    /// A connection on its way to another loop.
+    final class HandedSocket: Sendable {
+        private let socket: Mutex<StreamSocket?>
+
+        init(_ socket: consuming StreamSocket) { self.socket = Mutex(socket) }
+
+        func take() -> StreamSocket? { socket.withLock { $0.take() } }
+    }
+
+    let places: [Place]
+    /// The first loop asks witnesses, and all tell what these signed.
+    let cosigned = Locked(CosignedNote())
+    /// Of the newest directory by which a command was answered.
+    private let directoryVersion = Atomic<UInt64>(0)
+    /// What each loop but the first ended with.
+    private let ended: Mailbox<String?>
+
+    init(count: Int) throws(SystemError) {
+        var places: [Place] = []
+        for _ in 0..<count { places.append(try Place()) }
+        self.places = places
+        ended = try Mailbox(isBlocking: true)
+    }
+
+    var areSeveral: Bool { places.count > 1 }
+
+    func tell(_ message: GatewayServer.Message) { for place in places { place.inbox.put(message) } }
+
+    // MARK: Connections
+
+    /// The loop for a connection, which counts as its own from now on.
+    ///
+    /// All of one address go to one loop, so that the limits of an address hold. Proxies that are trusted and this
+    /// machine stand for many clients: theirs go where the fewest are.
+    func choose(for peer: ClientAddress?, trusted: [AddressBlock]) -> Int {
+        guard areSeveral else { return 0 }
+        let place: Int
+        if let peer, !peer.isLoopback, !trusted.contains(where: { $0.contains(peer) }) {
+            place = Int(UInt(bitPattern: peer.hashValue) % UInt(places.count))
+        } else {
+            let counts = places.map { $0.connections.load(ordering: .relaxed) }
+            place = counts.firstIndex(of: counts.min() ?? 0) ?? 0
+        }
+        places[place].connections.wrappingAdd(1, ordering: .relaxed)
+        return place
+    }
+
+    func closed(in place: Int) {
+        guard areSeveral else { return }
+        places[place].connections.wrappingSubtract(1, ordering: .relaxed)
+    }
+
+    // MARK: The directory
+
+    /// A command was answered by what this directory says.
+    func answered(by version: UInt64) {
+        guard areSeveral else { return }
+        directoryVersion.max(version, ordering: .relaxed)
+    }
+
+    /// Whether somebody may know a newer directory from another loop: who made a token uses it at once.
+    func isAhead(of version: UInt64) -> Bool {
+        directoryVersion.load(ordering: .relaxed) > version
+    }
+
+    // MARK: Counters
+
+    /// What all loops counted, given what this one has by now.
+    ///
+    /// Others may have counted more since their last word, a quarter of a second ago. No sum is less than an earlier
+    /// one, whichever loops are asked: each gives its own count away before it answers.
+    func sum(with own: GatewayCounters, of place: Int) -> GatewayCounters {
+        guard areSeveral else { return own }
+        note(own, of: place)
+        return places.reduce(into: GatewayCounters()) { sum, place in
+            sum.add(place.counters.withLock { $0 })
+        }
+    }
+
+    func note(_ counters: GatewayCounters, of place: Int) {
+        places[place].counters.withLock { $0 = counters }
+    }
+
+    // MARK: Threads
+
+    /// Starts all loops but the first. When one fails, all are told to end.
+    func startOthers(_ configuration: GatewayConfiguration) throws(SystemError) {
+        for place in places.indices.dropFirst() {
+            let thread = try Thread.start(name: "gateway-\(place + 1)") { [self] in
+                do {
+                    try GatewayServer(configuration, self, place: place).serve()
+                    ended.put(nil)
+                } catch {
+                    ended.put("\(error)")
+                    tell(.stop)
+                }
+            }
+            _ = consume thread
+        }
+    }
+
+    /// Returns when all loops but the first have ended, with what the first of them failed with.
+    func waitForOthers() throws {
+        var ends: [String?] = []
+        while ends.count < places.count - 1 {
+            var more: [String?] = []
+            ended.waitAndTake(into: &more)
+            ends += more
+        }
+        if let failure = ends.compactMap(\.self).first { throw NodeFailure(failure) }
+    }
+}
+
+extension GatewayServer {
+    /// Runs the gateway until it is stopped, this thread being its first loop.
+    package func run() throws {
+        try loops.startOthers(configuration)
+        do {
+            try serve()
+        } catch {
+            loops.tell(.stop)
+            throw error
+        }
+        try loops.waitForOthers()
+        accessLog?.stop()
+    }
+
+    /// Hands a new connection to the loop that it is for.
+    func share(_ socket: consuming StreamSocket, now: Instant) throws {
+        let peer = loops.areSeveral ? try? socket.peerName() : nil
+        let chosen = loops.choose(
+            for: peer.flatMap { ClientAddress(endpoint: $0) },
+            trusted: configuration.settings.trustedProxies)
+        guard chosen != place else { return try take(socket, now: now) }
+        loops.places[chosen].inbox.put(.accepted(GatewayLoops.HandedSocket(socket)))
+    }
+
+    /// Takes a connection that another loop accepted.
+    func take(_ handed: GatewayLoops.HandedSocket, now: Instant) {
+        guard let socket = handed.take() else { return }
+        do {
+            try take(socket, now: now)
+        } catch {
+            log.write(.warning, "accept failed", [("why", "\(error)")])
+        }
+    }
+
+    var counters: GatewayCounters {
+        GatewayCounters(
+            gateway: metrics, mail: mail.metrics,
+            isDeliveringMail: mail.desk.isDelivering(at: Self.now), sinks: sinks.metrics,
+            limited: core.rateRefusals, resent: cluster.resentCount)
+    }
+}

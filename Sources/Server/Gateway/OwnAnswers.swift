@@ -1,0 +1,74 @@
+import Gateway
+import Ledger
+import Linux
+import PeerWire
+import Records
+
+// What a gateway answers by what it knows itself: the cluster's status, its health, its metrics.
+
+extension GatewayServer {
+    func clusterAnswer(
+        _ showsAddresses: Bool, _ tellsAccess: Bool, _ doubts: [ToldDoubt]
+    ) -> Answer {
+        var body: [UInt8] = []
+        var addresses: [NodeID: String] = [:]
+        for link in links { addresses[link.peer] = link.address }
+        ClusterStatus.append(
+            cluster.nodes, addresses: showsAddresses ? addresses : nil,
+            clusterID: configuration.clusterID,
+            version: configuration.version, mail: core.directory?.mail,
+            access: tellsAccess ? core.directory : nil, doubts: doubts,
+            certificates: certificates, at: Self.wall, to: &body)
+        return Answer(
+            status: 200, contentType: "application/json; charset=utf-8", body: body,
+            isPackable: true)
+    }
+
+    /// Its own, and those of nodes. A link knows the one that it began with, the node's status a renewed one.
+    private var certificates: [CertificateRow] {
+        [CertificateRow](ownCertificates)
+            + links.compactMap { link in
+                guard let shown = link.connection?.socket.certificate else { return nil }
+                let told = cluster.nodes.first { $0.id == link.peer }?.status?.certificateEnd ?? 0
+                return CertificateRow(
+                    holder: shown.name, file: "", end: told > 0 ? told : shown.end)
+            }
+    }
+
+    func readiness(_ verbose: Bool) -> Answer {
+        var reasons: [String] = []
+        if core.directory == nil { reasons.append("no node has told the directory yet") }
+        let silence = Self.now.nanoseconds(since: core.heardAt)
+        if core.directory != nil, silence > GatewayCore.silenceNanoseconds {
+            reasons.append("no leader was heard for more than 10 seconds")
+        }
+        if cluster.leader == nil { reasons.append("no node leads and takes events") }
+        return health(
+            reasons.isEmpty ? 200 : 503, reasons.isEmpty ? "ready" : "not ready",
+            verbose || !reasons.isEmpty ? reasons : [])
+    }
+
+    func health(_ status: Int, _ word: String, _ reasons: [String]) -> Answer {
+        let headers: [(StaticString, String)] =
+            status == 503 ? [("Retry-After", "\(configuration.settings.retryAfterSeconds)")] : []
+        return Answer(status, word, reasons, headers: headers)
+    }
+
+    func metricsAnswer() -> Answer {
+        var body: [UInt8] = []
+        let counters = loops.sum(with: counters, of: place)
+        counters.gateway.append(
+            nodes: cluster.nodes, leader: cluster.leader, resent: counters.resent,
+            limited: counters.limited, droppedLines: accessLog?.droppedLines ?? 0,
+            residentBytes: Process.residentBytes,
+            processorNanoseconds: Process.processorNanoseconds, version: configuration.version,
+            to: &body)
+        GatewayMetrics.append(
+            witnesses: loops.cosigned.withLock { $0.sizes.sorted { $0.0 < $1.0 } }, to: &body)
+        counters.mail.append(
+            core.directory?.mail, isDelivering: counters.isDeliveringMail, to: &body)
+        counters.sinks.append(core.directory?.sinks ?? [], logEnd: core.logEnd, to: &body)
+        certificates.appendMetric(to: &body)
+        return Answer(metrics: body)
+    }
+}

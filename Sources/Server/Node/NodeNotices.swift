@@ -1,0 +1,115 @@
+import Consensus
+import Ledger
+import Linux
+import PeerWire
+import Records
+import Replica
+import SegmentLog
+
+// What a running node writes to its log.
+
+extension NodeServer {
+    /// What the start has mended.
+    static func write(_ recovered: Recovered, to log: ServerLog) {
+        if let cut = recovered.cut {
+            log.write(
+                .warning, "cut a torn write, which was never acknowledged",
+                [("file", cut.file), ("offset", "\(cut.offset)"), ("found", "\(cut.defect)")])
+        }
+        if recovered.damagedCopies > 0 {
+            log.write(
+                .warning, "wrote damaged copies of persist records anew",
+                [("copies", "\(recovered.damagedCopies)")])
+        }
+    }
+
+    func write(_ event: ReplicaNotice) {
+        switch event {
+        case .standing(let standing):
+            log.write(
+                .info, standing.role.rawValue,
+                [
+                    ("term", "\(standing.term)"),
+                    ("leader", standing.leader.map { "\($0)" } ?? "none"),
+                ])
+            Supervisor.present.report("\(standing.role.rawValue) in term \(standing.term)")
+        case .serving(let term): log.write(.info, "serves", [("term", "\(term)")])
+        case .followerNeedsInstall(let node):
+            log.write(.warning, "a node needs segments", [("node", "\(node)")])
+        case .needsInstall(let hint):
+            log.write(
+                .warning, "needs segments",
+                [("from", "\(hint.from)"), ("through", "\(hint.base)")])
+        case .handsOver(let node): log.write(.info, "hands over", [("to", "\(node)")])
+        case .transferAbandoned(let node):
+            log.write(.warning, "did not hand over", [("to", "\(node)")])
+        case .truncated(let index):
+            log.write(.warning, "cut uncommitted entries", [("from", "\(index)")])
+        case .archived(let index):
+            log.write(.info, "archived a segment", [("through", "\(index)")])
+        case .fetched(let file, let byteCount, let takeover):
+            var fields = [("file", file), ("bytes", "\(byteCount)")]
+            if let takeover {
+                fields.append(("takeover", "\(takeover.fetchedBytes)/\(takeover.totalBytes)"))
+            }
+            log.write(.info, "fetched from peers", fields)
+        case .damaged(let file):
+            log.write(
+                .warning, "a file of the archive is damaged: asks its peers for it",
+                [("file", file)])
+        case .fetchedWrong(let peer):
+            log.write(.warning, "got something else than was asked for", [("peer", "\(peer)")])
+        case .compacted(let index, let text):
+            log.write(.info, "compacted", [("entry", "\(index)"), ("what", text)])
+        case .compactionFailed(let index, let reason):
+            log.write(
+                .warning, "takes no part in a compaction",
+                [("entry", "\(index)"), ("why", reason)])
+        case .compactionAbandoned(let index):
+            log.write(
+                .warning, "no majority made the same files; the compaction is given up",
+                [("entry", "\(index)")])
+        case .diskLow, .logAhead, .tooLong, .treeDiffers: warn(event)
+        case .sealed(let index): log.write(.info, "sealed a segment", [("entry", "\(index)")])
+        case .membersChange(let index):
+            let rows = replica.memberRows.map { "\($0.id):\($0.role)" }
+            log.write(
+                .info, "changes the members",
+                [("entry", "\(index)"), ("members", rows.joined(separator: " "))])
+        case .retired(let peer, let reason):
+            log.write(
+                .error, "stands for no election: a leader does not take this node for a member",
+                [("leader", "\(peer)"), ("why", reason)])
+        case .rulesRaised(let rules):
+            log.write(
+                .info, "the log has new rules",
+                [("rules", "\(rules.version.rawValue)"), ("since", "\(rules.since)")])
+        case .peerRefused(let peer, let reason):
+            log.write(.warning, "refused a frame", [("peer", "\(peer)"), ("why", reason)])
+        }
+    }
+
+    /// What is wrong around the node.
+    private func warn(_ event: ReplicaNotice) {
+        switch event {
+        case .diskLow(true, let free):
+            log.write(
+                .warning, "short of disk: events are not taken", [("free_bytes", "\(free)")])
+        case .diskLow(false, let free):
+            log.write(.info, "there is room again", [("free_bytes", "\(free)")])
+        case .logAhead(let microseconds):
+            log.write(
+                .warning, "the log's time is ahead of this node's clock",
+                [("seconds", "\(microseconds / 1_000_000)")])
+        case .tooLong(let what, let byteCount):
+            log.write(
+                .warning, "too long for who asked: upgrade it",
+                [("what", what), ("bytes", "\(byteCount)")])
+        case .treeDiffers(let peer, let size):
+            log.write(
+                .error, "the tree over all events is another one here",
+                [("than", peer.map { "node \($0)" } ?? "a majority"), ("events", "\(size)")])
+        default: break
+        }
+    }
+}

@@ -1,0 +1,80 @@
+package import Bytes
+import Crypto
+
+/// That an event is in the log, for who has nothing but the log's key (C2SP tlog-proof).
+package struct InclusionProof: Equatable, Sendable {
+    package static let firstLine = "c2sp.org/tlog-proof@v1"
+
+    /// The leaf entry of the event, from which its hash is made.
+    package let leafEntry: [UInt8]
+    /// Its sequence.
+    package let leaf: UInt64
+    package let path: [Digest]
+    /// A signed checkpoint.
+    package let note: String
+
+    package init(leafEntry: [UInt8], leaf: UInt64, path: [Digest], note: String) {
+        self.leafEntry = leafEntry
+        self.leaf = leaf
+        self.path = path
+        self.note = note
+    }
+
+    package var text: String {
+        var lines = [
+            Self.firstLine, "extra \(Base64.encode(leafEntry))", "index \(leaf)",
+        ]
+        for hash in path {
+            var bytes: [UInt8] = []
+            hash.append(to: &bytes)
+            lines.append(Base64.encode(bytes))
+        }
+        return lines.joined(separator: "\n") + "\n\n" + note
+    }
+
+    /// Reads what `text` made; nil when it is something else.
+    package init?(_ text: String) {
+        guard let gap = text.firstRange(of: "\n\n") else { return nil }
+        var lines = text[..<gap.lowerBound].split(
+            separator: "\n", omittingEmptySubsequences: false)[...]
+        guard lines.popFirst().map(String.init) == Self.firstLine,
+            let extra = lines.popFirst(), extra.hasPrefix("extra "),
+            let entry = Base64.decode(String(extra.dropFirst(6))),
+            let index = lines.popFirst(), index.hasPrefix("index "),
+            let leaf = UInt64(index.dropFirst(6)), index == "index \(leaf)", lines.count <= 64
+        else { return nil }
+        var path: [Digest] = []
+        for line in lines {
+            guard let hash = Base64.decode(String(line)), hash.count == Digest.byteCount else {
+                return nil
+            }
+            path.append(Digest(hash))
+        }
+        self.init(
+            leafEntry: entry, leaf: leaf, path: path, note: String(text[gap.upperBound...]))
+    }
+
+    package enum Defect: Error, Equatable, Sendable {
+        case checkpoint(Checkpoint.Defect)
+        /// The hashes do not lead from the event to the checkpoint.
+        case path
+    }
+
+    /// The checkpoint that it leads to, which `key` signed.
+    package func verified(by key: LogKey) throws(Defect) -> Checkpoint {
+        let checkpoint: Checkpoint
+        do { checkpoint = try Checkpoint(note: note, signedBy: key) } catch {
+            throw .checkpoint(error)
+        }
+        let hash = SHA256()
+        hash.begin()
+        hash.update([0] + leafEntry)
+        var treeHash = TreeHash()
+        guard
+            TreeProof.isIncluded(
+                hash.finishDigest(), at: leaf, size: checkpoint.root.size,
+                root: checkpoint.root.hash, path: path, &treeHash)
+        else { throw .path }
+        return checkpoint
+    }
+}

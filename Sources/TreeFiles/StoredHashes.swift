@@ -1,0 +1,56 @@
+package import Bytes
+package import SegmentLog
+package import Transparency
+
+/// The hashes of a tree from its files, which have those of one level one behind the other.
+package struct StoredHashes: TreeHashes {
+    private let read: (_ file: String, _ range: Range<Int>) throws(ReadFailure) -> [UInt8]?
+
+    /// `read`: bytes of a file; fewer at its end, nil when there is no such file.
+    package init(
+        _ read: @escaping (_ file: String, _ range: Range<Int>) throws(ReadFailure) -> [UInt8]?
+    ) {
+        self.read = read
+    }
+
+    package init(_ disk: some Disk) {
+        read = { file, range throws(ReadFailure) in
+            do throws(DiskError) {
+                return try disk.read(file, at: range.lowerBound, count: range.count)
+            } catch {
+                throw .disk(error)
+            }
+        }
+    }
+
+    package func hashes(
+        level: Int, _ range: Range<UInt64>
+    ) throws(ReadFailure) -> [Digest] {
+        let file = FileName.tree(level: level)
+        let bytes =
+            Int(range.lowerBound) * Digest.byteCount..<Int(range.upperBound) * Digest.byteCount
+        guard let found = try read(file, bytes), found.count == bytes.count else {
+            throw .corrupt(file: file, offset: bytes.lowerBound, defect: .missing)
+        }
+        return stride(from: 0, to: found.count, by: Digest.byteCount).map {
+            Digest(found.span, at: $0)
+        }
+    }
+
+    /// A tile, or its first `width` hashes; what a whole one says is held against the level above, which
+    /// has `known` hashes.
+    package func tile(
+        level: Int, _ number: UInt64, width: Int, known: UInt64, _ hash: inout TreeHash
+    ) throws(ReadFailure) -> [Digest] {
+        let first = number * UInt64(TreeHash.tileWidth)
+        let hashes = try hashes(level: level, first..<(first + UInt64(width)))
+        if width == TreeHash.tileWidth, number < known,
+            try self.hashes(level: level + 1, number..<(number + 1)) != [hash.root(over: hashes)]
+        {
+            throw .corrupt(
+                file: FileName.tree(level: level), offset: Int(first) * Digest.byteCount,
+                defect: .digest)
+        }
+        return hashes
+    }
+}

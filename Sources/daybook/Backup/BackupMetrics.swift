@@ -1,0 +1,53 @@
+import Linux
+import Records
+
+/// What monitoring learns of backups: a file in the text format of Prometheus, as node exporters read it.
+struct BackupMetrics {
+    let file: String
+    /// The backup's.
+    let directory: String
+
+    /// `result`: nil after a run that failed, which leaves the time of the last good backup.
+    func write(_ result: BackupRun.Result?, nanoseconds: UInt64) throws(SystemError) {
+        // Other users' programs read it.
+        try SmallFile.writeDurably(
+            file, Array(text(result, nanoseconds: nanoseconds).utf8), mode: 0o644)
+    }
+
+    func text(_ result: BackupRun.Result?, nanoseconds: UInt64) -> String {
+        let generations = Generations.list(directory)
+        let last = result?.marker ?? generations.last?.marker ?? BackupMarker(in: directory)
+        let madeAt = last.flatMap { EventTimes.moment($0.createdAt) }
+        let count = generations.isEmpty ? (last == nil ? 0 : 1) : generations.count
+        let rows: [(name: String, help: String, value: String?)] = [
+            (
+                "last_success_timestamp_seconds", "When the last good backup was made.",
+                madeAt.map { "\($0.microseconds / 1_000_000)" }
+            ),
+            (
+                "last_run_succeeded", "Whether the last run made a backup.",
+                result == nil ? "0" : "1"
+            ),
+            (
+                "last_run_seconds", "How long the last run took.",
+                "\(nanoseconds / 1_000_000_000).\(nanoseconds / 100_000_000 % 10)"
+            ),
+            ("events", "Events in the last good backup.", last.map { "\($0.nextSequence)" }),
+            ("count", "Backups that are kept.", "\(count)"),
+        ]
+        let label = directory.reduce(into: "") { text, character in
+            switch character {
+            case "\\": text += "\\\\"
+            case "\"": text += "\\\""
+            case "\n": text += "\\n"
+            default: text.append(character)
+            }
+        }
+        return rows.map { name, help, value in
+            guard let value else { return "" }
+            let name = "daybook_backup_\(name)"
+            return "# HELP \(name) \(help)\n# TYPE \(name) gauge\n"
+                + "\(name){directory=\"\(label)\"} \(value)\n"
+        }.joined()
+    }
+}

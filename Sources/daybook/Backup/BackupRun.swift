@@ -1,0 +1,141 @@
+import Bytes
+import JSON
+import Linux
+import Records
+import SegmentInspection
+import SegmentLog
+
+/// One run of `daybook backup`.
+struct BackupRun {
+    struct Result {
+        var marker: BackupMarker
+        var copied: BackupTarget.Copied
+        /// Files that were damaged and copied anew; nil when nothing was verified.
+        var repaired: [String]?
+        /// Of dated backups: the new one's name, how many there are, and how many went.
+        var generation: String?
+        var generations = 1
+        var removedGenerations = 0
+    }
+
+    let source: BackupSource
+
+    /// Brings the one backup in the directory up to date.
+    func update(_ path: String, verifies: Bool) throws -> Result {
+        let (marker, copied) = try copy(to: path)
+        var result = Result(marker: marker, copied: copied)
+        if verifies {
+            try verify(path, &result) { _ in
+            } mended: { _ in
+            }
+        }
+        return result
+    }
+
+    /// Makes another dated backup, and removes what `keeping` does not keep once that is good.
+    func add(to path: String, _ keeping: Keeping) throws -> Result {
+        var generations = try Generations(path)
+        let place = try generations.begin()
+        let (marker, copied) = try copy(to: place)
+        var result = Result(marker: marker, copied: copied)
+        var shared: [(name: String, generations: [Generation])] = []
+        try verify(place, &result) { name in
+            shared.append((name, generations.sharing(name)))
+        } mended: { name in
+            for file in shared where file.name == name {
+                try generations.mend(name, in: file.generations)
+            }
+        }
+        result.generation = try generations.finish(now: Founding.now).name
+        result.removedGenerations = try generations.prune(keeping, now: Founding.now)
+        result.generations = generations.all.count
+        return result
+    }
+
+    private func copy(to path: String) throws -> (BackupMarker, BackupTarget.Copied) {
+        var target = try BackupTarget(path)
+        // In front of the SEAL: the backup has all of its events.
+        let checkpoint = try source.checkpoint()
+        let sealed = try source.seal()
+        try target.take(from: source, through: sealed)
+        let marker = try target.finish(checkpoint)
+        return (marker, target.copied)
+    }
+
+    /// Reads every byte. What is damaged is copied anew, once.
+    ///
+    /// `removing` and `mended` are told the names of damaged files that others may share, before and behind that.
+    private func verify(
+        _ path: String, _ result: inout Result, removing: (String) -> Void,
+        mended: (String) throws -> Void
+    ) throws {
+        let damaged = try VerifyCommand.damage(ofBackup: path)
+        result.repaired = damaged.map(\.file)
+        guard !damaged.isEmpty else { return }
+        let shared = damaged.map(\.file).filter {
+            FileName.segment(named: $0) != nil || $0.hasSuffix(".state")
+        }
+        let trees = try SmallFile.names(in: path).filter { $0.hasPrefix(FileName.treeHead) }
+        for name in shared {
+            removing(name)
+            // One that is missing is damaged too.
+            if SmallFile.exists("\(path)/\(name)") { try Links.remove("\(path)/\(name)") }
+        }
+        // Made again from the segments. Small files are written by each run.
+        for name in trees { try Links.remove("\(path)/\(name)") }
+        let again = try copy(to: path)
+        result.marker = again.0
+        result.copied.segments += again.1.segments
+        result.copied.bytes += again.1.bytes
+        if let still = try VerifyCommand.damage(ofBackup: path).first {
+            throw CommandFailure(
+                .refused,
+                "\(path)/\(still.file) is damaged, also after it was copied anew: check this disk. "
+                    + "Earlier backups were kept")
+        }
+        for name in shared { try mended(name) }
+    }
+}
+
+extension BackupRun.Result {
+    func text(_ path: String) -> String {
+        let place = generation.map { "\(path)/\($0)" } ?? path
+        var text =
+            "\(place): \(marker.events) of cluster \(marker.clusterID)\n"
+            + "\(Counted.text(copied.segments, "segment")) copied "
+            + "(\(ByteText.text(copied.bytes))), "
+            + "\(Counted.text(copied.kept, "was", "were")) there already, "
+            + "\(copied.removed) removed\n"
+        if let repaired {
+            text +=
+                repaired.isEmpty
+                ? "verified: all of it is as it was written\n"
+                : "verified: \(repaired.joined(separator: ", ")) "
+                    + "\(repaired.count == 1 ? "was" : "were") damaged and copied anew; check this disk\n"
+        }
+        if generation != nil {
+            text += "\(Counted.text(generations, "backup")) kept, \(removedGenerations) removed\n"
+        }
+        return text
+    }
+
+    var json: [UInt8] {
+        var output: [UInt8] = []
+        var object = JSONObjectWriter(to: &output)
+        object.member("cluster_id", "\(marker.clusterID)", to: &output)
+        object.member("next_sequence", marker.nextSequence, to: &output)
+        object.member("last_index", marker.lastIndex, to: &output)
+        object.member("segments_copied", UInt64(copied.segments), to: &output)
+        object.member("bytes_copied", UInt64(copied.bytes), to: &output)
+        object.member("segments_kept", UInt64(copied.kept), to: &output)
+        object.member("segments_removed", UInt64(copied.removed), to: &output)
+        if let repaired { object.member("repaired", repaired, to: &output) }
+        if let generation {
+            object.member("backup", generation, to: &output)
+            object.member("backups_kept", UInt64(generations), to: &output)
+            object.member("backups_removed", UInt64(removedGenerations), to: &output)
+        }
+        object.close(to: &output)
+        return output + [0x0A]
+    }
+}

@@ -1,0 +1,200 @@
+import Bytes
+import Crypto
+import Linux
+import Records
+import SegmentLog
+
+/// How many generations of a backup stay: `7`, or `30d` for those of the last 30 days.
+enum Keeping: Equatable, Sendable {
+    static let limit = 10_000
+    case newest(Int)
+    case days(Int)
+
+    init(_ text: String) throws(UsageError) {
+        let isDays = text.hasSuffix("d")
+        guard let number = Int(isDays ? text.dropLast() : text[...]),
+            (1...Self.limit).contains(number)
+        else {
+            throw UsageError(
+                "--keep takes a number of backups, or of days such as 30d, from 1 to \(Self.limit), "
+                    + "not \"\(text)\"")
+        }
+        self = isDays ? .days(number) : .newest(number)
+    }
+
+    /// Which of these go, the oldest first in `generations`. The newest always stays.
+    func superfluous(_ generations: [Generation], now: Timestamp) -> [Generation] {
+        switch self {
+        case .newest(let count): return Array(generations.dropLast(count))
+        case .days(let count):
+            let end = RFC3339.text(
+                now.advanced(byMicroseconds: -count * 86_400 * 1_000_000))
+            return generations.dropLast().filter { $0.marker.createdAt < end }
+        }
+    }
+}
+
+/// One dated backup in a directory of several: a whole backup of its own.
+struct Generation: Equatable, Sendable {
+    let name: String
+    let marker: BackupMarker
+}
+
+/// A directory of dated backups. Files that two of them have in common are one file with two names.
+///
+/// A new one is made under the name `unfinished`, from links to the files of the newest, and gets its date
+/// once every byte was read and found good. Only then older ones go. No file is ever written in place
+/// while another generation has it: `BackupTarget` replaces names.
+struct Generations: ~Copyable {
+    static let latest = "latest"
+    private static let unfinished = "unfinished"
+    private static let removed = ".removed"
+
+    let path: String
+    /// The oldest first, in the order of the log: clocks may have gone back.
+    private(set) var all: [Generation]
+    private let lock: FileLock
+
+    init(_ path: String) throws {
+        guard BackupMarker(in: path) == nil else {
+            throw CommandFailure(
+                .local,
+                "\(path) holds a single backup: give --keep a directory of its own, such as \(path)-nightly"
+            )
+        }
+        try SmallFile.createDirectory(path)
+        let names = try SmallFile.names(in: path)
+        let known = names.filter { Self.isDated($0) || $0.hasSuffix(Self.removed) }
+        let own = [Self.latest, Self.latest + ".new", Self.unfinished, "lock", "lost+found"]
+        let others = names.filter {
+            !known.contains($0) && !own.contains($0) && !$0.hasPrefix(".")
+        }
+        guard others.isEmpty else {
+            throw CommandFailure(
+                .local, "\(path) holds something else (\(others[0])); give a directory of its own")
+        }
+        let lock = try FileLock(path + "/lock")
+        for name in known where name.hasSuffix(Self.removed) {
+            try Links.removeDirectory("\(path)/\(name)")
+        }
+        self.path = path
+        all = Self.list(path)
+        self.lock = lock
+    }
+
+    /// The whole backups in the directory; none where there is no such directory.
+    static func list(_ path: String) -> [Generation] {
+        let names = (try? SmallFile.names(in: path)) ?? []
+        return names.filter(isDated).compactMap { name in
+            BackupMarker(in: "\(path)/\(name)").map { Generation(name: name, marker: $0) }
+        }.sorted { ($0.marker.lastIndex, $0.name) < ($1.marker.lastIndex, $1.name) }
+    }
+
+    /// `2026-12-21T020000Z`
+    private static func isDated(_ name: String) -> Bool {
+        name.utf8.count == 18 && name.hasPrefix("2") && name.hasSuffix("Z")
+    }
+
+    static func name(at time: Timestamp) -> String {
+        RFC3339.text(time).prefix(19).filter { $0 != ":" } + "Z"
+    }
+
+    /// The directory in which the next one is made: it begins as the newest, or as an earlier attempt left it.
+    func begin() throws(SystemError) -> String {
+        let place = "\(path)/\(Self.unfinished)"
+        if SmallFile.exists("\(place)/\(BackupMarker.name)") { return place }
+        guard let newest = all.last else {
+            // The first one goes on with what was copied, too.
+            try SmallFile.createDirectory(place)
+            return place
+        }
+        // What a crash left while the links were made.
+        if SmallFile.exists(place) { try Links.removeDirectory(place) }
+        try SmallFile.createDirectory(place)
+        let source = "\(path)/\(newest.name)"
+        // The marker last: without it an attempt counts for nothing.
+        let names = try SmallFile.names(in: source).filter {
+            $0 != "lock" && $0 != BackupMarker.name
+        }
+        for name in names + [BackupMarker.name] {
+            let (old, new) = ("\(source)/\(name)", "\(place)/\(name)")
+            // Files of the tree grow in place.
+            if name.hasPrefix(FileName.treeHead + ".") {
+                try Links.copy(old, to: new)
+            } else {
+                do throws(SystemError) {
+                    try Links.link(old, as: new)
+                } catch {
+                    // A file system without links, or a file with as many as there may be.
+                    try Links.copy(old, to: new)
+                }
+            }
+        }
+        return place
+    }
+
+    /// Gives what was made its date. It is the newest from now on, also by the name `latest`.
+    mutating func finish(now: Timestamp) throws -> Generation {
+        var time = now
+        while SmallFile.exists("\(path)/\(Self.name(at: time))") {
+            time = time.advanced(byMicroseconds: 1_000_000)
+        }
+        let name = Self.name(at: time)
+        try Links.rename("\(path)/\(Self.unfinished)", to: "\(path)/\(name)")
+        try Links.point("\(path)/\(Self.latest)", at: name)
+        guard let marker = BackupMarker(in: "\(path)/\(name)") else {
+            throw CommandFailure(.local, "\(path)/\(name) is not readable")
+        }
+        let made = Generation(name: name, marker: marker)
+        // The newest alone has the tree, which covers the older ones.
+        for older in all {
+            let place = "\(path)/\(older.name)"
+            for name in try SmallFile.names(in: place) where name.hasPrefix(FileName.treeHead) {
+                try Links.remove("\(place)/\(name)")
+            }
+        }
+        all.append(made)
+        return made
+    }
+
+    /// Removes what need not stay; how many went.
+    mutating func prune(_ keeping: Keeping, now: Timestamp) throws(SystemError) -> Int {
+        let superfluous = keeping.superfluous(all, now: now)
+        for generation in superfluous {
+            let place = "\(path)/\(generation.name)"
+            // Half of a backup must not pass for one.
+            try Links.rename(place, to: place + Self.removed)
+            try Links.removeDirectory(place + Self.removed)
+        }
+        all.removeAll { superfluous.contains($0) }
+        return superfluous.count
+    }
+
+    /// Older generations that have the same file under this name as the unfinished one.
+    func sharing(_ name: String) -> [Generation] {
+        all.filter {
+            Links.areSame("\(path)/\($0.name)/\(name)", "\(path)/\(Self.unfinished)/\(name)")
+        }
+    }
+
+    /// Gives them the unfinished one's file, which was copied anew. A segment's name says what it holds.
+    func mend(_ name: String, in generations: [Generation]) throws(SystemError) {
+        let good = "\(path)/\(Self.unfinished)/\(name)"
+        guard SmallFile.exists(good) else { return }
+        for generation in generations {
+            let file = "\(path)/\(generation.name)/\(name)"
+            try Links.link(good, as: file + ".new")
+            try Links.rename(file + ".new", to: file)
+        }
+    }
+}
+
+extension BackupMarker {
+    /// Of the backup in this directory; nil when there is none that was finished.
+    init?(in directory: String) {
+        guard
+            let bytes = try? SmallFile.read("\(directory)/\(Self.name)", limit: Self.limit)
+        else { return nil }
+        self.init(bytes)
+    }
+}

@@ -1,0 +1,197 @@
+import Bytes
+import HTTPWire
+import JSON
+import Linux
+
+/// `daybook erase`: takes unique_ids with all their revisions out of the store, for good.
+enum EraseCommand {
+    static func run(_ arguments: Arguments) throws -> ExitCode {
+        let selects =
+            arguments.value("search") != nil || !arguments.all("filter").isEmpty
+        if let id = arguments.positional.first {
+            guard !selects, !arguments.isSet("dry-run") else {
+                throw UsageError("give a UNIQUE_ID, or conditions that select events")
+            }
+            return try eraseOne(id, arguments)
+        }
+        guard selects else {
+            throw UsageError("UNIQUE_ID is missing, or --search or --filter to select events")
+        }
+        return try eraseMatching(arguments)
+    }
+
+    private static func reason(_ arguments: Arguments) throws(UsageError) -> String {
+        guard let reason = arguments.value("reason") else {
+            throw UsageError("--reason is missing")
+        }
+        return reason
+    }
+
+    private static func eraseOne(_ id: String, _ arguments: Arguments) throws -> ExitCode {
+        let reason = try reason(arguments)
+        let client = try HTTPClient(arguments)
+        let answer = try JSONAnswer(try client.answer(to: request(id, reason)))
+        let events = answer.text("events", answer.document.root)
+        let end = try settle(client, arguments)
+        if arguments.isSet("json") {
+            StandardStream.output.write(answer.bytes + [0x0A])
+        } else {
+            StandardStream.output.write(
+                "erased: \(Counted.text(events, "event is", "events are")) hidden\(end)\n")
+        }
+        try saveReceipt(of: [id], client, arguments)
+        return .done
+    }
+
+    private static func saveReceipt(of ids: [String], _ client: HTTPClient, _ arguments: Arguments)
+        throws
+    {
+        guard let path = arguments.value("receipt") else { return }
+        try ErasureReceipt.save(of: ids, to: path, client)
+    }
+
+    private static func request(_ id: String, _ reason: String) -> HTTPRequest {
+        RetentionRequest.post("/v1/erasures", [("unique_id", id), ("reason", reason)])
+    }
+
+    /// Waits for the files if that was asked for; the end of a sentence that says how far it is.
+    private static func settle(_ client: HTTPClient, _ arguments: Arguments) throws -> String {
+        guard arguments.isSet("wait") else { return "; the bytes are being taken out of the files" }
+        _ = try Settling.wait(client) { $0.hasErased }
+        return ", and no file of a node that answers has the bytes"
+    }
+
+    // MARK: By conditions
+
+    private static func eraseMatching(_ arguments: Arguments) throws -> ExitCode {
+        let isTrial = arguments.isSet("dry-run")
+        let most = try arguments.number("at-most", in: 1...UInt64(MatchedEvents.limit))
+        let reason = isTrial ? "" : try reason(arguments)
+        guard isTrial || most != nil else {
+            throw UsageError(
+                "--at-most is missing: see with --dry-run how many unique_ids match, and name the number"
+            )
+        }
+        let client = try HTTPClient(arguments)
+        let matched = MatchedEvents()
+        var replay = ReplayRun(
+            client: client, query: try ReplayQuery(arguments), output: MatchedRows(matched),
+            patience: Patience(
+                seconds: Patience.standardSeconds, now: Clock.monotonicNanoseconds()))
+        try replay.carryOut()
+        if isTrial {
+            StandardStream.output.write(
+                arguments.isSet("json") ? matched.json : Array(matched.text.utf8))
+            return .done
+        }
+        guard matched.ids.count <= most ?? 0 else {
+            throw CommandFailure(
+                .refused,
+                "\(Counted.text(matched.ids.count, "unique_id matches", "unique_ids match")), more than "
+                    + "--at-most \(most ?? 0): nothing was erased")
+        }
+        return try erase(matched.ids, reason, client, arguments)
+    }
+
+    /// One after the other. One compaction then takes the bytes of all of them out of the files.
+    private static func erase(
+        _ ids: [String], _ reason: String, _ client: HTTPClient, _ arguments: Arguments
+    ) throws -> ExitCode {
+        var progress = ProgressLine(
+            total: nil, isShown: StandardStream.error.isTerminal, now: Clock.monotonicNanoseconds())
+        var (erased, events) = (0, UInt64(0))
+        var refused: [String] = []
+        for id in ids {
+            do throws(CommandFailure) {
+                let answer = try JSONAnswer(try client.answer(to: request(id, reason)))
+                events += UInt64(answer.text("events", answer.document.root)) ?? 0
+                erased += 1
+            } catch {
+                progress.clear()
+                guard error.code == .refused else {
+                    throw CommandFailure(
+                        error.code,
+                        "\(error); \(erased) of \(ids.count) unique_ids were erased: the same command goes on"
+                    )
+                }
+                refused.append(id)
+                StandardStream.error.write(Printable.text("\(id): \(error)") + "\n")
+            }
+            progress.say("erasing: \(erased) of \(ids.count) unique_ids")
+        }
+        progress.clear()
+        let end = erased == 0 ? "" : try settle(client, arguments)
+        if arguments.isSet("json") {
+            var output: [UInt8] = []
+            var object = JSONObjectWriter(to: &output)
+            object.member("erased", UInt64(erased), to: &output)
+            object.member("events", events, to: &output)
+            object.member("refused", refused, to: &output)
+            object.close(to: &output)
+            StandardStream.output.write(output + [0x0A])
+        } else {
+            StandardStream.output.write(
+                "erased \(Counted.text(erased, "unique_id")): "
+                    + "\(Counted.text(events, "event is", "events are")) hidden\(end)\n")
+        }
+        let kept = Set(refused)
+        try saveReceipt(of: ids.filter { !kept.contains($0) }, client, arguments)
+        return refused.isEmpty ? .done : .refused
+    }
+}
+
+/// The unique_ids of events that match, each once, in the order of the log.
+final class MatchedEvents {
+    /// Most that one command erases.
+    static let limit = 1_000_000
+
+    private(set) var ids: [String] = []
+    private var known: Set<String> = []
+    private var revisions = 0
+
+    func take(_ row: [UInt8]) {
+        guard let answer = try? JSONAnswer(row) else { return }
+        let root = answer.document.root
+        // What is left of an event that was erased has no text.
+        guard
+            let id = answer.member("unique_id", root).flatMap({
+                answer.document.string($0, from: answer.bytes.span)
+            }), !answer.isTrue("erased", root)
+        else { return }
+        revisions += 1
+        if known.insert(id).inserted { ids.append(id) }
+    }
+
+    var text: String {
+        ids.map { Printable.text($0) + "\n" }.joined()
+            + "\(Counted.text(ids.count, "unique_id")) with "
+            + "\(Counted.text(revisions, "revision that matches", "revisions that match")); nothing was "
+            + "changed"
+            + (ids.isEmpty ? "\n" : ". To erase them: --at-most \(ids.count) --reason TEXT\n")
+    }
+
+    var json: [UInt8] {
+        var output: [UInt8] = []
+        var object = JSONObjectWriter(to: &output)
+        object.member("dry_run", true, to: &output)
+        object.member("unique_ids", ids, to: &output)
+        object.member("revisions", UInt64(revisions), to: &output)
+        object.close(to: &output)
+        return output + [0x0A]
+    }
+}
+
+/// Collects them from a replay.
+struct MatchedRows: RowOutput {
+    private let matched: MatchedEvents
+
+    init(_ matched: MatchedEvents) { self.matched = matched }
+
+    func expect(until: UInt64) {}
+
+    func write(_ rows: [UInt8], _ range: Range<Int>) throws(SystemError) {
+        for row in rows[range].split(separator: 0x0A) { matched.take(Array(row)) }
+    }
+
+    func finish() throws(SystemError) {}
+}

@@ -1,0 +1,90 @@
+import Bytes
+import HTTPWire
+import JSON
+import Linux
+
+/// The administrative event of an erasure.
+struct RecordedErasure {
+    private static let beginning = #"{"action":"audit_events_fmp/erase""#
+
+    let sequence: UInt64
+    /// The events that it erased; release 0.1 named none.
+    let erased: [UInt64]
+    /// For people.
+    let line: String
+
+    /// nil for any other row.
+    init?(_ row: ArraySlice<UInt8>) {
+        guard row.starts(with: Self.beginning.utf8),
+            let answer = try? JSONAnswer(Array(row)), case let root = answer.document.root,
+            let details = answer.member("details", root),
+            let sequence = UInt64(answer.text("sequence", root))
+        else { return nil }
+        self.sequence = sequence
+        erased = answer.elements("sequences", details).compactMap { UInt64(answer.raw($0)) }
+        let events = erased.map { " \($0)" }.joined(separator: ",")
+        line = Printable.text(
+            "erased: \(erased.count == 1 ? "event" : "events")\(events) "
+                + "at \(answer.text("recorded_at", root)) by \(answer.text("written_by", root)): "
+                + answer.text("reason", details))
+    }
+}
+
+/// `daybook erase --receipt`: an export that proves the records of erasures.
+enum ErasureReceipt {
+    /// Of unique_ids in the order in which they were erased, now or earlier.
+    static func save(of ids: [String], to path: String, _ client: HTTPClient) throws {
+        guard let first = ids.first, let last = ids.last else { return }
+        let search = ErasureSearch(for: try [first, last].map { try newestEvent(of: $0, client) })
+        var query = ReplayQuery()
+        query.resource = "administration"
+        query.from = search.events.min()
+        let patience = {
+            Patience(seconds: Patience.standardSeconds, now: Clock.monotonicNanoseconds())
+        }
+        var replay = ReplayRun(client: client, query: query, output: search, patience: patience())
+        try replay.carryOut()
+        guard let from = search.found.first, let end = search.found.last else {
+            throw CommandFailure(
+                .refused, "no receipt: an older release erased it, and did not name the events")
+        }
+        (query.isExport, query.format, query.from, query.until) = (true, "tar", from, end + 1)
+        try awaitSignature(of: end, client)
+        var download = ProofDownload(
+            client: client, target: query.target, path: path, patience: patience())
+        try download.carryOut()
+    }
+
+    /// Not by trying the export again and again: each attempt would go on record.
+    private static func awaitSignature(of sequence: UInt64, _ client: HTTPClient) throws {
+        StandardStream.error.write("waits until the erasure is signed, up to a minute\n")
+        // Each wait is shorter than the silence that the client bears.
+        let request = HTTPRequest(
+            target: "/tlog/proof?sequence=\(sequence)", headers: [("Prefer", "wait=20")])
+        for _ in 0..<4 where (try? client.answer(to: request)) != nil { return }
+        _ = try client.answer(to: request)
+    }
+
+    private static func newestEvent(of id: String, _ client: HTTPClient) throws -> UInt64 {
+        let target = "/v1/events/\(PercentEncoding.encode(id))"
+        let row = try JSONAnswer(try client.answer(to: HTTPRequest(target: target)))
+        return UInt64(row.text("sequence", row.document.root)) ?? 0
+    }
+}
+
+/// Finds the erasures of some events among administrative ones.
+private final class ErasureSearch: RowOutput {
+    let events: [UInt64]
+    private(set) var found: [UInt64] = []
+
+    init(for events: [UInt64]) { self.events = events }
+
+    func expect(until: UInt64) {}
+
+    func write(_ rows: [UInt8], _ range: Range<Int>) {
+        found += rows[range].split(separator: 0x0A).compactMap(RecordedErasure.init)
+            .filter { $0.erased.contains(where: events.contains) }.map(\.sequence)
+    }
+
+    func finish() {}
+}

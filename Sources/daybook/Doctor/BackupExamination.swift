@@ -1,0 +1,64 @@
+import Bytes
+import Linux
+import Records
+import SegmentInspection
+import SegmentLog
+
+/// What a backup, or a directory of dated ones, shows of trouble by a quick look.
+struct BackupExamination {
+    /// Age at which the newest backup is late: a night was missed.
+    private static let lateMicroseconds = 36 * 3_600 * 1_000_000
+
+    private let path: String
+    private let generations: [Generation]
+    private let marker: BackupMarker
+
+    /// nil where there is no backup.
+    init?(_ path: String) {
+        self.path = path
+        generations = Generations.list(path)
+        guard let marker = generations.last?.marker ?? BackupMarker(in: path) else { return nil }
+        self.marker = marker
+    }
+
+    func diagnosis(now: Timestamp) throws(CommandFailure) -> Diagnosis {
+        let newest = generations.last.map { "\(path)/\($0.name)" } ?? path
+        let word = ShellWord.quoted(newest)
+        var findings: [Finding] = []
+        if marker.createdAt < RFC3339.text(now.advanced(byMicroseconds: -Self.lateMicroseconds)) {
+            findings.append(
+                Finding(
+                    name: "backup-late",
+                    problem: "The last backup in \(path) is of \(marker.createdAt).",
+                    meaning: "Events that were recorded since are on the nodes alone.",
+                    command: "journalctl -u daybook-backup -n 50"))
+        }
+        if let first = try damage(in: newest) {
+            let reason = first.damage.first.map { SegmentVerifyCommand.text($0) } ?? ""
+            findings.append(
+                Finding(
+                    name: "files-damaged",
+                    problem: "\(newest)/\(first.file) is damaged (\(reason)).",
+                    meaning:
+                        "A restore from it would fail. The next `daybook backup` with --verify or --keep "
+                        + "copies it anew while the cluster has it; the command names all damage.",
+                    command: "daybook verify \(word)"))
+        }
+        let count = generations.isEmpty ? "a backup" : Counted.text(generations.count, "backup")
+        return Diagnosis(
+            lookedAt: [
+                "\(path): \(count), the newest of \(marker.createdAt) with \(marker.events); its age, and the "
+                    + "beginnings and sizes of its files (every byte: `daybook verify \(word)`)"
+            ], findings: findings)
+    }
+
+    private func damage(in path: String) throws(CommandFailure) -> FileReport? {
+        let directory = try InspectedDirectory(path)
+        var first: FileReport?
+        do throws(DiskError) {
+            var verification = Verification(disk: directory.disk, isNode: false)
+            try verification.runQuickly { first = first ?? $0 }
+        } catch { throw directory.failure(error) }
+        return first
+    }
+}

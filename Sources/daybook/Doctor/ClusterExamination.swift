@@ -1,0 +1,201 @@
+import Bytes
+import JSON
+import Records
+
+/// What `GET /v1/cluster` shows of trouble. A value without a clock or connection: `now` is a parameter.
+struct ClusterExamination {
+    /// Entries that a follower may lack unsaid: under load it always lacks some.
+    static let lagEntries: UInt64 = 1_000
+    /// Milliseconds that clocks may be apart unsaid.
+    static let clockMilliseconds: UInt64 = 1_000
+    /// Days at which a disk that fills up is told of.
+    static let daysLeft: UInt64 = 14
+    /// For how long mail and erasures may take unsaid.
+    static let patienceMicroseconds = 600 * 1_000_000
+
+    let answer: JSONAnswer
+    /// ` --to … --token-file …` for the commands that help.
+    let flags: String
+    let now: Timestamp
+    var findings: [Finding] = []
+
+    init(_ answer: JSONAnswer, flags: String, now: Timestamp) {
+        self.answer = answer
+        self.flags = flags
+        self.now = now
+    }
+
+    var root: Int { answer.document.root }
+    var nodes: [Int] { answer.elements("nodes", root) }
+    /// The log's part in compactions; the root, which has none of its members, in old answers.
+    var compaction: Int { answer.member("compaction", root) ?? root }
+
+    /// Those with a vote. Without a leader nobody says who has one, and all count.
+    private var voters: [Int] {
+        let known = nodes.filter { answer.text("member", $0) == "voter" }
+        return known.isEmpty ? nodes : known
+    }
+
+    /// What was looked at, for people.
+    var seen: String {
+        let leader = answer.text("leader", root)
+        return "\(Counted.text(nodes.count, "node")), "
+            + (leader == "-" ? "none of which leads" : "led by node \(leader)")
+            + ", with disks, clocks, files, compactions, mail, sinks and releases"
+    }
+
+    /// Everything that the answer alone shows, the gravest first.
+    mutating func look() {
+        lookAtService()
+        for node in nodes where !isReachable(node) { lookAtSilence(of: node) }
+        for node in nodes where isReachable(node) { lookAtLog(of: node) }
+        lookAtDamage()
+        for node in nodes where isReachable(node) { lookAtRoom(of: node) }
+        lookAtClocks()
+        lookAtCertificates()
+        lookAtCompaction()
+        lookAtDeliveries()
+        lookAtReleases()
+        lookAtSettings()
+    }
+
+    // MARK: Words
+
+    func isReachable(_ node: Int) -> Bool { answer.isTrue("reachable", node) }
+
+    func number(_ name: StaticString, _ node: Int) -> UInt64 {
+        UInt64(answer.text(name, node)) ?? 0
+    }
+
+    func id(_ node: Int) -> String { answer.text("id", node) }
+
+    /// `node 2 (10.0.0.2:7401)`; readers who may not know addresses get the number alone.
+    func name(_ node: Int) -> String {
+        let address = answer.text("address", node)
+        return "node \(id(node))" + (address.isEmpty || address == "-" ? "" : " (\(address))")
+    }
+
+    /// The same at the beginning of a sentence.
+    func title(_ node: Int) -> String { "N" + name(node).dropFirst() }
+
+    /// Where commands about the node run.
+    func host(_ node: Int) -> String {
+        let address = answer.text("address", node)
+        guard let colon = address.lastIndex(of: ":") else { return "the host of node \(id(node))" }
+        return String(address[..<colon])
+    }
+
+    func daybook(_ command: String) -> String { "daybook \(command)\(flags)" }
+
+    // MARK: Leader and nodes
+
+    private var answeringVoters: Int { voters.count(where: isReachable) }
+    private var majority: Int { voters.count / 2 + 1 }
+
+    /// Whether events are taken and will be: a leader that lost its majority takes a moment to notice.
+    var isSteady: Bool { answer.isTrue("serves", root) && answeringVoters >= majority }
+
+    /// Whether too few nodes have room for events.
+    var lacksRoom: Bool {
+        answeringVoters - voters.count { isReachable($0) && answer.isTrue("disk_low", $0) }
+            < majority
+            && answeringVoters >= majority
+    }
+
+    var takesEvents: Bool { answer.isTrue("serves", root) && !lacksRoom }
+
+    private mutating func lookAtService() {
+        guard !answer.isTrue("serves", root) else { return }
+        let count = "\(answeringVoters) of \(Counted.text(voters.count, "node"))"
+        guard answeringVoters >= majority else {
+            let missing = majority - answeringVoters
+            let down = voters.first { !isReachable($0) }
+            findings.append(
+                Finding(
+                    name: "no-majority",
+                    problem: "No events are taken: \(count) "
+                        + (answeringVoters == 1 ? "answers" : "answer")
+                        + ", and \(majority) are needed.",
+                    meaning:
+                        "What was acknowledged is safe on the nodes' disks. Clients have to post again "
+                        + "what was refused. Start \(missing) more.",
+                    host: down.map(host), command: "systemctl start daybook-node"))
+            return
+        }
+        let leader = answer.text("leader", root)
+        guard leader == "-" else {
+            findings.append(
+                Finding(
+                    name: "leader-not-serving", node: leader,
+                    problem: "No events are taken: node \(leader) leads, and does not serve yet.",
+                    meaning:
+                        "After a start it applies its log first, while APPLIED rises. Nothing is lost.",
+                    command: daybook("status")))
+            return
+        }
+        findings.append(
+            Finding(
+                name: "no-leader",
+                problem: "No events are taken: \(count) answer the gateway, and none leads.",
+                meaning:
+                    "An election takes about a second. If this lasts, the nodes do not reach each "
+                    + "other, and their logs say why. What was acknowledged is safe.",
+                host: voters.first(where: isReachable).map(host),
+                command: "journalctl -u daybook-node -g 'does not reach a node'"))
+    }
+
+    private mutating func lookAtSilence(of node: Int) {
+        let spare = answeringVoters - majority
+        let meaning =
+            if answer.text("member", node) == "learner" {
+                "It has no vote, so the cluster is as safe as before."
+            } else if spare < 0, answer.isTrue("serves", root) {
+                "Events are taken, so other nodes reach it, and this gateway does not: look at its network."
+            } else if spare < 0 {
+                "The cluster needs it, or another one, to take events."
+            } else if spare == 0 {
+                "Events are taken and safe on \(answeringVoters) nodes. If one more is lost, none are taken."
+            } else {
+                "Events are taken. \(Counted.text(spare, "more node")) may be lost before that ends."
+            }
+        findings.append(
+            Finding(
+                name: "node-silent", node: id(node), problem: "\(title(node)) does not answer.",
+                meaning: meaning, host: host(node), command: "systemctl restart daybook-node"))
+    }
+
+    /// Whether it has the log that it should have.
+    private mutating func lookAtLog(of node: Int) {
+        if answer.isTrue("disk_went_back", node) {
+            findings.append(
+                Finding(
+                    name: "disk-went-back", node: id(node),
+                    problem:
+                        "\(title(node)) has forgotten entries that it had acknowledged: its disk is "
+                        + "another one, or went back to an earlier state.",
+                    meaning: "Its vote does not count. Remove it, add it again and promote it, as "
+                        + "docs/guides/members.md shows.",
+                    command: daybook("member remove \(id(node))")))
+        } else if let takeover = answer.member("takeover", node) {
+            let (fetched, total) = (
+                number("fetched_bytes", takeover), number("total_bytes", takeover)
+            )
+            findings.append(
+                Finding(
+                    name: "node-taking-over", node: id(node),
+                    problem: "\(title(node)) was far behind, and copies the archive of another: "
+                        + "\(ByteText.text(Int(fetched))) of \(ByteText.text(Int(total))).",
+                    meaning: "Until it is done, new events are not on its disk. It needs no help.",
+                    command: daybook("status")))
+        } else if case let lag = number("lag_entries", node), lag > Self.lagEntries {
+            findings.append(
+                Finding(
+                    name: "node-lags", node: id(node),
+                    problem: "\(title(node)) lacks the last \(lag) entries of the log.",
+                    meaning:
+                        "New events are safe on the other nodes alone until it has caught up. If the "
+                        + "number does not fall, its disk or network is slow.",
+                    host: host(node), command: "journalctl -u daybook-node -n 50"))
+        }
+    }
+}

@@ -1,0 +1,256 @@
+import Bytes
+import Records
+
+// What goes wrong slowly: disks, clocks, files, deliveries, releases.
+
+extension ClusterExamination {
+    // MARK: Disks
+
+    /// Damage that peers mend, and damage that none of them can.
+    mutating func lookAtDamage() {
+        let reachable = nodes.filter(isReachable)
+        let damage = reachable.map { EntryRanges(answer.text("damaged_entries", $0)) }
+        for (place, node) in reachable.enumerated() where !damage[place].isEmpty {
+            // An entry that every node lacks.
+            let isLost = damage.allSatisfy { $0.overlaps(damage[place]) }
+            let isWhole = reachable.count == nodes.count
+            let meaning =
+                if !isLost {
+                    "Other nodes have them, and this one copies them from there. No event is lost."
+                } else if isWhole {
+                    "No other node has them whole. Reading these events fails; all others are readable. "
+                        + "The command names the files, which can be copied from a backup."
+                } else {
+                    "No node that answers has them whole. Start the others: one of them may."
+                }
+            findings.append(
+                Finding(
+                    name: isLost ? "damage-unmended" : "damage-under-repair", node: id(node),
+                    problem: "\(title(node)) has damaged entries: "
+                        + "\(answer.text("damaged_entries", node)).",
+                    meaning: meaning, host: host(node),
+                    command: "daybook segment verify --data /var/lib/daybook/node"))
+        }
+        for node in reachable where answer.member("differed_from", node) != nil {
+            findings.append(
+                Finding(
+                    name: "events-differed", node: id(node),
+                    problem: "\(title(node)) had other events than the majority, first at sequence "
+                        + "\(number("differed_from", node)), and has replaced its log.",
+                    meaning:
+                        "No event is lost. Its checksums were right, so somebody may have changed its "
+                        + "files. A restart of the node ends this report.",
+                    host: host(node), command: "journalctl -u daybook-node --grep majority"))
+        }
+        for node in reachable {
+            let repaired = number("repaired_chunks", node) + number("repaired_entries", node)
+            guard repaired > 0 else { continue }
+            findings.append(
+                Finding(
+                    name: "disk-damages", node: id(node),
+                    problem:
+                        "\(title(node)) has repaired \(Counted.text(repaired, "damaged piece")) of "
+                        + "its files since its start.",
+                    meaning:
+                        "No event is lost, but its disk returned wrong bytes. Check it; a restart "
+                        + "of the node begins the count anew.",
+                    host: host(node), command: "journalctl -k -p warning"))
+        }
+    }
+
+    mutating func lookAtRoom(of node: Int) {
+        guard answer.isTrue("disk_low", node) else { return }
+        let free = ByteText.text(Int(number("disk_free_bytes", node)))
+        let watermark = ByteText.text(Int(number("disk_watermark_bytes", node)))
+        findings.append(
+            Finding(
+                name: "disk-full", node: id(node),
+                problem:
+                    "\(title(node)) takes no events: \(free) are free, and \(watermark) have to be.",
+                meaning: (lacksRoom
+                    ? "This holds for a majority, so events are refused."
+                    : "Events are refused when this holds for a majority.")
+                    + " Nothing is lost, and reads go on. A compaction removes old revisions.",
+                command: daybook("compact --wait")))
+    }
+
+    /// `rate`: sequences a day; nil while nobody knows.
+    mutating func look(atGrowth rate: Double?) {
+        guard let rate, rate > 0 else { return }
+        let events = Double(max(number("next_sequence", root), 1))
+        for node in nodes where isReachable(node) && !answer.isTrue("disk_low", node) {
+            let (free, watermark) = (
+                number("disk_free_bytes", node), number("disk_watermark_bytes", node)
+            )
+            let bytesPerDay = Double(number("log_bytes", node)) / events * rate
+            guard bytesPerDay > 0, number("disk_total_bytes", node) > 0 else { continue }
+            let days = Double(free - min(free, watermark)) / bytesPerDay
+            guard days <= Double(Self.daysLeft) else { continue }
+            findings.append(
+                Finding(
+                    name: "disk-fills", node: id(node),
+                    problem: "The disk of \(name(node)) is full in "
+                        + "\(Counted.text(Int(days), "day")) at the rate of the last week.",
+                    meaning: "Then it takes no more events. See what a compaction would free.",
+                    command: daybook("compact --dry-run")))
+        }
+    }
+
+    mutating func lookAtCertificates() {
+        findings += StatusCommand.expiring(answer).map {
+            Finding(
+                name: "certificate-runs-out", problem: "The \($0).",
+                meaning: "From then on new connections fail. No event is lost. Renew it where the "
+                    + "authority's key is kept.",
+                command: "daybook tls renew --dir setup")
+        }
+    }
+
+    // MARK: Clocks
+
+    mutating func lookAtClocks() {
+        for node in nodes where isReachable(node) {
+            guard let ahead = Int64(answer.text("clock_ahead_ms", node)),
+                ahead.magnitude >= Self.clockMilliseconds
+            else { continue }
+            findings.append(
+                Finding(
+                    name: "clock-apart", node: id(node),
+                    problem: "The clock of \(name(node)) is \(Self.span(ahead.magnitude)) "
+                        + (ahead > 0 ? "ahead of" : "behind") + " the others.",
+                    meaning:
+                        "Events that it records as the leader have wrong times. Their order is right.",
+                    host: host(node), command: "timedatectl set-ntp true"))
+        }
+        let ahead = nodes.filter(isReachable).map { number("log_ahead_ms", $0) }.min() ?? 0
+        guard ahead >= Self.clockMilliseconds else { return }
+        findings.append(
+            Finding(
+                name: "log-ahead",
+                problem:
+                    "The log's time is \(Self.span(ahead)) ahead of all clocks: that of a leader was.",
+                meaning:
+                    "New events get times in the future until the clocks have caught up, and no "
+                    + "compaction by age runs if it is more than 5 minutes. No event is lost; wait.",
+                command: daybook("status")))
+    }
+
+    /// `250 ms`, `12 s`, `3 min`, `2 h`.
+    static func span(_ milliseconds: UInt64) -> String {
+        switch milliseconds {
+        case ..<1_000: "\(milliseconds) ms"
+        case ..<120_000: "\(milliseconds / 1_000) s"
+        case ..<7_200_000: "\(milliseconds / 60_000) min"
+        default: "\(milliseconds / 3_600_000) h"
+        }
+    }
+
+    // MARK: Compactions and erasures
+
+    mutating func lookAtCompaction() {
+        guard let run = answer.member("run", compaction) else { return }
+        let state = answer.text("state", run)
+        guard state == "no-majority" || state == "stopped" else { return }
+        let (done, all) = (answer.text("done_segments", run), answer.text("segments", run))
+        // The status does not say how many days.
+        let policy = answer.text("policy", run) == "latest" ? "latest" : "newer-than:DAYS"
+        findings.append(
+            Finding(
+                name: "compaction-failed",
+                problem: "The last compaction ended early (\(state))"
+                    + (all == "0"
+                        ? "." : ", with \(done) of \(Counted.text(all, "segment")) done."),
+                meaning:
+                    "No event is lost, and disks have no more room than before. Another run names the "
+                    + "nodes that take no part, and why.",
+                command: daybook("compact --policy \(policy) --wait")))
+    }
+
+    /// `last`: when something was erased last.
+    mutating func look(atErasures last: String?) {
+        let patient = RFC3339.text(now.advanced(byMicroseconds: -Self.patienceMicroseconds))
+        guard let last, last < patient else { return }
+        let count = answer.text("pending_erasures", compaction)
+        findings.append(
+            Finding(
+                name: "erasures-pending",
+                problem:
+                    "\(Counted.text(count, "erasure is", "erasures are")) not finished; the last one "
+                    + "was asked for at \(last).",
+                meaning:
+                    "The events are hidden, but their bytes are still in files. A majority of the nodes "
+                    + "has to rewrite these; a compaction does so and says which take no part.",
+                command: daybook("compact --wait")))
+    }
+
+    // MARK: Mail and sinks
+
+    mutating func lookAtDeliveries() {
+        lookAtMail()
+        for sink in answer.elements("sinks", root) { look(atSink: sink) }
+    }
+
+    private mutating func lookAtMail() {
+        guard let mail = answer.member("mail", root) else { return }
+        let oldest = answer.text("oldest_owed_at", mail)
+        let patient = RFC3339.text(now.advanced(byMicroseconds: -Self.patienceMicroseconds))
+        if case let owed = answer.text("owed", mail), owed != "0", oldest < patient {
+            findings.append(
+                Finding(
+                    name: "mail-stuck",
+                    problem:
+                        "\(Counted.text(owed, "mail waits", "mails wait")) to be sent, since \(oldest).",
+                    meaning:
+                        "No gateway has delivered them, and after 24 hours they are given up. The "
+                        + "gateways' logs say why; one of them needs a mail server or a Mandrill key.",
+                    host: "the host of a gateway", command: "journalctl -u daybook-gateway -g mail")
+            )
+        }
+        if case let unread = answer.text("unread_notifications", mail), unread != "0", unread != "-"
+        {
+            findings.append(
+                Finding(
+                    name: "notifications-unread",
+                    problem:
+                        "\(Counted.text(unread, "notification has", "notifications have")) not been read.",
+                    meaning: "They tell of mail, sinks and settings that need somebody.",
+                    command: daybook("notification list --unread")))
+        }
+    }
+
+    private mutating func look(atSink sink: Int) {
+        let (name, state) = (answer.text("name", sink), answer.text("state", sink))
+        let behind = answer.text("behind", sink)
+        guard state == "failing" || (state != "delivering" && behind != "0") else { return }
+        let reason = answer.text("reason", sink)
+        let help = help(forSink: ShellWord.quoted(name), state)
+        findings.append(
+            Finding(
+                name: "sink-\(state)",
+                problem: "The sink \(name) is \(state) and \(behind) events behind"
+                    + (reason == "-" ? "." : ": \(reason)."),
+                meaning: help.meaning, host: help.host, command: help.command))
+    }
+
+    private func help(
+        forSink name: String, _ state: String
+    ) -> (meaning: String, host: String?, command: String) {
+        switch state {
+        case "paused":
+            return (
+                "Its receiver gets nothing, and never what a compaction removes before it goes on.",
+                nil, daybook("sink resume \(name)")
+            )
+        case "failing":
+            return (
+                "Nothing is lost: events wait in the log. The command hands it a test event.",
+                nil, daybook("sink test \(name)")
+            )
+        default:
+            return (
+                "No gateway delivers to it. Start one with --sink-secrets; its log says more.",
+                "the host of a gateway", "journalctl -u daybook-gateway -g sink"
+            )
+        }
+    }
+}

@@ -1,0 +1,78 @@
+import Bytes
+import JSON
+
+// Releases side by side, settings that events speak against, and who could still administer the cluster.
+
+extension ClusterExamination {
+    mutating func lookAtReleases() {
+        let known = nodes.filter { isReachable($0) && answer.member("protocol", $0) != nil }
+        let newest = known.map { number("protocol", $0) }.max() ?? 0
+        let older = known.filter { number("protocol", $0) < newest }
+        for node in older {
+            findings.append(
+                Finding(
+                    name: "release-older", node: id(node),
+                    problem: "\(title(node)) runs an older release than others.",
+                    meaning:
+                        "They work together. New features wait until all nodes have the newest release.",
+                    host: host(node), command: "apt install ./daybook_*.deb"))
+        }
+        guard older.isEmpty, let upgrade = answer.member("upgrade", root) else { return }
+        let (rules, newestRules) = (number("rules", upgrade), number("newest_rules", upgrade))
+        guard rules < newestRules, answer.text("leader", root) != "-" else { return }
+        let obstacles = answer.elements("waits_for", upgrade).compactMap {
+            answer.document.string($0, from: answer.bytes.span)
+        }
+        findings.append(
+            Finding(
+                name: "upgrade-unfinished",
+                problem:
+                    "The upgrade is not finished: the log has rules \(rules), and this release "
+                    + "knows \(newestRules)."
+                    + (obstacles.isEmpty ? "" : " It waits: \(obstacles.joined(separator: "; "))."),
+                meaning: "Until then you can go back to the older release, and new features wait. "
+                    + "Read docs/guides/upgrading.md first.",
+                command: daybook(obstacles.isEmpty ? "upgrade finish" : "upgrade status")))
+    }
+
+    mutating func lookAtSettings() {
+        var moved: [String] = []
+        for node in nodes {
+            for member in answer.elements("reaches_elsewhere", node) {
+                let (id, address) = (answer.text("id", member), answer.text("address", member))
+                guard !moved.contains(id) else { continue }
+                moved.append(id)
+                findings.append(
+                    Finding(
+                        name: "address-unrecorded", node: id,
+                        problem: "Node \(id) is reached at \(address), which the log does not say.",
+                        meaning: "Nodes and gateways that start without --nodes do not find it.",
+                        command: daybook("member move \(id) --address \(ShellWord.quoted(address))")
+                    ))
+            }
+        }
+        for doubt in answer.elements("doubted_settings", root) {
+            findings.append(
+                Finding(
+                    name: "setting-doubtful", problem: answer.text("message", doubt) + ".",
+                    meaning: "Times of these events may be read wrongly. Nothing is lost.",
+                    command: answer.text("command", doubt) + flags))
+        }
+    }
+
+    /// `count`: administrator's tokens that are valid.
+    mutating func look(atTokens count: Int) {
+        let administrators =
+            answer.member("access", root)
+            .flatMap { answer.member("administrators", $0) }.map { number("count", $0) } ?? 0
+        guard count == 1, administrators == 0 else { return }
+        findings.append(
+            Finding(
+                name: "token-single",
+                problem:
+                    "The cluster has one administrator's token, and no user who administers it.",
+                meaning:
+                    "If it is lost, nobody can administer the cluster. Keep a second one elsewhere.",
+                command: daybook("token create --kind admin --name spare --out admin-token-2")))
+    }
+}

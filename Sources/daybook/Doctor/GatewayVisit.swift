@@ -1,0 +1,188 @@
+import HTTPWire
+import JSON
+import Linux
+import Records
+
+/// What gateways tell a doctor: which of them answer, and what the cluster behind them says of itself.
+struct GatewayVisit {
+    /// How long an election may take before it counts as trouble.
+    private static let electionNanoseconds: UInt64 = 3_000_000_000
+    private static let pauseNanoseconds: UInt64 = 250_000_000
+    /// Longest silence of a gateway that is asked whether it is ready.
+    private static let silenceNanoseconds: UInt64 = 8_000_000_000
+    /// Shorter histories say nothing of the days that a disk has left.
+    private static let historyMicroseconds: Int64 = 6 * 3_600 * 1_000_000
+
+    private let arguments: Arguments
+    private let gateways: Gateways
+    private let security: TLSContext?
+    /// The last answer to `GET /v1/cluster`; nil while there was none.
+    private(set) var cluster: JSONAnswer?
+
+    init(_ arguments: Arguments) throws {
+        self.arguments = arguments
+        gateways = try Gateways(arguments)
+        security = try gateways.security()
+    }
+
+    /// The flags that name the gateway in further commands, with a space in front.
+    static func flags(_ arguments: Arguments) -> String {
+        let names = arguments.value("as") == nil ? ["to", "token-file", "ca"] : ["as"]
+        return names.compactMap { name in
+            arguments.value(name).map { " --\(name) \(ShellWord.quoted($0))" }
+        }.joined()
+    }
+
+    mutating func diagnosis() throws -> Diagnosis {
+        let endpoints = gateways.endpoints
+        let states = endpoints.map { ($0, state(of: $0)) }
+        let silent = states.compactMap { endpoint, state -> Finding? in
+            guard case .silent(let reason) = state else { return nil }
+            return Self.silence(of: endpoint, reason, isOnly: endpoints.count == 1)
+        }
+        let answering =
+            states.filter { $0.1 == .ready }.map(\.0)
+            + states.filter { if case .unready = $0.1 { true } else { false } }.map(\.0)
+        guard let first = answering.first else {
+            return Diagnosis(
+                serves: false, lookedAt: endpoints.map { "\($0.url), which does not answer" },
+                findings: silent)
+        }
+        let client = try HTTPClient(
+            answering, token: gateways.token, security: security)
+        let answer = try settled(client)
+        cluster = answer
+        var examination = ClusterExamination(
+            answer, flags: Self.flags(arguments), now: Founding.now)
+        examination.look()
+        var diagnosis = Diagnosis(serves: examination.takesEvents)
+        // The rest would be waited for in vain.
+        if diagnosis.serves { try askFurther(client, &examination, &diagnosis) }
+        diagnosis.findings = examination.findings + silent + unready(states, diagnosis.serves)
+        diagnosis.lookedAt.insert("\(first.url): \(examination.seen)", at: 0)
+        return diagnosis
+    }
+
+    /// What takes requests of its own.
+    private func askFurther(
+        _ client: HTTPClient, _ examination: inout ClusterExamination, _ diagnosis: inout Diagnosis
+    ) throws {
+        if examination.answer.text("pending_erasures", examination.compaction) != "0" {
+            examination.look(atErasures: try? lastErasure(client))
+        }
+        let rate = try? growth(client)
+        examination.look(atGrowth: rate)
+        if rate == nil { diagnosis.lookedAt.append("days until disks are full: not known yet") }
+        do {
+            examination.look(atTokens: try administratorTokens())
+        } catch let failure as CommandFailure {
+            diagnosis.unseen.append("tokens (\(failure))")
+        }
+    }
+
+    // MARK: Gateways
+
+    private enum State: Equatable {
+        case ready
+        /// It answers and has no cluster that serves: why.
+        case unready(String)
+        case silent(String)
+    }
+
+    /// What the gateway says without a token.
+    private func state(of endpoint: Endpoint) -> State {
+        do {
+            let client = try HTTPClient([endpoint], token: nil, security: security)
+            let head = try client.send(
+                HTTPRequest(target: "/health/ready"), idleNanoseconds: Self.silenceNanoseconds)
+            let body = try client.collectBody(limit: 65_536)
+            guard head.status != 200 else { return .ready }
+            return .unready(String(decoding: body.prefix(500), as: UTF8.self))
+        } catch {
+            return .silent("\(error)")
+        }
+    }
+
+    private static func silence(of endpoint: Endpoint, _ reason: String, isOnly: Bool) -> Finding {
+        Finding(
+            name: "gateway-silent",
+            problem: "The gateway \(endpoint.url) does not answer: \(reason).",
+            meaning: isOnly
+                ? "Clients cannot post through it, and nothing more can be told of the cluster from here. "
+                    + "Events that were acknowledged are safe on the nodes."
+                : "Clients that know this one alone cannot post.",
+            host: endpoint.host, command: "systemctl restart daybook-gateway")
+    }
+
+    /// Gateways that do not reach the cluster, while others do.
+    private func unready(_ states: [(Endpoint, State)], _ serves: Bool) -> [Finding] {
+        guard serves, states.count > 1 else { return [] }
+        return states.compactMap { endpoint, state in
+            guard case .unready(let reason) = state else { return nil }
+            return Finding(
+                name: "gateway-unready",
+                problem:
+                    "The gateway \(endpoint.url) is not ready: \(reason.split(separator: "\n").first ?? "").",
+                meaning: "Its clients cannot post, while other gateways reach the cluster.",
+                host: endpoint.host, command: "journalctl -u daybook-gateway -n 50")
+        }
+    }
+
+    // MARK: The cluster
+
+    /// The cluster's state, after an election that may be under way.
+    private func settled(_ client: HTTPClient) throws -> JSONAnswer {
+        let end = Clock.monotonicNanoseconds() + Self.electionNanoseconds
+        while true {
+            let answer = try JSONAnswer(try client.answer(to: HTTPRequest(target: "/v1/cluster")))
+            let examination = ClusterExamination(answer, flags: "", now: Founding.now)
+            if examination.isSteady || Clock.monotonicNanoseconds() >= end { return answer }
+            client.pause(nanoseconds: Self.pauseNanoseconds)
+        }
+    }
+
+    /// When something was erased last; nil if nobody knows.
+    private func lastErasure(_ client: HTTPClient) throws -> String? {
+        let query = "resource=administration&newest=1&search.term=audit_events_fmp/erase"
+        let rows = try client.answer(to: HTTPRequest(target: "/v1/events?" + query))
+        guard !rows.isEmpty else { return nil }
+        let row = try JSONAnswer(rows)
+        return row.text("recorded_at", row.document.root)
+    }
+
+    /// Entries a day over the last week; nil while the log is younger than a few hours.
+    private func growth(_ client: HTTPClient) throws -> Double? {
+        let now = Founding.now
+        let week = now.advanced(byMicroseconds: -7 * 86_400 * 1_000_000)
+        func place(_ query: String) throws -> (time: Timestamp, sequence: Double, until: Double)? {
+            let answer = try JSONAnswer(
+                try client.answer(to: HTTPRequest(target: "/v1/volume?buckets=1" + query)))
+            let root = answer.document.root
+            guard let bucket = answer.elements("buckets", root).first,
+                let time = EventTimes.moment(answer.text("time", bucket)),
+                let sequence = Double(answer.text("sequence", bucket)),
+                let until = Double(answer.text("until", root))
+            else { return nil }
+            return (time, sequence, until)
+        }
+        guard var start = try place("") else { return nil }
+        if start.time < week {
+            let since = PercentEncoding.encode(RFC3339.text(week))
+            start = try place("&recorded_since=\(since)") ?? start
+        }
+        let age = now.microseconds - start.time.microseconds
+        guard age >= Self.historyMicroseconds else { return nil }
+        return (start.until - start.sequence) * 86_400_000_000 / Double(age)
+    }
+
+    /// How many administrator's tokens are valid.
+    private func administratorTokens() throws -> Int {
+        var count = 0
+        try DirectoryCall.pages("tokens", arguments) { answer, rows in
+            count += rows.count {
+                answer.text("kind", $0) == "admin" && answer.text("revoked_at", $0) == "-"
+            }
+        }
+        return count
+    }
+}

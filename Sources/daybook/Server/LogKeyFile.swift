@@ -1,0 +1,112 @@
+import Crypto
+import Linux
+import Records
+import Replica
+import Server
+import Transparency
+
+/// The key that the checkpoints of a cluster are signed with: a file that each voter has.
+enum LogKeyFile {
+    static let name = "tlog-key"
+    private static let limit = 4_096
+
+    /// Where it is made, for the nodes to be.
+    static func path(beside genesis: String) -> String { "\(genesis).\(name)" }
+
+    /// Makes the key of a new cluster. Durable on return.
+    static func write(for genesis: Genesis, beside path: String) throws {
+        let signer = LogSigner(
+            name: genesis.clusterID.logName, secret: RandomBytes.make(count: Ed25519.keyByteCount))
+        try SmallFile.writeDurably(
+            self.path(beside: path), Array("\(signer.text)\n".utf8), mode: 0o600)
+    }
+
+    /// Gives the key that lies beside a genesis to a node, where there is one.
+    static func copy(beside genesis: String, to directory: String) throws {
+        let path = path(beside: genesis)
+        guard SmallFile.exists(path), !SmallFile.exists("\(directory)/\(name)") else { return }
+        try SmallFile.writeDurably(
+            "\(directory)/\(name)", try SmallFile.read(path, limit: limit), mode: 0o600)
+    }
+
+    /// That of a node: from systemd's credentials, or from its directory; nil where it has none.
+    static func read(for directory: String) throws -> LogSigner? {
+        let folders = [Environment.value("CREDENTIALS_DIRECTORY"), directory].compactMap(\.self)
+        guard let path = folders.map({ "\($0)/\(name)" }).first(where: SmallFile.exists) else {
+            return nil
+        }
+        let text = String(decoding: try SmallFile.read(path, limit: limit), as: UTF8.self)
+        guard let signer = LogSigner(file: text) else {
+            throw NodeFailure("\(path) is no key that `daybook tlog create-key` made")
+        }
+        return signer
+    }
+
+    /// `daybook tlog rotate-key`: a new key in front of those that are in the file.
+    static func rotate(_ arguments: Arguments) throws -> ExitCode {
+        let path = arguments.positional[0]
+        let text = String(decoding: try SmallFile.read(path, limit: limit), as: UTF8.self)
+        guard let known = LogSigner(file: text) else {
+            throw NodeFailure("\(path) is no key that `daybook tlog create-key` made")
+        }
+        let signer = LogSigner(
+            name: known.key.name, secret: RandomBytes.make(count: Ed25519.keyByteCount))
+        let rest = arguments.isSet("drop-old") ? "" : "\(text.split(separator: "\n")[0])\n"
+        try SmallFile.writeDurably(path, Array("\(signer.text)\n\(rest)".utf8), mode: 0o600)
+        StandardStream.output.write(
+            """
+            new public key: \(signer.key)
+            next: copy \(path) to each node, as \(name) in the node's directory, and start the nodes again
+
+            """)
+        return .done
+    }
+
+    /// `daybook tlog create-key`, for a cluster that was made without one.
+    static func create(_ arguments: Arguments) throws -> ExitCode {
+        let path = arguments.value("genesis") ?? ""
+        let key = Self.path(beside: path)
+        guard !SmallFile.exists(key) else {
+            throw NodeFailure("\(key) exists already: a log has one key")
+        }
+        try write(for: try Founding.readGenesis(path).genesis, beside: path)
+        StandardStream.output.write(
+            """
+            key of the log: \(key)
+            next: copy it to each node, as \(name) in the node's directory, and start the nodes again
+
+            """)
+        return .done
+    }
+}
+
+extension CommandTable {
+    static let treeCommands: [Command] = [
+        Command(
+            words: ["tlog", "create-key"],
+            summary: "make the key that checkpoints are signed with",
+            details:
+                "For clusters that were made without one. The key belongs to the log, and every node gets a "
+                + "copy.",
+            flags: [
+                .value("genesis", "FILE", "the cluster's genesis", isRequired: true)
+            ],
+            examples: [
+                "daybook tlog create-key --genesis genesis",
+                "daybook tlog create-key --genesis /etc/daybook/genesis",
+            ], run: LogKeyFile.create),
+        Command(
+            words: ["tlog", "rotate-key"], operands: "FILE", operandCount: 1,
+            summary: "put a new key in the place of the log's key",
+            details:
+                "The old key goes on signing beside the new one, until everybody who checks the log has the new "
+                + "public key. Then remove its line, the second, from the file.",
+            flags: [
+                .toggle("drop-old", "the old key signs nothing more: somebody else may have it")
+            ],
+            examples: [
+                "daybook tlog rotate-key genesis.tlog-key",
+                "daybook tlog rotate-key genesis.tlog-key --drop-old",
+            ], run: LogKeyFile.rotate),
+    ]
+}

@@ -1,0 +1,79 @@
+import Linux
+import Records
+import SegmentLog
+import Server
+
+/// The first start of a node that `daybook setup` made: the node founds its directory itself, once.
+///
+/// Founders may vote before the log names their disks. So a node that founded an empty disk again, after
+/// the first one was lost or not mounted, could help to elect a leader without the events of the first
+/// one. The file that allows the founding is therefore removed, durably, before the node runs.
+enum FirstStart {
+    static let fileName = "founding"
+    private static let limit = 4_096
+
+    /// The file that allows one founding.
+    static func text(node: NodeID, of cluster: Identifier) -> [UInt8] {
+        Array(
+            """
+            node \(node) of cluster \(cluster)
+
+            Lets this host make the directory of its node, once. The first start removes this file. Never
+            restore it: an empty disk joins again as docs/guides/members.md explains.
+
+            """.utf8)
+    }
+
+    /// Founds `directory` if `--founding` allows it. One that exists stays as it is.
+    static func prepare(_ directory: String, _ arguments: Arguments) throws {
+        guard let path = arguments.value("founding") else { return }
+        let identityPath = "\(directory)/\(FileName.identity)"
+        let present =
+            SmallFile.exists(identityPath)
+            ? NodeFiles.identity(try SmallFile.read(identityPath, limit: limit)) : nil
+        guard SmallFile.exists(path) else {
+            guard SmallFile.exists(identityPath) else { throw refusal(directory, path) }
+            return
+        }
+        let (node, cluster) = try read(path)
+        if let present, present.nodeID != node || present.clusterID != cluster {
+            throw NodeFailure(
+                "\(directory) holds node \(present.nodeID) of cluster \(present.clusterID), and \(path) "
+                    + "is for node \(node) of cluster \(cluster): move one of them away")
+        }
+        if try !SmallFile.exists(identityPath) || NodeDirectory.lacksGenesis(directory) {
+            guard let genesisPath = arguments.value("genesis") else {
+                throw UsageError("--founding needs --genesis")
+            }
+            let (entry, genesis) = try Founding.readGenesis(genesisPath)
+            guard genesis.clusterID == cluster else {
+                throw NodeFailure("\(genesisPath) and \(path) are of different clusters")
+            }
+            try NodeDirectory.found(
+                directory, genesis: entry, node: node, incarnation: Founding.makeIdentifier())
+            try LogKeyFile.copy(beside: genesisPath, to: directory)
+        }
+        do throws(SystemError) {
+            try SmallFile.removeDurably(path)
+        } catch {
+            throw NodeFailure(
+                "\(path) has to be removed before the node runs, and cannot be: \(error)")
+        }
+    }
+
+    private static func read(_ path: String) throws -> (NodeID, Identifier) {
+        let words = try TextFile.read(path, limit: limit).prefix { !$0.isNewline }
+            .split(separator: " ")
+        guard words.count == 5, words[0] == "node", let number = UInt32(words[1]),
+            let cluster = Identifier(String(words[4]))
+        else { throw NodeFailure("\(path) is no file that `daybook setup` made") }
+        return (NodeID(number), cluster)
+    }
+
+    private static func refusal(_ directory: String, _ path: String) -> NodeFailure {
+        NodeFailure(
+            "\(directory) holds no node, and \(path), which allows the first start to make one, is gone. "
+                + "If the disk is not mounted, mount it. Otherwise it was lost. "
+                + NodeDirectory.comeback(of: nil))
+    }
+}

@@ -1,0 +1,85 @@
+import Crypto
+import Linux
+import Records
+import Server
+
+/// What one host of a cluster needs in `/etc/daybook`, and the archive that brings it there.
+struct HostFiles {
+    static let directory = "/etc/daybook"
+    private static let data = "/var/lib/daybook"
+    /// Where `daybook-node.service` moves the file that allows the founding.
+    private static let founding = "\(data)/\(FirstStart.fileName)"
+
+    let node: NodeID
+    let host: String
+    /// Of the gateway; the node has the next one.
+    let port: UInt16
+
+    var nodePort: UInt16 { port + 1 }
+
+    /// The host as a name of files.
+    static func folder(of host: String) -> String {
+        host.map { $0 == ":" ? "-" : String($0) }.joined()
+    }
+
+    /// Certificates and keys by the names of their files.
+    func certify(
+        by authority: CertifiedKey, days: Int
+    ) throws(CertificateFailure) -> [(name: String, pair: CertifiedKey)] {
+        let seconds = days * 86_400
+        func issue(_ name: String, _ hosts: [String]) throws(CertificateFailure) -> CertifiedKey {
+            try CertificateAuthority.issue(
+                by: authority, name: name, hosts: hosts, seconds: seconds)
+        }
+        return [
+            ("node", try issue(PeerSecurity.name(of: node), [])),
+            ("gateway", try issue(PeerSecurity.gatewayPrefix + "\(node)", [])),
+            ("web", try issue(Self.commonName(of: host), [host])),
+        ]
+    }
+
+    /// A common name has at most 64 characters (RFC 5280, ub-common-name); clients look at the others.
+    private static func commonName(of host: String) -> String {
+        host.utf8.count <= 64 ? host : "daybook"
+    }
+
+    /// Where a server listens: at its own address, or at all of the host when that is a name, which may
+    /// mean loopback on the host itself.
+    private func listen(_ port: UInt16) -> String {
+        SetupHosts.endpoint(SetupHosts.isAddress(host) ? host : "0.0.0.0", port: port)
+    }
+
+    var nodeSettings: String {
+        """
+        # daybook-node on \(host), made by `daybook setup`. `daybook config node --example` explains all
+        # settings. Restart the service after a change.
+        DAYBOOK_DATA=\(Self.data)/node
+        DAYBOOK_LISTEN=\(listen(nodePort))
+        DAYBOOK_GENESIS=\(Self.directory)/genesis
+        DAYBOOK_FOUNDING=\(Self.founding)
+        \(peers("node"))
+
+        """
+    }
+
+    var gatewaySettings: String {
+        """
+        # daybook-gateway on \(host), made by `daybook setup`. `daybook config gateway --example` explains
+        # all settings. Restart the service after a change.
+        DAYBOOK_GENESIS=\(Self.directory)/genesis
+        DAYBOOK_LISTEN=\(listen(port))
+        DAYBOOK_TLS_CERTIFICATE=\(Self.directory)/web.pem
+        DAYBOOK_TLS_KEY=\(Self.directory)/web.key
+        \(peers("gateway"))
+
+        """
+    }
+
+    private func peers(_ name: String) -> String {
+        """
+        DAYBOOK_PEER_CA=\(Self.directory)/ca.pem
+        DAYBOOK_PEER_CERTIFICATE=\(Self.directory)/\(name).pem
+        DAYBOOK_PEER_KEY=\(Self.directory)/\(name).key
+        """
+    }
+}

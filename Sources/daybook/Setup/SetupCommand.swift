@@ -1,0 +1,166 @@
+import Bytes
+import Crypto
+import Linux
+import Records
+
+/// `daybook setup`: a new cluster for several hosts, with an archive for each of them.
+enum SetupCommand {
+    private static let standardDirectory = "daybook-setup"
+    private static let standardPort: UInt16 = 7400
+
+    static func run(_ arguments: Arguments) throws -> ExitCode {
+        let port = UInt16(
+            try arguments.number("port", in: 1...UInt64(UInt16.max - 1))
+                ?? UInt64(standardPort))
+        let days = Int(try arguments.number("days", in: 1...3_650) ?? TLSCommand.standardDays)
+        let asks = arguments.value("hosts") == nil && StandardStream.input.isTerminal
+        let hosts =
+            try asks
+            ? ask("Hosts of the cluster, three or five, separated by commas: ") {
+                text throws(UsageError) in try SetupHosts(text)
+            } : SetupHosts(hosts(in: arguments))
+        let directory =
+            try asks && arguments.value("out") == nil
+            ? ask("Directory for its files [\(standardDirectory)]: ") { text throws(UsageError) in
+                let path = text.isEmpty ? standardDirectory : text
+                try refuseExisting(path)
+                return path
+            } : arguments.value("out") ?? standardDirectory
+        try refuseExisting(directory)
+        do {
+            try make(hosts, in: directory, port: port, days: days)
+        } catch let error as SystemError {
+            throw CommandFailure(
+                .local,
+                "\(directory) cannot be written: \(error)"
+                    + (SmallFile.exists(directory)
+                        ? ". Remove it before you run the command again" : ""))
+        }
+        StandardStream.output.write(next(hosts, directory, port))
+        return .done
+    }
+
+    private static func hosts(in arguments: Arguments) throws(UsageError) -> String {
+        guard let text = arguments.value("hosts") else { throw UsageError("--hosts is missing") }
+        return text
+    }
+
+    private static func refuseExisting(_ directory: String) throws(UsageError) {
+        guard !SmallFile.exists(directory) else {
+            throw UsageError(
+                "\(directory) exists already: name a new directory with --out")
+        }
+    }
+
+    /// Asks until the answer is good.
+    private static func ask<Answer>(
+        _ question: String, _ read: (String) throws(UsageError) -> Answer
+    ) throws -> Answer {
+        while true {
+            StandardStream.error.write(question)
+            guard let line = readLine() else { throw UsageError("--hosts is missing") }
+            do throws(UsageError) { return try read(line) } catch {
+                StandardStream.error.write(Printable.text("\(error)") + "\n")
+            }
+        }
+    }
+
+    /// Writes all files. The archives come last: they are of no use without the others.
+    private static func make(
+        _ hosts: SetupHosts, in directory: String, port: UInt16, days: Int
+    ) throws {
+        let authority = try CertificateAuthority.make(name: "daybook cluster")
+        let files = hosts.names.enumerated().map { place, host in
+            HostFiles(node: NodeID(UInt32(place + 1)), host: host, port: port)
+        }
+        try SmallFile.createDirectory(directory)
+        try TLSCommand.write(authority, TLSCommand.paths(directory, "ca"))
+        let genesisPath = "\(directory)/genesis"
+        let entry = try Founding.writeCluster(
+            files.map {
+                Member(id: $0.node, address: SetupHosts.endpoint($0.host, port: $0.nodePort))
+            }, genesis: genesisPath, token: "\(directory)/admin-token")
+        let genesis = try Genesis(entry)
+        let key = try SmallFile.read(
+            LogKeyFile.path(beside: genesisPath), limit: TLSCommand.limit)
+        for host in files {
+            let folder = "\(directory)/\(HostFiles.folder(of: host.host))"
+            try SmallFile.createDirectory(folder)
+            for (name, pair) in try host.certify(by: authority, days: days) {
+                try TLSCommand.write(pair, TLSCommand.paths(folder, name))
+            }
+            var archive = try HostArchive.certificates(
+                in: folder, authority: authority.certificate)
+            archive.append("genesis", entry.bytes)
+            archive.append("genesis.\(LogKeyFile.name)", key)
+            archive.append("node.conf", Array(host.nodeSettings.utf8))
+            archive.append("gateway.conf", Array(host.gatewaySettings.utf8))
+            archive.append(
+                FirstStart.fileName, FirstStart.text(node: host.node, of: genesis.clusterID))
+            try SmallFile.writeDurably("\(folder).tar", archive.bytes, mode: 0o600)
+        }
+    }
+
+    private static func next(
+        _ hosts: SetupHosts, _ directory: String, _ port: UInt16
+    ) -> String {
+        let archives = hosts.names.map { "\(directory)/\(HostFiles.folder(of: $0)).tar" }
+        let first = SetupHosts.endpoint(hosts.names[0], port: port)
+        let even =
+            hosts.names.count.isMultiple(of: 2)
+            ? "note: \(hosts.names.count) hosts tolerate no more failures than "
+                + "\(hosts.names.count - 1)\n" : ""
+        return """
+            a cluster of \(hosts.names.count) hosts is in \(directory)
+            \(even)next, on each host as root, with the package installed and the archive of its name:
+              tar -xf \(HostFiles.folder(of: hosts.names[0])).tar -C \(HostFiles.directory)
+              systemctl enable --now daybook-node daybook-gateway
+            then, from here:
+              daybook status --to https://\(first) --ca \(directory)/ca.pem \\
+                --token-file \(directory)/admin-token
+            Keep \(directory) in a safe place: its keys make members and administrators. Delete the
+            archives once they are unpacked:
+              rm \(archives.joined(separator: " "))
+
+            """
+    }
+}
+
+/// The archives that a host unpacks into `/etc/daybook`.
+enum HostArchive {
+    /// One with the authority's certificate and the pairs in `folder`.
+    static func certificates(in folder: String, authority: [UInt8]) throws -> TarArchive {
+        var archive = TarArchive(time: Clock.wallMicroseconds() / 1_000_000)
+        archive.append("ca.pem", authority)
+        for name in try SmallFile.names(in: folder)
+        where name.hasSuffix(".pem") || name.hasSuffix(".key") {
+            archive.append(
+                name, try SmallFile.read("\(folder)/\(name)", limit: TLSCommand.limit))
+        }
+        return archive
+    }
+}
+
+extension CommandTable {
+    static let setupCommands: [Command] = [
+        Command(
+            words: ["setup"], summary: "make a cluster for several hosts, an archive for each",
+            details:
+                "Writes the genesis, the administrator's token, certificates, and HOST.tar for each host. On a\n"
+                + "terminal it asks for hosts that are not given.",
+            flags: [
+                .value("hosts", "HOST,…", "names or addresses of the hosts, three or five"),
+                .value("out", "DIR", "a new directory for the files; daybook-setup by default"),
+                .value(
+                    "port", "N",
+                    "where gateways listen; nodes have the next port; 7400 by default"),
+                .value(
+                    "days", "N",
+                    "how long certificates are valid; \(TLSCommand.standardDays) by default"),
+            ],
+            examples: [
+                "daybook setup --hosts db1.example.com,db2.example.com,db3.example.com --out setup",
+                "daybook setup --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --port 8400",
+            ], run: SetupCommand.run)
+    ]
+}

@@ -1,0 +1,74 @@
+import Linux
+import Records
+
+/// The hosts of a new cluster, in the order of their nodes' numbers.
+struct SetupHosts: Equatable {
+    /// Lower case, without ports.
+    let names: [String]
+
+    /// Reads `db1.example.com,db2.example.com,db3.example.com`.
+    init(_ text: String) throws(UsageError) {
+        var names: [String] = []
+        for part in text.split(separator: ",") {
+            let name = part.split(separator: " ").joined(separator: " ").lowercased()
+            guard !name.isEmpty else { continue }
+            try Self.check(name)
+            guard !names.contains(name) else {
+                throw UsageError("\(name) is named twice: each host runs one node")
+            }
+            names.append(name)
+        }
+        switch names.count {
+        case 0: throw UsageError("--hosts names no host")
+        case 1:
+            throw UsageError("one host needs no cluster: `daybook serve` is for a single host")
+        case 2:
+            throw UsageError(
+                "two hosts are no safer than one, because both have to run: name three or five")
+        case 3...Limits.members: self.names = names
+        default:
+            throw UsageError("\(names.count) hosts are too many: at most \(Limits.members)")
+        }
+    }
+
+    private static func check(_ name: String) throws(UsageError) {
+        if isAddress(name) || isDomainName(name) { return }
+        let parts = name.split(separator: ":", omittingEmptySubsequences: false)
+        if parts.count == 2, isAddress(String(parts[0])) || isDomainName(String(parts[0])) {
+            throw UsageError("\(name) has a port: name the host alone, and give --port")
+        }
+        throw UsageError("\"\(name)\" is no host name and no address")
+    }
+
+    /// Whether it is a numeric address, IPv6 without brackets.
+    static func isAddress(_ name: String) -> Bool {
+        if name.contains(":") {
+            return name.utf8.allSatisfy { $0 != UInt8(ascii: "[") && $0 != UInt8(ascii: "%") }
+                && (try? SocketAddress.numeric("[\(name)]:0")) != nil
+        }
+        let parts = name.split(separator: ".", omittingEmptySubsequences: false)
+        return parts.count == 4 && parts.allSatisfy { UInt8($0).map(String.init) == String($0) }
+    }
+
+    /// Letters, digits and hyphens between dots; the last part is no number (RFC 1123 section 2.1).
+    private static func isDomainName(_ name: String) -> Bool {
+        let parts = name.split(separator: ".", omittingEmptySubsequences: false)
+        return name.utf8.count <= 253 && UInt64(parts.last ?? "") == nil
+            && parts.allSatisfy { part in
+                (1...63).contains(part.utf8.count) && part.first != "-" && part.last != "-"
+                    && part.utf8.allSatisfy { byte in
+                        switch byte {
+                        case UInt8(ascii: "a")...UInt8(ascii: "z"),
+                            UInt8(ascii: "0")...UInt8(ascii: "9"), UInt8(ascii: "-"):
+                            true
+                        default: false
+                        }
+                    }
+            }
+    }
+
+    /// `host:port`, with brackets around IPv6.
+    static func endpoint(_ host: String, port: UInt16) -> String {
+        host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)"
+    }
+}

@@ -1,0 +1,96 @@
+import Bytes
+import Crypto
+import Linux
+import Records
+
+/// `daybook tls renew`: new certificates in the place of those that run out soon.
+enum TLSRenewal {
+    private static let standardMargin: UInt64 = 60
+
+    static func run(_ arguments: Arguments) throws -> ExitCode {
+        let directory = arguments.value("dir") ?? "."
+        let margin = try arguments.number("within", in: 1...3_650) ?? standardMargin
+        let days = Int(try arguments.number("days", in: 1...3_650) ?? TLSCommand.standardDays)
+        let authority = try TLSCommand.authority(in: directory)
+        let known = try TLSCertificate(reading: "\(directory)/ca.pem")
+        let renewal = Renewal(
+            authority: authority, issuer: known.name, seconds: days * 86_400,
+            limit: Clock.wallMicroseconds() / 1_000_000 + Int64(margin) * 86_400)
+        var report = try renewal.renew(in: directory)
+        // One folder for each host, as `daybook setup` makes them.
+        for name in try SmallFile.names(in: directory) {
+            let folder = "\(directory)/\(name)"
+            guard SmallFile.exists("\(folder)/.") else { continue }
+            let renewed = try renewal.renew(in: folder)
+            guard !renewed.isEmpty else { continue }
+            let archive = try HostArchive.certificates(
+                in: folder, authority: authority.certificate)
+            try SmallFile.writeDurably("\(folder).tar", archive.bytes, mode: 0o600)
+            report += renewed + ["  in \(folder).tar for the host"]
+        }
+        if known.end < renewal.limit {
+            report.append(
+                "the authority itself runs out on \(date(known.end)): replace it as "
+                    + "docs/guides/tls.md says")
+        }
+        StandardStream.output.write(
+            report.isEmpty
+                ? "nothing in \(directory) runs out within \(Counted.text(margin, "day"))\n"
+                : report.map { $0 + "\n" }.joined()
+                    + "next: unpack or copy them to their hosts, and there:\n"
+                    + "  systemctl reload daybook-node daybook-gateway\n")
+        return .done
+    }
+
+    static func date(_ seconds: Int64) -> String {
+        String(RFC3339.text(Timestamp(microseconds: seconds * 1_000_000)).prefix(10))
+    }
+}
+
+/// What is renewed, and by whom.
+private struct Renewal {
+    let authority: CertifiedKey
+    /// Its common name: certificates of others stay as they are.
+    let issuer: String
+    let seconds: Int
+    /// Certificates that end later stay as they are.
+    let limit: Int64
+
+    /// Renews the pairs in a folder, and says which.
+    func renew(in folder: String) throws -> [String] {
+        var report: [String] = []
+        for file in try SmallFile.names(in: folder)
+        where file.hasSuffix(".pem") && file != "ca.pem" {
+            let name = String(file.dropLast(".pem".count))
+            let paths = TLSCommand.paths(folder, name)
+            guard SmallFile.exists(paths.key) else { continue }
+            let present = try TLSCertificate(reading: paths.certificate)
+            guard present.end < limit, present.issuer == issuer else { continue }
+            let made = try CertificateAuthority.issue(
+                by: authority, name: present.name, hosts: present.hosts, seconds: seconds)
+            try TLSCommand.write(made, paths)
+            let end = try TLSCertificate(reading: paths.certificate).end
+            report.append(
+                "\(present.name): \(paths.certificate) and .key, valid until \(TLSRenewal.date(end))"
+            )
+        }
+        return report
+    }
+}
+
+extension CommandTable {
+    static let renewalCommand = Command(
+        words: ["tls", "renew"], summary: "replace certificates that run out soon",
+        details:
+            "Issues them anew for the same names, with new keys. In a directory of `daybook setup` it also\n"
+            + "makes an archive for each host.",
+        flags: [
+            directory,
+            .value("within", "DAYS", "renew what runs out by then; 60 by default"),
+            .value(
+                "days", "N",
+                "how long the new ones are valid; \(TLSCommand.standardDays) by default"),
+        ],
+        examples: ["daybook tls renew --dir setup", "daybook tls renew --dir tls --within 3650"],
+        run: TLSRenewal.run)
+}
