@@ -39,6 +39,18 @@ static const unsigned char lists_js[] = {
 static const unsigned char main_js[] = {
 #embed "files/main.js"
 };
+static const unsigned char outage_js[] = {
+#embed "files/outage.js"
+};
+static const unsigned char people_js[] = {
+#embed "files/people.js"
+};
+static const unsigned char period_js[] = {
+#embed "files/period.js"
+};
+static const unsigned char proof_js[] = {
+#embed "files/proof.js"
+};
 static const unsigned char query_js[] = {
 #embed "files/query.js"
 };
@@ -50,6 +62,12 @@ static const unsigned char session_js[] = {
 };
 static const unsigned char style_css[] = {
 #embed "files/style.css"
+};
+static const unsigned char sums_js[] = {
+#embed "files/sums.js"
+};
+static const unsigned char tail_js[] = {
+#embed "files/tail.js"
 };
 static const unsigned char time_js[] = {
 #embed "files/time.js"
@@ -67,10 +85,16 @@ static const struct daybook_console_file files[] = {
     FILE_OF(index_html, "index.html"),
     FILE_OF(lists_js, "lists.js"),
     FILE_OF(main_js, "main.js"),
+    FILE_OF(outage_js, "outage.js"),
+    FILE_OF(people_js, "people.js"),
+    FILE_OF(period_js, "period.js"),
+    FILE_OF(proof_js, "proof.js"),
     FILE_OF(query_js, "query.js"),
     FILE_OF(rows_js, "rows.js"),
     FILE_OF(session_js, "session.js"),
     FILE_OF(style_css, "style.css"),
+    FILE_OF(sums_js, "sums.js"),
+    FILE_OF(tail_js, "tail.js"),
     FILE_OF(time_js, "time.js"),
 };
 

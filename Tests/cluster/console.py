@@ -18,8 +18,9 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
+import console_states
 import harness
-from axe_playwright_python.sync_playwright import Axe
+from console_states import accessible, go_live
 from harness import BINARY, Cluster, Suite, until
 from playwright.sync_api import Browser, Page, expect, sync_playwright
 from wire import ask, bearer, equal, event, holds, json_lines
@@ -33,7 +34,7 @@ PAGES = {
     "notifications": "There are none",
     "sinks": "There are none",
     "people": "Tokens",
-    "export": "with all their revisions",
+    "export": "The file has times in UTC",
 }
 HOSTILE = "<img src=x onerror=document.title='bad'>"
 
@@ -42,6 +43,7 @@ class Console:
     """A browser, and what it says of errors."""
 
     def __init__(self, browser: Browser, cluster: Cluster, pictures: Path | None) -> None:
+        self.url = URL
         self.browser = browser
         self.cluster = cluster
         self.pictures = pictures
@@ -61,6 +63,9 @@ class Console:
         finally:
             context.close()
 
+    def append(self, *events: dict[str, object]) -> None:
+        append(self.cluster, *events)
+
     def take(self, page: Page, name: str) -> None:
         if self.pictures:
             page.screenshot(path=str(self.pictures / f"{name}.png"))
@@ -78,6 +83,7 @@ def fill(cluster: Cluster) -> None:
         name = ("Import orders", "Nightly export", "Sync prices")[number % 3]
         start = f"2026-11-{10 + number // 24:02}T{number % 24:02}:05:00Z"
         more = {"script_name": name, "host_name": f"fms-0{number % 2 + 1}", "start_time": start}
+        more["updated_in"] = ("Orders", "Prices")[number % 2]
         stop = start.replace(":05:00", f":0{6 + number % 3}:10")
         notes = [f"Error {400 + number} at line 12" if number % 20 == 0 else f"{number} rows"]
         events.append(event(f"run-{number}", notes=notes, **more))
@@ -140,6 +146,8 @@ def search(suite: Suite, console: Console) -> None:
     ):
         page.goto(URL)
         expect(page.locator("#total")).to_have_text(" of 241")
+        expect(page.get_by_role("heading", name="Updated in")).to_be_visible()
+        expect(page.get_by_role("heading", name="Application")).to_have_count(0)
         console.take(page, "events")
         page.locator(".facet", has_text="Nightly export").get_by_role("button", name="All but").click()
         expect(page.locator(".chip.not")).to_contain_text("not script: Nightly export")
@@ -147,12 +155,14 @@ def search(suite: Suite, console: Console) -> None:
         page.locator(".chip button").click()
         expect(page.locator("#total")).to_have_text(" of 241")
         page.locator(".bars button").nth(3).click()
-        expect(page.locator(".chip")).to_have_count(2)
+        expect(page.get_by_label("Time", exact=True)).to_have_class("chosen")
+        page.get_by_label("Time", exact=True).select_option("November 2026")
+        expect(page.locator("#total")).to_have_text(" of 241")
         page.goto(f"{URL}#/events?q=no-such-thing")
         expect(page.get_by_text("Nothing matches.")).to_be_visible()
         page.goto(f"{URL}#/events")
-        page.get_by_role("button", name="Live").click()
-        page.wait_for_timeout(500)
+        expect(page.locator("#total")).to_have_text(" of 241")
+        go_live(page)
         append(console.cluster, event("newest", script_name="Came just now"))
         expect(page.locator("tbody tr").first).to_contain_text("Came just now")
     with suite.check("an export holds what the search shows"), console.page(console.cluster.token) as page:
@@ -162,7 +172,6 @@ def search(suite: Suite, console: Console) -> None:
         page.get_by_label("From").fill("2026-11-12T00:00")
         page.get_by_label("Before").fill("2026-11-14T00:00")
         page.get_by_role("button", name="Add").click()
-        expect(page.locator(".chip")).to_have_count(2)
         expect(page.locator("tbody tr")).to_have_count(48)
         page.get_by_role("link", name="Export these").click()
         page.get_by_label("only the newest revision").check()
@@ -171,6 +180,10 @@ def search(suite: Suite, console: Console) -> None:
             page.get_by_role("button", name="Export").click()
         lines = download.value.path().read_text().splitlines()
         holds("48 rows" in lines[-1], lines[-1])
+        page.get_by_label("As", exact=True).select_option("tar")
+        with page.expect_download() as download:
+            page.get_by_role("button", name="Export").click()
+        holds(b"daybook/run-proof@v1" in download.value.path().read_bytes(), "the tar has no proof")
     with suite.check("an open page notices another release"), console.page(console.cluster.token) as page:
         page.clock.install()
         page.goto(URL)
@@ -181,6 +194,36 @@ def search(suite: Suite, console: Console) -> None:
         page.route(URL, lambda route: route.fulfill(body='<script src="other/main.js"></script>'))
         page.clock.fast_forward(61_000)
         expect(button).to_be_visible()
+
+
+def follow(suite: Suite, console: Console) -> None:
+    with (
+        suite.check("the live tail holds still while somebody reads"),
+        console.page(console.cluster.token) as page,
+    ):
+        page.goto(URL)
+        expect(page.locator("tbody tr[tabindex]")).to_have_count(50)
+        go_live(page)
+        page.locator("tbody tr").nth(3).hover()
+        append(
+            console.cluster, *(event(f"many-{number}", script_name="One of many") for number in range(100))
+        )
+        held = page.get_by_role("button", name="Held while you read: show 100 new events")
+        expect(held).to_be_visible()
+        expect(page.locator("tbody")).not_to_contain_text("One of many")
+        held.click()
+        expect(page.locator("tbody tr").first).to_contain_text("One of many")
+        append(
+            console.cluster, *(event(f"more-{number}", script_name="One of more") for number in range(100))
+        )
+        expect(page.locator("tbody tr").first).to_contain_text("One of more")
+        expect(page.locator("tbody tr")).to_have_count(30)
+        page.get_by_role("button", name="Show more").click()
+        expect(page.locator("tbody tr")).to_have_count(80)
+
+
+def look(suite: Suite, console: Console) -> None:
+    """One event."""
     with suite.check("text of events stays text"), console.page(console.cluster.token) as page:
         page.goto(f"{URL}#/event/hostile")
         expect(page.get_by_role("heading", level=1)).to_contain_text(HOSTILE)
@@ -198,6 +241,69 @@ def search(suite: Suite, console: Console) -> None:
         expect(page.locator(".around [aria-current]")).to_have_count(1)
         expect(page.locator(".revisions thead th")).to_have_count(3)
         console.take(page, "event")
+        page.get_by_role("button", name="Prove that it was not changed").click()
+        expect(page.locator("#proof")).to_contain_text("It is in the signed log of")
+        with page.expect_download() as saved:
+            page.get_by_role("button", name="Save the proof").click()
+        holds(saved.value.path().read_text().startswith("c2sp.org/tlog-proof@v1"), "the saved proof")
+
+
+def govern(suite: Suite, console: Console) -> None:
+    """Changes from the page of people."""
+    with console.page(console.cluster.admin_token) as page:
+        row = page.get_by_role("row").filter(has_text="ben@example.com")
+        with suite.check("a user is added, changed and deleted, and a sentence says what will happen"):
+            page.goto(f"{URL}#/people")
+            page.get_by_role("button", name="Add a user").click()
+            page.get_by_label("E-mail address").fill("ben@example.com")
+            page.get_by_label("First name").fill("Ben")
+            page.get_by_label("First password").fill("a-good-password")
+            expect(page.get_by_role("dialog")).to_contain_text("Ben cannot log in without a record.")
+            page.get_by_label("employee", exact=True).check()
+            page.get_by_label("planox2/administrator", exact=True).check()
+            expect(page.get_by_role("dialog")).to_contain_text("Ben can log in as employee, and has 1 role.")
+            console.take(page, "add-user")
+            page.get_by_role("button", name="Add", exact=True).click()
+            expect(row).to_contain_text("planox2/administrator")
+            row.get_by_role("button", name="Change").click()
+            page.get_by_label("planox2/administrator", exact=True).uncheck()
+            page.get_by_role("dialog").get_by_role("button", name="Change").click()
+            expect(row).not_to_contain_text("planox2/administrator")
+            row.get_by_role("button", name="Delete").click()
+            expect(page.get_by_role("dialog")).to_contain_text("All open sessions end at once.")
+            page.get_by_role("dialog").get_by_role("button", name="Delete").click()
+            expect(row).to_have_count(0)
+        with suite.check("a refused change is said in the form, with what was typed"):
+            page.get_by_role("button", name="Add a user").click()
+            page.get_by_label("E-mail address").fill("ana@example.com")
+            page.get_by_role("button", name="Add", exact=True).click()
+            expect(page.get_by_role("alert")).not_to_be_empty()
+            expect(page.get_by_label("E-mail address")).to_have_value("ana@example.com")
+            page.get_by_role("button", name="Cancel").click()
+        with suite.check("a token is shown once, works, and works no more when it is revoked"):
+            page.get_by_role("button", name="Make a token").click()
+            page.get_by_label("Name, to know it by").fill("backup script")
+            page.get_by_role("button", name="Make", exact=True).click()
+            token = page.locator("#secret").inner_text()
+            equal(ask(PORT, "GET", "/v1/self", headers=bearer(token)).status, 200, "the token's status")
+            page.get_by_role("button", name="I have it").click()
+            made = page.get_by_role("row").filter(has_text="backup script")
+            made.get_by_role("button", name="Revoke").click()
+            page.get_by_role("dialog").get_by_role("button", name="Revoke").click()
+            expect(made).to_have_count(0)
+            equal(ask(PORT, "GET", "/v1/self", headers=bearer(token)).status, 401, "the token's status")
+        with suite.check("a role is added with permissions, and changed"):
+            page.get_by_role("button", name="Add a role").click()
+            page.get_by_label("Short name").fill("reader")
+            page.get_by_label("events/replay", exact=True).check()
+            page.get_by_role("button", name="Add", exact=True).click()
+            role = page.get_by_role("row").filter(has_text="reader")
+            expect(role).to_contain_text("events/replay")
+            role.get_by_role("button", name="Change").click()
+            page.get_by_label("events/export", exact=True).check()
+            page.get_by_role("dialog").get_by_role("button", name="Change").click()
+            expect(role).to_contain_text("events/export")
+            console.take(page, "people")
 
 
 def walk(suite: Suite, console: Console) -> None:
@@ -211,14 +317,8 @@ def walk(suite: Suite, console: Console) -> None:
             page.goto("about:blank")
             page.goto(f"{URL}#/{name}")
             expect(page.locator("body")).to_contain_text(text)
-            console.take(page, name)
-            found = Axe().run(page).response["violations"]
-            serious = [row["id"] for row in found if row["impact"] in ("serious", "critical")]
-            equal(
-                serious,
-                [],
-                f"faults of {name}: {[node['html'][:200] for row in found for node in row['nodes']][:4]}",
-            )
+            console.take(page, f"page-{name}")
+            accessible(page, name)
         page.goto(f"{URL}#/events")
         expect(page.locator("tbody tr[tabindex]").first).to_be_visible()
         page.keyboard.press("j")
@@ -235,26 +335,62 @@ def walk(suite: Suite, console: Console) -> None:
 
 
 def fail(suite: Suite, console: Console) -> None:
+    """First one node down, then two of three."""
     cluster = console.cluster
-    with (
-        suite.check("a node that is down is named, and without a majority the page says so and comes back"),
-        console.page(cluster.admin_token) as page,
-    ):
+    first = cluster.leader()
+    with suite.check("a node that is down is named"), console.page(cluster.admin_token) as page:
         page.goto(f"{URL}#/cluster")
-        first = cluster.leader()
         cluster.kill(first)
-        expect(page.get_by_role("heading", level=1)).to_contain_text(f"Node {first} is not heard")
+        expect(page.get_by_role("heading", level=1)).to_contain_text(f"Node {first} does not answer")
         console.take(page, "cluster-silent")
         until(lambda: cluster.leader() != first, 15, "another node leads")
-        second = cluster.leader()
-        cluster.kill(second)
-        expect(page.get_by_role("heading", level=1)).to_contain_text("No events are taken")
-        page.goto(f"{URL}#/events")
-        expect(page.get_by_role("heading", name="Waiting for the cluster")).to_be_visible(timeout=40_000)
-        console.take(page, "no-majority")
-        cluster.restart(first)
-        cluster.restart(second)
-        expect(page.locator("tbody tr[tabindex]").first).to_be_visible(timeout=60_000)
+    second = cluster.leader()
+    with console.page(cluster.token) as page:
+        with suite.check("without a majority the page says so, and shows what one node has"):
+            page.goto(URL)
+            expect(page.locator("tbody tr[tabindex]").first).to_be_visible()
+            cluster.kill(second)
+            expect(page.locator("#outage")).to_contain_text("takes no events now", timeout=40_000)
+            console.take(page, "no-majority-while-open")
+            page.get_by_role("link", name="Running now").click()
+            heading = page.get_by_role("heading", name="The cluster takes no events now")
+            expect(heading).to_be_visible(timeout=40_000)
+            console.take(page, "no-majority")
+            page.get_by_role("button", name="Show what one node has").click()
+            expect(page.locator("#outage")).to_contain_text("may be missing")
+            expect(page.locator("tbody")).to_contain_text("no stop")
+            expect(page.locator("tbody")).not_to_contain_text("3 min")
+            page.get_by_role("link", name="Events", exact=True).click()
+            expect(page.locator("tbody tr[tabindex]").first).to_be_visible()
+            console.take(page, "one-node")
+            page.goto(f"{URL}#/event/run-100")
+            expect(page.locator(".runs li")).to_have_count(30)
+            expect(page.locator("#outage")).to_contain_text("may be missing")
+            console.take(page, "one-node-event")
+        with suite.check("a page that is opened only now shows what one node has, too"):
+            look_at_one_node(console)
+        with suite.check("pages are whole again by themselves when the cluster answers"):
+            cluster.restart(first)
+            cluster.restart(second)
+            expect(page.locator("#outage")).to_be_hidden(timeout=60_000)
+            expect(page.get_by_role("heading", level=1)).to_contain_text("on fms-01 took")
+            page.goto(f"{URL}#/events")
+            expect(page.locator("#total")).to_contain_text(" of ")
+
+
+def look_at_one_node(console: Console) -> None:
+    """On a telephone, in the dark."""
+    telephone = {"viewport": {"width": 390, "height": 800}, "color_scheme": "dark"}
+    with console.page(console.cluster.token, **telephone) as page:
+        page.goto(URL)
+        button = page.get_by_role("button", name="Show what one node has")
+        expect(button).to_be_visible(timeout=40_000)
+        console.take(page, "no-majority-telephone")
+        button.click()
+        expect(page.locator("tbody tr[tabindex]").first).to_be_visible()
+        console.take(page, "one-node-telephone")
+        width = page.evaluate("document.documentElement.scrollWidth")
+        holds(width <= 390, f"the page is {width} wide")
 
 
 def main() -> int:
@@ -262,16 +398,23 @@ def main() -> int:
     parser.add_argument("--pictures", type=Path, help="where pictures of the pages go")
     options = parser.parse_args()
     suite = Suite()
+    expect.set_options(timeout=20_000)
     program = next((path for name in ("chromium", "google-chrome") if (path := shutil.which(name))), None)
     if program is None:
         print("skipped: no Chromium here\n1 passed, 0 failed")
         return 0
+    os.environ["DAYBOOK_CHECKPOINT_EVERY_S"] = "1"
     with Cluster(PORT, suite=suite) as cluster, sync_playwright() as playwright:
-        fill(cluster)
         browser = playwright.chromium.launch(executable_path=program, args=["--no-sandbox"])
         console = Console(browser, cluster, options.pictures)
-        for part in (let_in, search, walk, fail):
+        console_states.empty(suite, console)
+        fill(cluster)
+        for part in (let_in, search, look, console_states.walk, follow, govern, walk, fail):
             part(suite, console)
+        with suite.check("the page names all its modules, so that they load side by side"):
+            files = Path(harness.ROOT, "Sources", "CConsole", "files")
+            named = set(re.findall(r'"BUILD/(\w+\.js)"', (files / "index.html").read_text()))
+            equal(named, {path.name for path in files.glob("*.js")}, "the modules")
         with suite.check("no page had an error"):
             equal(console.errors, [], "errors")
         browser.close()

@@ -1,6 +1,6 @@
 // Requests to the gateway that the page came from. The token goes along in a header and nowhere else.
 
-import { find } from "./dom.js";
+import { find, say } from "./dom.js";
 
 /** @typedef {Record<string, any>} Row */
 
@@ -22,8 +22,11 @@ export class Refusal extends Error {
   }
 }
 
-/** @type {{ token: string, login: () => Promise<void> }} */
-export const session = { token: "", login: async () => {} };
+/**
+ * `asksOneNode`: events are read from one node, without a majority; it had heard from the others at `heardAt`.
+ * @type {{ token: string, login: () => Promise<void>, asksOneNode: boolean, heardAt: Date | null }}
+ */
+export const session = { token: "", login: async () => {}, asksOneNode: false, heardAt: null };
 
 let running = 0;
 
@@ -43,9 +46,11 @@ function count(change) {
 export async function send(path, options = {}) {
   count(1);
   try {
-    for (;;) {
+    for (let hasWaited = false; ;) {
       const token = session.token;
       const response = await request(path, options, token);
+      const age = response.headers.get("Daybook-Stale-Age");
+      if (age) session.heardAt = new Date(Date.now() - Number(age) * 1000);
       if (response.ok) return response;
       const refusal = await readRefusal(response);
       if (refusal.status === 401 && !options.signal?.aborted) {
@@ -53,12 +58,10 @@ export async function send(path, options = {}) {
         if (session.token === token) await session.login();
         continue;
       }
-      if (refusal.status === 429 && refusal.patience) {
-        await new Promise((done) => { setTimeout(done, refusal.patience * 1000); });
-        const again = await request(path, options, session.token);
-        if (again.ok) return again;
-      }
-      throw refusal;
+      if (refusal.status !== 429 || !refusal.patience || hasWaited) throw refusal;
+      say(`Too many requests. Next try in ${refusal.patience} s.`);
+      await new Promise((done) => { setTimeout(done, refusal.patience * 1000); });
+      hasWaited = true;
     }
   } finally {
     count(-1);
@@ -74,8 +77,9 @@ async function request(path, options, token) {
   /** @type {Record<string, string>} */
   const headers = { Authorization: `Bearer ${token}` };
   if (options.body) headers["Content-Type"] = "application/json";
+  const isStale = session.asksOneNode && path.startsWith("/v1/events");
   try {
-    return await fetch(path, {
+    return await fetch(isStale ? `${path}${path.includes("?") ? "&" : "?"}stale=true` : path, {
       method: options.method ?? (options.body ? "POST" : "GET"), headers, signal: options.signal,
       body: options.body && JSON.stringify(options.body), cache: "no-store",
     });
@@ -119,9 +123,11 @@ export async function call(route, body, signal) {
  * @param {string} path
  * @param {(row: Row) => void} take
  * @param {AbortSignal} [signal]
+ * @param {() => void} [opened] the answer has begun
  */
-export async function lines(path, take, signal) {
+export async function lines(path, take, signal, opened) {
   const response = await send(path, { signal });
+  opened?.();
   const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
   let rest = "";
   for (let part = await reader?.read(); part && !part.done; part = await reader?.read()) {

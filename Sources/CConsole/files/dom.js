@@ -59,8 +59,27 @@ export function say(text) {
  * @param {string} what
  */
 export async function copy(text, what) {
-  await navigator.clipboard.writeText(text);
+  if (navigator.clipboard) {
+    await navigator.clipboard.writeText(text);
+  } else {
+    // Without HTTPS browsers have the older way alone.
+    document.oncopy = (event) => { event.clipboardData?.setData("text/plain", text); event.preventDefault(); };
+    const isCopied = document.execCommand("copy");
+    document.oncopy = null;
+    if (!isCopied) throw new Error("The browser does not let the page copy.");
+  }
   say(`${what} copied`);
+}
+
+/**
+ * Has the browser save a file.
+ * @param {string} name
+ * @param {BlobPart[]} parts
+ */
+export function offer(name, parts) {
+  const url = URL.createObjectURL(new Blob(parts));
+  make("a", { href: url, download: name }).click();
+  setTimeout(() => URL.revokeObjectURL(url), 60000);
 }
 
 /**
@@ -90,5 +109,6 @@ export function marked(text, term) {
  * @param {string} thing
  */
 export function plural(count, thing) {
-  return `${count.toLocaleString("en")} ${thing}${count === 1 ? "" : "s"}`;
+  const things = /[^aeiou]y$/.test(thing) ? `${thing.slice(0, -1)}ies` : `${thing}s`;
+  return `${count.toLocaleString("en")} ${count === 1 ? thing : things}`;
 }

@@ -1,9 +1,11 @@
 // One event: what happened in words, the last runs of its script, its revisions, and what else happened then.
 
-import { call, list } from "./api.js";
-import { copy, find, make, plural } from "./dom.js";
+import { call, list, send, session } from "./api.js";
+import { copy, find, make, offer, plural } from "./dom.js";
+import { readOneNode } from "./outage.js";
+import { canCheck, check } from "./proof.js";
 import { address } from "./query.js";
-import { eventAddress, isLost, took } from "./rows.js";
+import { eventAddress, isLost, saysError, took } from "./rows.js";
 import { may } from "./session.js";
 import { clock, duration, moment, whole } from "./time.js";
 
@@ -22,8 +24,8 @@ export async function showEvent(id, signal) {
   const runs = make("div");
   const around = make("section");
   find("main").replaceChildren(make("p", null, make("a", { href: "#/events" }, "← Events")),
-    row.erased ? make("h1", null, "This event was erased") : make("h1", null, heading(row)), make("p", { class: "lead", id: "lead" }, lead(row)),
-    runs, make("div", { class: "pair" }, make("section", null, make("h2", null, "What was sent"), sent(row), actions(row, path)), around),
+    row.erased ? make("h1", null, "This event was erased") : make("h1", null, heading(row)), make("p", { class: "lead", id: "lead" }, lead(row), zoneDoubt(revisions[0])),
+    runs, make("div", { class: "pair" }, make("section", null, make("h2", null, "What was sent"), sent(row), actions(row, path), proof(row)), around),
     revisions.length > 1 ? compare(revisions) : "");
   if (row.erased) return;
   await Promise.all([lastRuns(row, runs, signal), may("events/replay") && neighbours(row, around, signal)]);
@@ -39,6 +41,18 @@ function heading(row) {
 /** @param {Row} row */
 function lead(row) {
   return row.start_time_utc ? `It began ${whole(row.start_time_utc)}.` : "";
+}
+
+/**
+ * A start without a zone that is whole half hours from when it was recorded was probably read by the wrong clocks.
+ * @param {Row} first revision
+ */
+function zoneDoubt(first) {
+  const minutes = (Date.parse(first.recorded_at) - Date.parse(first.start_time_utc)) / 60000 - (first.duration_seconds ?? 0) / 60;
+  const off = Math.round(minutes / 30) * 30;
+  const hasNoZone = /[ T]\d\d?:\d\d(:[\d.,]+)?( ?[AP]M)?$/i.test(first.start_time ?? "");
+  return first.revision === 1 && hasNoZone && off !== 0 && Math.abs(off) <= 14 * 60 && Math.abs(minutes - off) <= 2
+    && make("span", { class: "warn" }, ` That time was sent without a zone, and is probably ${duration(Math.abs(off) * 60)} too ${off > 0 ? "early" : "late"}.`);
 }
 
 /** @param {Row} row */
@@ -61,7 +75,7 @@ function sent(row) {
  * @param {unknown[]} values
  */
 function notes(values) {
-  return values.map((value) => make("pre", null, typeof value === "string" ? value : JSON.stringify(value, null, 2)));
+  return values.map((value) => make("pre", { tabindex: 0 }, typeof value === "string" ? value : JSON.stringify(value, null, 2)));
 }
 
 /** @param {Row} row @param {string} path */
@@ -72,24 +86,64 @@ function actions(row, path) {
     make("button", { onclick: () => copy(curl, "Command") }, "Copy as curl"));
 }
 
+/**
+ * Shows on request that the event is in the signed log.
+ * @param {Row} row
+ */
+function proof(row) {
+  const result = make("p", { id: "proof", role: "status" });
+  const button = make("button", { onclick: async () => {
+    button.toggleAttribute("disabled", true);
+    try {
+      const [text, key] = await Promise.all([`/tlog/proof?sequence=${row.sequence}`, "/tlog/vkey"].map(async (path) => (await send(path)).text()));
+      const said = canCheck() ? `It is in the signed log of ${plural(await check(text, key, row.leaf_hash), "event")}. `
+        : "Browsers check proofs by HTTPS alone. Save it, and check it with daybook verify. ";
+      result.replaceChildren(said, make("button", { onclick: () => offer(`event-${row.sequence}.tlog-proof`, [text]) }, "Save the proof"));
+    } catch (error) {
+      result.textContent = error instanceof Error ? error.message : String(error);
+    } finally {
+      button.toggleAttribute("disabled", false);
+    }
+  } }, "Prove that it was not changed");
+  return row.leaf_hash && make("div", { class: "actions" }, button, result);
+}
+
 /** @param {Row} row @param {HTMLElement} place @param {AbortSignal} signal */
 async function lastRuns(row, place, signal) {
-  const found = (await call("audit_events_fmp/index", { filters: [`script_name:${row.script_name}`, `host_name:${row.host_name}`], "page.size": 30, "sort.by": "recorded_at",
-    "sort.order": "desc", "page.seconds": 5, view: "list" }, signal)).results.reverse();
+  const filters = [`script_name:${row.script_name}`, `host_name:${row.host_name}`];
+  const read = session.asksOneNode ? readOneNode({ text: "", filters }, new Set(), signal)
+    : call("audit_events_fmp/index", { filters, "page.size": 30, "sort.by": "recorded_at", "sort.order": "desc", "page.seconds": 5, view: "list" }, signal);
+  const found = (await read).results.slice(0, 30).reverse();
   if (found.length < 2) return;
   const lengths = found.filter((/** @type {Row} */ run) => run.duration_seconds !== undefined).map((/** @type {Row} */ run) => run.duration_seconds).sort((/** @type {number} */ a, /** @type {number} */ b) => a - b);
   const longest = Math.max(...lengths, 0.001);
   const usual = lengths[Math.floor(lengths.length / 2)];
   if (usual !== undefined) find("lead").append(` It usually takes ${duration(usual)}.`);
   const open = found.filter((/** @type {Row} */ run) => !run.stop_time).length;
+  const errors = found.filter(saysError).length;
+  find("lead").append(...sinceWhen(found, found.findIndex((/** @type {Row} */ run) => run.unique_id === row.unique_id)));
   place.replaceChildren(make("figure", { class: "runs" }, make("ol", { "aria-label": "Last runs of the script" }, found.map((/** @type {Row} */ run) => {
-    const text = `${moment(run.start_time_utc ?? run.recorded_at)}: ${took(run)}`;
-    const bar = make("a", { href: eventAddress(run.unique_id), class: run.stop_time ? "" : "open", title: text, "aria-label": text,
+    const text = `${moment(run.start_time_utc ?? run.recorded_at)}: ${took(run)}${saysError(run) ? ", notes say error" : ""}`;
+    const bar = make("a", { href: eventAddress(run.unique_id), class: !run.stop_time ? "open" : saysError(run) ? "failed" : "", title: text, "aria-label": text,
       "aria-current": run.unique_id === row.unique_id ? "true" : null });
     if (run.stop_time) bar.style.height = `${Math.round(((run.duration_seconds ?? 0) / longest) * 100)}%`;
     return make("li", null, bar);
   })), make("figcaption", null, make("span", null, `The last ${found.length} runs on ${row.host_name}, the longest ${duration(longest)}`),
-    make("span", null, open ? `${plural(open, "run")} without a stop` : "All of them stopped"))));
+    make("span", null, [errors && `${errors} with an error`, open ? `${open} without a stop` : !errors && "All of them stopped"].filter(Boolean).join(", ")))));
+}
+
+/**
+ * Since when runs have had errors, one after the other up to this one.
+ * @param {Row[]} runs from the oldest on @param {number} place
+ */
+function sinceWhen(runs, place) {
+  let first = place;
+  while (first >= 0 && saysError(runs[first])) first -= 1;
+  const count = place - first;
+  if (count < 1) return [];
+  const since = moment(runs[first + 1].start_time_utc ?? runs[first + 1].recorded_at);
+  return count === 1 ? [" Its notes say ", make("b", null, "error"), first < 0 ? "." : "; the run before had none."]
+    : [" Its notes say ", make("b", null, "error"), `, as in each run since ${since}${first < 0 ? " or longer" : ""}: ${count} in a row.`];
 }
 
 /** @param {Row} row @param {HTMLElement} place @param {AbortSignal} signal */
@@ -106,12 +160,12 @@ async function neighbours(row, place, signal) {
  * @param {Row[]} revisions
  */
 function compare(revisions) {
-  const shown = revisions.slice(-4);
+  const shown = revisions.slice(-4).map((row) => /** @type {Row} */ ({ written_by_name: row.written_by, ...row }));
   /** @param {Row} row @param {string} name */
   const text = (row, name) => (row[name] === undefined ? "" : typeof row[name] === "string" ? row[name] : JSON.stringify(row[name], null, 1));
-  const fields = FIELDS.filter((name) => shown.some((row) => text(row, name)));
-  return make("section", null, make("h2", null, revisions.length > 4 ? `The last 4 of ${revisions.length} revisions` : "Revisions"),
-    make("table", { class: "revisions" }, make("thead", null, make("tr", null, make("th"), shown.map((row) => make("th", null, `Revision ${row.revision}, ${moment(row.recorded_at)}`)))),
+  const fields = FIELDS.filter((name) => name === "written_by_name" || shown.some((row) => text(row, name) !== text(shown[0], name)));
+  return make("section", null, make("h2", null, revisions.length > 4 ? `What differs between the last 4 of ${revisions.length} revisions` : "What differs between its revisions"),
+    make("table", { class: "revisions" }, make("thead", null, make("tr", null, make("th", null, "Field"), shown.map((row) => make("th", null, `Revision ${row.revision}, ${moment(row.recorded_at)}`)))),
       make("tbody", null, fields.map((name) => make("tr", null, make("th", null, NAMES[/** @type {keyof typeof NAMES} */ (name)]),
         shown.map((row, place) => make("td", { class: `wrap ${place && text(row, name) === text(shown[place - 1], name) ? "same" : ""}` }, text(row, name))))))));
 }

@@ -1,40 +1,83 @@
 // Events: found by text and filters, counted by value and time, and followed live.
 
-import { Refusal, call, lines } from "./api.js";
+import { call, list, session } from "./api.js";
 import { draw, spread } from "./bars.js";
-import { copy, find, make, plural, say } from "./dom.js";
+import { copy, find, make, plural } from "./dom.js";
 import { askForFilter } from "./filter.js";
-import { adding, address, chip, isByStart, readQuery, replayParameters } from "./query.js";
+import { readOneNode } from "./outage.js";
+import { isEdge, lastDays, periodChoice, periodWords } from "./period.js";
+import { adding, address, chip, readQuery, removing, words } from "./query.js";
 import { eventRow, eventTable } from "./rows.js";
 import { may } from "./session.js";
-import { currentZone } from "./time.js";
+import { FACETS, count, edge, sumUp, timeOf, volume } from "./sums.js";
+import { liveButton } from "./tail.js";
 
 /** @typedef {import("./query.js").Query} Query @typedef {import("./api.js").Row} Row */
 
-const READY = [
-  ["Running now", ["running"], ""], ["Notes say error", [], "error"],
-  ["Took longer than 10 minutes", ["longer_than:600"], ""],
+/** @returns {[string, string[], string][]} names of ready-made searches, with their filters and text */
+const ready = () => [
+  ["Running now", ["running"], ""], ["No stop after 1 h", ["running", `until:${new Date(Date.now() - 3600000).toISOString()}`], ""],
+  ["Notes say error", [], "error"], ["Over 10 min", ["longer_than:600"], ""],
 ];
-const FACETS = { script_name: "Script", host_name: "Host", file_name: "File" };
+// One value of these divides nothing.
+const OPTIONAL = ["application", "updated_in"];
 
 /** @param {URLSearchParams} parameters @param {AbortSignal} signal */
 export async function showEvents(parameters, signal) {
   const query = readQuery(parameters);
-  const body = make("tbody");
-  const status = make("div", { class: "bar" });
+  if (parameters.has("around")) return showNeighbours(query, Number(parameters.get("around")), signal);
+  const body = make("tbody", { class: "old", "aria-busy": "true", inert: true }, [...document.querySelectorAll(".rows tr[data-id]")]);
+  const status = make("div", { class: "bar", role: "status" });
   const figure = make("div");
   const facets = make("aside", { "aria-label": "Values" });
   const more = make("div", { class: "actions" });
-  const live = liveButton(query, body, signal);
+  // Rows behind those that the live tail left are searched for anew.
+  const trimmed = () => more.replaceChildren(make("button", { onclick: () => {
+    const last = /** @type {HTMLElement} */ (body.lastElementChild).dataset.recorded;
+    return page({ ...query, filters: [...query.filters, `recorded_until:${last}`] }, body, status, more, signal);
+  } }, "Show more"));
+  const live = may("events/replay") && !session.asksOneNode && liveButton(query, { body, status, trimmed }, signal);
   find("main").replaceChildren(form(query, live), figure,
-    make("div", { class: "columns" }, facets, make("section", null, status, eventTable(body, isByStart(query)), more)));
+    make("div", { class: "columns" }, facets, make("section", null, status, eventTable(body, query), more)));
   document.title = query.text ? `${query.text} – Daybook` : "Daybook";
+  if (session.asksOneNode) return pageOfOneNode(query, { body, status, facets, more }, signal, new Set());
+  const volumes = volume(query, signal).catch(() => null);
   // Rows first: the sums may take longer.
-  await page(query, body, status, more, signal);
-  await counts(query, figure, facets, signal);
+  const found = await page(query, body, status, more, signal);
+  if (live) live.removeAttribute("disabled");
+  return found.rows.length ? sum(query, found, volumes, { figure, facets }, signal) : undefined;
 }
 
-/** @param {Query} query @param {HTMLElement} live */
+/**
+ * What was recorded before and after a hit, in place of the hits. The search stays in the address.
+ * @param {Query} query @param {number} sequence @param {AbortSignal} signal
+ */
+async function showNeighbours(query, sequence, signal) {
+  const rows = await list(`/v1/events?from=${Math.max(sequence - 10, 0)}&until=${sequence + 11}`, signal);
+  const body = make("tbody", null, rows.reverse().map((row) => eventRow(row, query)));
+  // Its stop may be in a later revision.
+  body.querySelectorAll(".took").forEach((cell, place) => {
+    if (rows[place].start_time && !rows[place].stop_time) cell.replaceChildren(make("span", { class: "soft" }, "began"));
+  });
+  find("main").replaceChildren(form(query, false), make("p", { class: "banner" }, "What was recorded before and after, without the filters.",
+    make("a", { id: "restore", class: "button", href: address(query) }, "Restore filters (Esc)")), eventTable(body, query));
+  const hit = /** @type {HTMLElement | null} */ (body.querySelector(`[data-sequence="${sequence}"]`));
+  hit?.setAttribute("aria-current", "true");
+  hit?.focus();
+}
+
+/**
+ * Puts rows behind those of this search, and in place of those of the search before.
+ * @param {HTMLElement} body @param {Row[]} rows @param {Query} query
+ */
+function add(body, rows, query) {
+  if (body.inert) body.replaceChildren();
+  body.inert = false;
+  body.classList.remove("old");
+  body.append(...rows.map((row) => eventRow(row, query)));
+}
+
+/** @param {Query} query @param {HTMLElement | false} live */
 function form(query, live) {
   const input = /** @type {HTMLInputElement} */ (make("input", {
     type: "search", id: "search", "aria-label": "Search events", placeholder: "Search scripts, hosts, files and notes", value: query.text,
@@ -44,10 +87,9 @@ function form(query, live) {
     location.hash = address({ ...query, text: input.value.trim() });
   };
   return make("form", { class: "query", role: "search", onsubmit: submit }, input,
-    query.filters.map((filter) => chip(query, filter)),
+    periodChoice(query), query.filters.filter((filter) => !isEdge(filter)).map((filter) => chip(query, filter)),
     make("button", { type: "button", class: "quiet", onclick: () => askForFilter(query) }, "+ Filter"), make("span", { class: "grow" }),
-    !query.text && !query.filters.length && READY.map(([name, filters, text]) => make("a", {
-      href: address({ text: String(text), filters: /** @type {string[]} */ (filters) }) }, name)), live);
+    !query.text && !query.filters.length && ready().map(([name, filters, text]) => make("a", { href: address({ text, filters }) }, name)), live);
 }
 
 /**
@@ -56,56 +98,111 @@ function form(query, live) {
  * @param {AbortSignal} signal @param {string} [after]
  */
 async function page(query, body, status, more, signal, after) {
-  more.replaceChildren();
+  more.hidden = true;
+  body.setAttribute("aria-busy", "true");
+  const end = () => { more.hidden = false; body.removeAttribute("aria-busy"); };
   /** @type {Row} */
   let found = { results: [] };
-  // A search that ended early goes on by itself as long as there is little to see.
+  /** @type {Row[]} */
+  const rows = [];
+  // Two screens full are there soonest. A search that ended early goes on by itself as long as there is little to see.
   for (let round = 0, next = after; round < 5; round += 1) {
     found = await call("audit_events_fmp/index", {
-      "page.size": 100, "sort.by": "recorded_at", "sort.order": "desc", "page.seconds": 5, view: "list",
+      "page.size": next ? 200 : 50, "sort.by": "recorded_at", "sort.order": "desc", "page.seconds": 5, view: "list",
       "search.term": query.text || undefined, filters: query.filters, "page.after": next,
-    }, signal);
-    body.append(...found.results.map((/** @type {Row} */ row) => eventRow(row, query.text, isByStart(query))));
+    }, signal).catch((error) => { end(); throw error; });
+    add(body, found.results, query);
+    rows.push(...found.results);
     next = found.next;
     if (found.complete || !next || body.children.length >= 20) break;
   }
+  end();
+  more.replaceChildren();
   const shown = body.children.length;
-  const searched = found.searched ? `, searched ${Math.round((found.searched.events / found.searched.of) * 100)}% of the log` : "";
-  status.replaceChildren(make("span", null, make("b", null, plural(shown, "event")), make("span", { id: "total" }, found.next ? " so far" : ""), `${searched}, newest first`),
+  const searched = found.searched ? `, searched ${Math.floor((found.searched.events / found.searched.of) * 100)}% of the log` : "";
+  status.replaceChildren(make("span", null, make("b", null, plural(shown, "event")), make("span", { id: "total" }, !found.next ? "" : found.complete ? " and more" : " so far"), `${searched}, newest first`),
     make("span", { class: "grow" }), make("button", { class: "link", onclick: () => copy(location.href, "Link") }, "Copy link"),
-    may("events/export") && make("a", { href: address(query, "export") }, "Export these"));
+    shown && may("events/export") ? make("a", { href: query.text || query.filters.length ? address(query, "export") : "#/export?all" }, "Export these") : "");
   if (found.next) {
     more.replaceChildren(make("button", { onclick: () => page(query, body, status, more, signal, found.next) }, found.complete ? "Show more" : "Search further"));
   }
-  if (!shown) body.append(make("tr", null, make("td", { colspan: 6 }, nothing(query))));
+  if (!shown && !found.next) body.append(make("tr", null, make("td", { colspan: 7 }, nothing(query))));
+  return { rows, isAll: !found.next };
+}
+
+/**
+ * What one node has: its rows, and the values in them.
+ * @param {Query} query @param {Record<"body" | "status" | "facets" | "more", HTMLElement>} places
+ * @param {AbortSignal} signal @param {Set<string>} seen @param {number} [before]
+ */
+async function pageOfOneNode(query, places, signal, seen, before) {
+  const { results, next } = await readOneNode(query, seen, signal, before);
+  add(places.body, results, query);
+  places.body.removeAttribute("aria-busy");
+  const shown = places.body.children.length;
+  places.status.replaceChildren(make("span", null, make("b", null, plural(shown, "event")), next === undefined ? "" : " and more", ", newest first"));
+  places.more.replaceChildren(next === undefined ? "" : make("button", { onclick: () => pageOfOneNode(query, places, signal, seen, next) }, "Show more"));
+  if (!shown && next === undefined) places.body.append(make("tr", null, make("td", { colspan: 7 }, nothing(query))));
+  if (before !== undefined) return;
+  if (results.length) drawFacets(query, places.facets, sumUp(results).values);
 }
 
 /** @param {Query} query */
 function nothing(query) {
   if (query.text || query.filters.length) {
-    return make("div", { class: "empty" }, make("p", null, "Nothing matches."), make("p", null, make("a", { href: "#/events" }, "Show all events")));
+    const [edges, others] = [query.filters.filter(isEdge), query.filters.filter((filter) => !isEdge(filter))];
+    const way = (/** @type {string} */ text, /** @type {Query} */ wider) => make("a", { class: "button", href: address(wider) }, text);
+    return make("div", { class: "empty" }, make("p", null, "Nothing matches."), make("p", { class: "actions" },
+      query.text && way(`Without “${query.text}”`, { ...query, text: "" }), others.map((filter) => way(`Without “${words(filter)}”`, removing(query, filter))),
+      edges.length > 0 && [way(`Without “${periodWords(edges)}”`, { ...query, filters: others }), way("In the last 30 days", { ...query, filters: [...others, lastDays(30)] })]),
+    make("p", null, make("a", { href: "#/events" }, "Show all events")));
   }
   return make("div", { class: "empty" }, make("p", null, "Nothing has been recorded yet. Post a first event:"),
     make("pre", null, `curl -H "Authorization: Bearer $DAYBOOK_TOKEN" -H 'Content-Type: application/json' \\\n  -d '{"unique_id":"first","script_name":"Hello","host_name":"me","file_name":"none","start_time":"${new Date().toISOString()}"}' \\\n  ${location.origin}/api/v1/audit_events_fmp/create`));
 }
 
-/** @param {Query} query @param {HTMLElement} figure @param {HTMLElement} facets @param {AbortSignal} signal */
-async function counts(query, figure, facets, signal) {
-  const ask = (/** @type {string} */ every) => call("audit_events_fmp/counts", {
-    "search.term": query.text || undefined, filters: query.filters, by: Object.keys(FACETS), every, time_zone: currentZone(),
-    "page.size": 8, "page.seconds": 20,
-  }, signal);
-  let sums = await ask("day");
-  const isHourly = sums.buckets.length <= 4;
-  if (isHourly && sums.buckets.length) sums = await ask("hour");
-  const zoom = (/** @type {Date} */ from, /** @type {Date} */ until) => {
-    location.hash = address(adding(adding(query, `since:${from.toISOString()}`), `until:${until.toISOString()}`));
+/**
+ * Bars and values. Of many events the values of the newest are counted, and all on request.
+ * @param {Query} query @param {{ rows: Row[], isAll: boolean }} found
+ * @param {Promise<import("./bars.js").Bar[] | null>} volumes
+ * @param {{ figure: HTMLElement, facets: HTMLElement }} places @param {AbortSignal} signal
+ */
+async function sum(query, { rows, isAll }, volumes, { figure, facets }, signal) {
+  const zoom = (/** @type {string} */ prefix) => (/** @type {Date} */ from, /** @type {Date} */ until) => {
+    location.hash = address(adding(adding(query, `${prefix}since:${from.toISOString()}`), `${prefix}until:${until.toISOString()}`));
   };
-  const total = document.getElementById("total");
-  if (total?.textContent && sums.complete) total.textContent = ` of ${sums.count.toLocaleString("en")}`;
-  if (sums.buckets.length) figure.replaceChildren(draw(spread(sums.buckets, isHourly), zoom));
-  facets.replaceChildren(...Object.entries(FACETS).flatMap(([name, title]) => [
-    make("h2", null, title), ...sums.values[name].map((/** @type {Row} */ row) => facet(query, name, row)),
+  const from = isAll ? 0 : edge(rows);
+  const bars = from ? await volumes : null;
+  if (bars) figure.replaceChildren(draw(bars, "entry", "by when they were recorded", zoom("recorded_")));
+  /** @param {import("./sums.js").Sums} sums */
+  const drawSums = (sums) => {
+    const isWhole = sums.complete && !sums.since;
+    const total = document.getElementById("total");
+    if (total?.textContent && isWhole) total.textContent = ` of ${sums.count.toLocaleString("en")}`;
+    const hours = bars ? [] : spread(sums.buckets);
+    // One bar says nothing.
+    if (hours.length > 1) figure.replaceChildren(draw(hours, "event", `by when they started${sums.since ? ". There may be older ones." : ""}`, zoom("")));
+    drawFacets(query, facets, sums.values);
+    if (isWhole) return;
+    const button = make("button", { class: "link", onclick: async () => {
+      button.replaceWith("Counting …");
+      drawSums(await count(query, rows, 60, signal));
+    } }, "Count all");
+    facets.prepend(make("p", { class: "soft" }, `In the ${sums.since ? "newest" : "oldest"} ${sums.count.toLocaleString("en")}. `, sums.since && button));
+  };
+  const since = from ? await timeOf(from, signal) : undefined;
+  drawSums(isAll ? sumUp(rows) : await count(query, rows, 20, signal, since));
+  // Bars are to cover the period that was chosen, unless that takes long.
+  if (!since || bars || !query.filters.some(isEdge)) return;
+  const all = await count(query, rows, 20, signal);
+  if (all.complete) drawSums(all);
+}
+
+/** @param {Query} query @param {HTMLElement} facets @param {Record<string, Row[]>} values */
+function drawFacets(query, facets, values) {
+  const shown = Object.entries(FACETS).filter(([name]) => values[name].length > (OPTIONAL.includes(name) ? 1 : 0));
+  facets.replaceChildren(...shown.flatMap(([name, title]) => [
+    make("h2", null, title), ...values[name].map((/** @type {Row} */ row) => facet(query, name, row)),
   ]));
 }
 
@@ -117,86 +214,3 @@ function facet(query, name, { value, count }) {
     make("button", { class: "without", title: `All but ${value}`, "aria-label": `All but ${value}`, onclick: () => go(`not_${name}:${value}`) }, "−"),
     make("span", { class: "count" }, count.toLocaleString("en")));
 }
-
-// Live
-
-/** @param {Query} query @param {HTMLElement} body @param {AbortSignal} signal */
-function liveButton(query, body, signal) {
-  const button = make("button", { type: "button", class: "live", "aria-pressed": "false", hidden: !may("events/replay") },
-    make("i", { class: "dot" }), "Live");
-  /** @type {AbortController | null} */
-  let stream = null;
-  const stop = () => {
-    stream?.abort();
-    stream = null;
-    button.setAttribute("aria-pressed", "false");
-  };
-  signal.addEventListener("abort", stop);
-  button.onclick = () => {
-    if (stream) return stop();
-    stream = new AbortController();
-    button.setAttribute("aria-pressed", "true");
-    follow(query, body, stream.signal).catch((error) => {
-      if (stream) say(error.message);
-      stop();
-    });
-    return undefined;
-  };
-  return button;
-}
-
-/** @param {Query} query @param {HTMLElement} body @param {AbortSignal} signal */
-async function follow(query, body, signal) {
-  /** @type {Row[]} */
-  let held = [];
-  const notice = make("button", { class: "main", hidden: true });
-  body.closest("section")?.prepend(notice);
-  signal.addEventListener("abort", () => notice.remove());
-  const add = (/** @type {Row[]} */ rows) => {
-    const made = rows.map((row) => eventRow(row, query.text, isByStart(query)));
-    for (const row of made) {
-      row.classList.add("new");
-      setTimeout(() => row.classList.remove("new"), 2000);
-    }
-    body.prepend(...made.reverse());
-    while (body.children.length > 1000) body.lastElementChild?.remove();
-  };
-  const release = () => {
-    add(held);
-    held = [];
-    notice.hidden = true;
-  };
-  notice.onclick = () => { scrollTo(0, 0); release(); };
-  // Many that come at once are drawn at once.
-  /** @type {Row[]} */
-  let waiting = [];
-  const draw = () => {
-    const rows = waiting.slice(-1000);
-    waiting = [];
-    // Whoever reads further down is not pushed about.
-    if (scrollY < 80 && !held.length) return add(rows);
-    held = [...held, ...rows].slice(-1000);
-    notice.textContent = `Held: show ${plural(held.length, "new event")}`;
-    notice.hidden = false;
-    return undefined;
-  };
-  const parameters = replayParameters(query);
-  parameters.set("follow", "true");
-  parameters.set("keep_alive", "true");
-  parameters.set("newest", "0");
-  while (!signal.aborted) {
-    try {
-      await lines(`/v1/events?${parameters}`, (row) => {
-        if (!waiting.length) requestAnimationFrame(draw);
-        waiting.push(row);
-        parameters.delete("newest");
-        parameters.set("from", String(row.sequence + 1));
-      }, signal);
-    } catch (error) {
-      if (signal.aborted || (error instanceof Refusal && error.status && error.status !== 503)) throw error;
-    }
-    // It broke off: on from the last one, without a gap or a double.
-    await new Promise((done) => { setTimeout(done, 2000); });
-  }
-}
-

@@ -1,7 +1,8 @@
 // Exports: exactly what a search shows, as a file.
 
 import { call, send } from "./api.js";
-import { find, make, plural } from "./dom.js";
+import { find, make, offer, plural } from "./dom.js";
+import { isEdge, periodWords } from "./period.js";
 import { address, chip, readQuery, replayParameters } from "./query.js";
 import { fromField, toField, zoneName } from "./time.js";
 
@@ -12,12 +13,16 @@ export async function showExport(parameters, signal) {
   const names = query.filters.map((filter) => filter.split(":")[0]);
   const twice = names.find((name, place) => names.indexOf(name) !== place);
   const monthAgo = new Date(Date.now() - 30 * 86400000).toISOString();
-  const hasPeriod = names.some((name) => /(since|until)$/.test(name));
-  const from = /** @type {HTMLInputElement} */ (make("input", { type: "datetime-local", id: "from", value: hasPeriod ? "" : toField(monthAgo).slice(0, 16) }));
+  const edges = query.filters.filter(isEdge);
+  const hasPeriod = edges.length > 0;
+  // No period is added to what was on the screen.
+  const isOfSearch = String(parameters) !== "";
+  const from = /** @type {HTMLInputElement} */ (make("input", { type: "datetime-local", id: "from", value: isOfSearch ? "" : toField(monthAgo).slice(0, 16) }));
   const until = /** @type {HTMLInputElement} */ (make("input", { type: "datetime-local", id: "until" }));
   const format = /** @type {HTMLSelectElement} */ (make("select", { id: "format" },
-    make("option", { value: "csv" }, "Spreadsheet (CSV)"), make("option", { value: "ndjson" }, "JSON, a line each"), make("option", { value: "json" }, "JSON, one document")));
-  const newest = /** @type {HTMLInputElement} */ (make("input", { type: "checkbox", id: "newest" }));
+    make("option", { value: "csv" }, "Spreadsheet (CSV)"), make("option", { value: "ndjson" }, "JSON, a line each"), make("option", { value: "json" }, "JSON, one document"),
+    make("option", { value: "tar" }, "With a proof that nothing is missing (tar)")));
+  const newest = /** @type {HTMLInputElement} */ (make("input", { type: "checkbox", id: "newest", checked: true }));
   const status = make("p", { class: "wide soft", role: "status" });
   const button = /** @type {HTMLButtonElement} */ (make("button", { class: "main", disabled: Boolean(twice) }, "Export"));
   const chosen = () => {
@@ -28,10 +33,15 @@ export async function showExport(parameters, signal) {
   };
   const estimate = async () => {
     const filters = [...chosen()].filter(([name]) => name !== "search.term").map(([name, value]) => (["running", "finished"].includes(name) ? name : `${name}:${value}`));
-    const { count } = await call("audit_events_fmp/counts", { filters, "search.term": query.text || undefined, "page.seconds": 20 }, signal);
-    status.textContent = `${plural(count, "event")} with all their revisions.`;
+    const { count, complete } = await call("audit_events_fmp/counts", { filters, "search.term": query.text || undefined, "page.seconds": 20 }, signal);
+    status.textContent = `${complete ? "" : "At least "}${plural(count, "event")}${newest.checked ? "" : " with all their revisions"}.`;
   };
-  from.onchange = until.onchange = () => { estimate().catch(() => {}); };
+  from.onchange = until.onchange = newest.onchange = () => { estimate().catch(() => {}); };
+  // A period is proven with all its revisions.
+  format.onchange = () => {
+    newest.disabled = format.value === "tar";
+    if (newest.disabled) newest.checked = false;
+  };
   const run = async (/** @type {Event} */ event) => {
     event.preventDefault();
     button.disabled = true;
@@ -42,7 +52,7 @@ export async function showExport(parameters, signal) {
       const response = await send(`/v1/export?${asked}`, { signal });
       const name = `daybook-${new Date().toISOString().slice(0, 10)}.${format.value}`;
       await save(response, name, (bytes) => { status.textContent = `${(bytes / 1e6).toFixed(1)} MB so far`; });
-      status.textContent = `${name} is saved.`;
+      status.textContent = `${name} is saved.${format.value === "tar" && !asked.has("recorded_until") ? " It ends with the last signed event, up to a minute ago." : ""}`;
     } catch (error) {
       if (!signal.aborted) status.textContent = error instanceof Error ? error.message : String(error);
     } finally {
@@ -50,13 +60,14 @@ export async function showExport(parameters, signal) {
     }
   };
   find("main").replaceChildren(make("h1", null, "Export"),
-    make("p", { class: "lead" }, `${query.text || query.filters.length ? "What this search finds" : "Everything that was recorded in a period"}, as a file. That you took it is recorded, too.`),
-    make("p", { class: "query" }, query.text && make("span", { class: "chip" }, make("span", null, `text: ${query.text}`)),
-      query.filters.map((filter) => chip(query, filter)), (query.text || query.filters.length > 0) && make("a", { href: address(query) }, "Back to these events")),
+    make("p", { class: "lead" }, `${query.text || query.filters.length ? "What this search finds" : "Everything that was recorded in a period"}, as a file. That you took it is recorded, too.`,
+      !query.text && !query.filters.length && [" For less, search in ", make("a", { href: "#/events" }, "Events"), " and choose ", make("b", null, "Export these"), " there."]),
+    make("p", { class: "query" }, query.text && make("span", { class: "chip fixed" }, make("span", null, `text: ${query.text}`)),
+      edges.length > 0 && make("span", { class: "chip fixed" }, make("span", null, periodWords(edges))), query.filters.filter((filter) => !isEdge(filter)).map((filter) => chip(query, filter)), (query.text || query.filters.length > 0) && make("a", { href: address(query) }, "Back to these events")),
     make("form", { class: "fields", onsubmit: run }, !hasPeriod && [make("label", { for: "from" }, "Recorded from"), from, make("label", { for: "until" }, "until"), until],
       make("label", { for: "format" }, "As"), format,
-      make("label", { class: "wide", for: "newest" }, newest, " only the newest revision of each event"),
-      make("p", { class: "wide soft" }, `Times are those of ${zoneName()}.`), status, make("div", { class: "wide" }, button),
+      make("label", { class: "wide", for: "newest" }, newest, " only the newest revision of each event: one row each"),
+      make("p", { class: "wide soft" }, `${hasPeriod ? "" : `The period is by the clocks of ${zoneName()}. `}The file has times in UTC.`), status, make("div", { class: "wide" }, button),
       twice && make("p", { class: "wide warn" }, `An export takes one filter ${twice}. Remove the others.`)));
   await estimate();
 }
@@ -75,8 +86,5 @@ async function save(response, name, progress) {
     count += part.value.length;
     progress(count);
   }
-  const url = URL.createObjectURL(new Blob(parts));
-  const link = /** @type {HTMLAnchorElement} */ (make("a", { href: url, download: name }));
-  link.click();
-  setTimeout(() => URL.revokeObjectURL(url), 60000);
+  offer(name, parts);
 }

@@ -2,24 +2,23 @@
 
 import { make } from "./dom.js";
 import { adding, address } from "./query.js";
-import { fromField, toField } from "./time.js";
+import { fromField, today } from "./time.js";
 
 /** @typedef {import("./query.js").Query} Query */
 
 const KNOWN = { script_name: "Script", host_name: "Host", file_name: "File", application: "Application", updated_in: "Updated in",
   "": "Started", recorded_: "Recorded", longer_than: "Took longer than (seconds)", running: "No stop yet", finished: "Finished" };
 
-/** @param {Query} query */
-export function askForFilter(query) {
+/** @param {Query} query @param {string} [kind] of `KNOWN` */
+export function askForFilter(query, kind = "script_name") {
   const name = /** @type {HTMLSelectElement} */ (make("select", { id: "filter-name" }, Object.entries(KNOWN).map(([value, text]) => make("option", { value }, text))));
   const place = make("div");
   const isPeriod = () => ["", "recorded_"].includes(name.value);
   const field = (/** @type {string} */ id) => /** @type {HTMLInputElement} */ (document.getElementById(id));
   const draw = () => {
-    const today = toField(new Date().toISOString()).slice(0, 10);
     const isFlag = ["running", "finished"].includes(name.value);
     place.replaceChildren(.../** @type {Node[]} */ (isFlag ? [] : isPeriod() ? [
-      make("label", { for: "filter-from" }, "From"), make("input", { type: "datetime-local", id: "filter-from", value: `${today}T00:00` }),
+      make("label", { for: "filter-from" }, "From"), make("input", { type: "datetime-local", id: "filter-from", value: `${today()}T00:00` }),
       make("label", { for: "filter-until" }, "Before"), make("input", { type: "datetime-local", id: "filter-until" }),
     ] : name.value === "longer_than" ? [
       make("label", { for: "filter-value" }, "Seconds"), make("input", { type: "number", min: 0, id: "filter-value", required: true }),
@@ -28,6 +27,7 @@ export function askForFilter(query) {
       make("label", { for: "filter-not" }, make("input", { type: "checkbox", id: "filter-not" }), " all but these"),
     ]));
   };
+  name.value = kind;
   name.onchange = draw;
   const chosen = () => {
     if (isPeriod()) {

@@ -1,8 +1,7 @@
-// Pages that are lists: changes, notifications, sinks, people.
+// Pages that are lists: changes, notifications, sinks.
 
 import { ask, call, list } from "./api.js";
-import { find, make, plural, say } from "./dom.js";
-import { may } from "./session.js";
+import { find, make, say } from "./dom.js";
 import { moment, whole } from "./time.js";
 
 /** @typedef {import("./api.js").Row} Row @typedef {import("./dom.js").Child} Child */
@@ -10,14 +9,14 @@ import { moment, whole } from "./time.js";
 /**
  * @param {string[]} titles @param {Child[][]} rows @param {string} empty
  */
-function table(titles, rows, empty) {
+export function table(titles, rows, empty) {
   if (!rows.length) return make("p", { class: "empty" }, empty);
   return make("table", { class: "list" }, make("thead", null, make("tr", null, titles.map((title) => make("th", null, title)))),
     make("tbody", null, rows.map((cells) => make("tr", null, cells.map((cell) => make("td", { class: "wrap" }, cell))))));
 }
 
 /** @param {string} title @param {string} lead @param {Child[]} parts */
-function show(title, lead, ...parts) {
+export function show(title, lead, ...parts) {
   document.title = `${title} – Daybook`;
   find("main").replaceChildren(make("h1", null, title), make("p", { class: "lead" }, lead), .../** @type {Node[]} */ (parts.filter(Boolean)));
 }
@@ -41,7 +40,7 @@ export async function showChanges(signal) {
  */
 function facts(details) {
   return Object.entries(details).filter(([, value]) => value !== false && value !== "" && value?.length !== 0)
-    .map(([name, value]) => `${name.replaceAll("_", " ")}: ${typeof value === "object" ? JSON.stringify(value) : value}`).join(" · ");
+    .map(([name, value]) => `${name.replaceAll("_", " ")}: ${[value].flat().map((part) => (typeof part === "object" ? JSON.stringify(part) : part)).join(", ")}`).join(" · ");
 }
 
 /** @param {AbortSignal} signal */
@@ -82,25 +81,10 @@ export async function showSinks(signal) {
  * @param {string} question
  * @param {string} yes
  */
-function agreed(question, yes) {
+export function agreed(question, yes) {
   const dialog = /** @type {HTMLDialogElement} */ (make("dialog", { "aria-labelledby": "question" }, make("h1", { id: "question" }, question),
     make("form", { method: "dialog", class: "actions" }, make("button", { value: "yes", class: "main" }, yes), make("button", { value: "" }, "Cancel"))));
   document.body.append(dialog);
   dialog.showModal();
   return new Promise((done) => { dialog.onclose = () => { dialog.remove(); done(dialog.returnValue === "yes"); }; });
-}
-
-/** @param {AbortSignal} signal */
-export async function showPeople(signal) {
-  const all = async (/** @type {string} */ what) => (may(`${what}/index`) ? (await call(`${what}/index`, { "page.size": 1000 }, signal)).results : []);
-  const [users, tokens, roles] = await Promise.all([all("users"), all("tokens"), all("roles")]);
-  const good = tokens.filter((/** @type {Row} */ token) => !token.revoked_at);
-  show("People", `${plural(users.length, "user")}, ${plural(good.length, "token")} and ${plural(roles.length, "role")}. They are changed with daybook user, token and role.`,
-    make("h2", null, "Users"), table(["E-mail address", "Name", "Records", "Roles"], users.map((/** @type {Row} */ user) => [
-      user.email, `${user.first_name} ${user.last_name}`, (user.records ?? []).join(", ") || make("span", { class: "warn" }, "none: may not log in"),
-      [user.cluster_administrator ? "administers the cluster" : "", ...user.roles ?? []].filter(Boolean).join(", ")]), "There are none."),
-    make("h2", { class: "actions" }, "Tokens"), table(["Name", "Application", "Permissions", "Reaches", "Made"], good.map((/** @type {Row} */ token) => [
-      token.name || token.id, token.application || "administration", (token.permissions ?? []).join(", "), token.reach ?? "", token.created_at ? moment(token.created_at) : ""]), "There are none."),
-    make("h2", { class: "actions" }, "Roles"), table(["Role", "Application", "Permissions", "Reaches"], roles.map((/** @type {Row} */ role) => [
-      role.name || role.slug, role.application, (role.permissions ?? []).join(", "), role.reach]), "There are none."));
 }

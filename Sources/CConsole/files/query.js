@@ -79,6 +79,27 @@ export function chip(query, filter) {
 export function isByStart(query) { return query.filters.some((filter) => /^(since|until):/.test(filter)); }
 
 /**
+ * Whether an event meets the filters that compare values. A stream takes one of each name, a search many.
+ * @param {Query} query @param {Record<string, any>} row
+ */
+export function meets(query, row) {
+  return query.filters.every((filter) => {
+    if (filter === "running") return !row.stop_time;
+    const [, not, name, value] = /^(not_)?(script_name|host_name|file_name|application|updated_in):(.*)$/s.exec(filter) ?? [];
+    return !name || ((row[name] ?? "") === value) === !not;
+  });
+}
+
+/**
+ * As parameters of a stream of revisions, of which `meets` judges the rest: a run without a stop may have one in its
+ * next revision.
+ * @param {Query} query
+ */
+export function streamParameters(query) {
+  return replayParameters({ ...query, filters: query.filters.filter((filter) => filter !== "running") });
+}
+
+/**
  * As parameters of a replay or an export, where `until` is an entry's number.
  * @param {Query} query
  */

@@ -1,9 +1,11 @@
 // Events as rows of a table.
 
 import { make, marked } from "./dom.js";
+import { address, isByStart } from "./query.js";
+import { may } from "./session.js";
 import { duration, moment, whole } from "./time.js";
 
-/** @typedef {import("./api.js").Row} Row */
+/** @typedef {import("./api.js").Row} Row @typedef {import("./query.js").Query} Query */
 
 /** @param {string} id */
 export function eventAddress(id) { return `#/event/${encodeURIComponent(id)}`; }
@@ -35,25 +37,46 @@ export function shortNotes(row) {
   return text.replace(/\s+/g, " ").slice(0, 300);
 }
 
-/** @param {Row} row @param {string} term @param {boolean} isByStart */
-export function eventRow(row, term, isByStart) {
+/**
+ * Whether the notes tell of an error. "No error" and FileMaker's error 0 are none.
+ * @param {Row} row
+ */
+export function saysError(row) { return /(?<!\bno |\bwithout )\berror\b(?!s?\W{0,3}0\b)/i.test(shortNotes(row)); }
+
+/**
+ * Whether it was recorded so long after it happened that this time does not tell when that was.
+ * @param {Row} row
+ */
+function isLate(row) { return Date.parse(row.recorded_at) - Date.parse(row.stop_time_utc ?? row.start_time_utc) > 3600000; }
+
+/** @param {Row} row @param {Query} query */
+export function eventRow(row, query) {
+  const term = query.text;
+  const isFiltered = term !== "" || query.filters.length > 0;
   const open = () => { location.hash = eventAddress(row.unique_id); };
   const isGone = row.erased || row.compacted;
   return make("tr", {
-    tabindex: isGone ? null : 0, onclick: isGone ? null : open,
+    class: saysError(row) ? "failed" : null, "data-id": row.unique_id, "data-recorded": row.recorded_at, "data-sequence": row.sequence,
+    "data-late": !isByStart(query) && isLate(row), tabindex: isGone ? null : 0, onclick: isGone ? null : open,
     onkeydown: (/** @type {KeyboardEvent} */ event) => { if (event.key === "Enter") open(); },
   },
-  make("td", { class: "time", title: `Recorded ${whole(row.recorded_at)}` }, moment((isByStart && row.start_time_utc) || row.recorded_at)),
+  make("td", { class: "time", title: `Recorded ${whole(row.recorded_at)}` }, moment((isByStart(query) && row.start_time_utc) || row.recorded_at)),
+  make("td", { class: "time started" }, row.start_time_utc && moment(row.start_time_utc)),
   make("td", { class: "script", title: row.script_name }, isGone ? make("i", { class: "soft" }, row.erased ? "erased" : "compacted") : marked(row.script_name, term)),
   make("td", { class: "host" }, marked(row.host_name ?? "", term)),
   make("td", { class: "file" }, marked(row.file_name ?? "", term)),
   make("td", { class: `took number ${!isGone && isLost(row) ? "bad" : ""}` }, isGone ? "" : took(row)),
-  make("td", { class: "notes soft" }, marked(shortNotes(row), term)));
+  make("td", { class: "notes soft" }, marked(shortNotes(row), term)),
+  make("td", { class: "near" }, isFiltered && may("events/replay") && make("a", {
+    href: `${address(query)}&around=${row.sequence}`, tabindex: -1, "aria-label": "Neighbours", title: "What was recorded before and after (n)",
+    onclick: (/** @type {Event} */ event) => event.stopPropagation(),
+  }, "±10")));
 }
 
-/** @param {HTMLElement} body @param {boolean} isByStart */
-export function eventTable(body, isByStart) {
+/** @param {HTMLElement} body @param {Query} query */
+export function eventTable(body, query) {
   return make("table", { class: "rows" }, make("thead", null, make("tr", null,
-    make("th", { class: "time" }, isByStart ? "Started" : "Recorded"), make("th", { class: "script" }, "Script"), make("th", { class: "host" }, "Host"),
-    make("th", { class: "file" }, "File"), make("th", { class: "took number" }, "Took"), make("th", { class: "notes" }, "Notes"))), body);
+    make("th", { class: "time" }, isByStart(query) ? "Started" : "Recorded"), make("th", { class: "time started" }, "Started"),
+    make("th", { class: "script" }, "Script"), make("th", { class: "host" }, "Host"),
+    make("th", { class: "file" }, "File"), make("th", { class: "took number" }, "Took"), make("th", { class: "notes" }, "Notes"), make("td", { class: "near" }))), body);
 }

@@ -11,18 +11,33 @@ let open = null;
 session.token = sessionStorage.getItem("token") ?? localStorage.getItem("token") ?? "";
 session.login = () => (open ??= login().finally(() => { open = null; }));
 
-/** What the token may do, by `resource/action`. */
-export function may(/** @type {string} */ permission) { return (self.permissions ?? []).includes(permission); }
+/** What the token may do, by `resource/action`. While nobody knows, everything may be tried. */
+export function may(/** @type {string} */ permission) { return self.permissions?.includes(permission) ?? !isKnown(); }
+
+/** Whether the gateway has said who this is: without a majority of the nodes it does not. */
+export function isKnown() { return self.id !== undefined; }
 
 export function who() { return self; }
 
 export async function begin() {
   if (!session.token) await session.login();
-  self = await ask("/v1/self");
+  const known = sessionStorage.getItem("self");
+  if (known) {
+    // The page need not wait for what was true a moment ago.
+    self = JSON.parse(known);
+    learn().then(() => { if (String(self.permissions) !== String(JSON.parse(known).permissions)) location.reload(); }, () => {});
+  } else {
+    await learn().catch((error) => { if (!(error instanceof Refusal) || error.status !== 503) throw error; });
+  }
   const user = find("user");
   user.textContent = self.name || self.email || "Token";
   user.hidden = false;
   user.onclick = end;
+}
+
+async function learn() {
+  self = await ask("/v1/self");
+  sessionStorage.setItem("self", JSON.stringify(self));
 }
 
 async function end() {
@@ -45,6 +60,7 @@ async function end() {
 /** @param {string} token @param {boolean} remembers */
 function keep(token, remembers) {
   session.token = token;
+  sessionStorage.removeItem("self");
   sessionStorage.setItem("token", token);
   if (remembers) localStorage.setItem("token", token); else localStorage.removeItem("token");
 }
@@ -97,7 +113,10 @@ async function login() {
 
 /** @param {string} token */
 async function check(token) {
-  const answer = await fetch("/v1/self", { headers: { Authorization: `Bearer ${token}` } });
+  const headers = { Authorization: `Bearer ${token}` };
+  let answer = await fetch("/v1/self", { headers });
+  // Without a majority it is this that still answers.
+  if (answer.status === 503) answer = await fetch("/v1/cluster", { headers });
   if (!answer.ok) throw new Refusal(answer.status, "", "This is no token that is valid.");
   return token;
 }

@@ -18,13 +18,20 @@ export function zoneName() {
   return `${zone.split("/").pop()?.replaceAll("_", " ")}, ${offset}`;
 }
 
+/** Making one takes as long as a hundred uses of it. @type {Map<string, Intl.DateTimeFormat>} */
+const formats = new Map();
+
 /**
  * @param {string | Date} time
  * @param {Intl.DateTimeFormatOptions} options
  */
 function format(time, options) {
   const date = new Date(time);
-  return isNaN(date.getTime()) ? String(time) : new Intl.DateTimeFormat("en-GB", { timeZone: zone, ...options }).format(date);
+  if (isNaN(date.getTime())) return String(time);
+  const name = `${zone} ${Object.entries(options)}`;
+  const known = formats.get(name) ?? new Intl.DateTimeFormat("en-GB", { timeZone: zone, ...options });
+  formats.set(name, known);
+  return known.format(date);
 }
 
 /** @param {string | Date} time */
@@ -38,14 +45,14 @@ export function day(time) {
 }
 
 /**
- * The time, with the day where it is not today, and the year where it is not this one.
+ * The time, of other days with the day in place of the seconds, and with the year where it is not this one.
  * @param {string | Date} time
  */
 export function moment(time) {
   const now = new Date();
   if (day(time) === day(now)) return clock(time);
   const isThisYear = format(time, { year: "numeric" }) === format(now, { year: "numeric" });
-  return isThisYear ? `${format(time, { day: "numeric", month: "short" })}, ${clock(time)}` : `${day(time)}, ${clock(time).slice(0, 5)}`;
+  return `${isThisYear ? format(time, { day: "numeric", month: "short" }) : day(time)}, ${clock(time).slice(0, 5)}`;
 }
 
 /** @param {string | Date} time */
@@ -76,6 +83,9 @@ export function toField(time) {
   }).format(new Date(time));
   return parts.replace(" ", "T");
 }
+
+/** The day by the clocks of the zone that is shown, such as "2026-11-02". */
+export function today() { return toField(new Date().toISOString()).slice(0, 10); }
 
 /**
  * The moment that such a field means, as the API takes it.

@@ -1,0 +1,104 @@
+// Without a majority of its nodes the cluster takes no events, and answers no search. One node still shows what it has.
+
+import { list, session } from "./api.js";
+import { find, make } from "./dom.js";
+import { meets, streamParameters } from "./query.js";
+import { may } from "./session.js";
+import { clock } from "./time.js";
+
+/** @typedef {import("./api.js").Row} Row @typedef {import("./query.js").Query} Query */
+
+/** Pages that one node can show by itself. */
+const SHOWN_BY_ONE = /^$|^#\/(events?|changes)\b/;
+
+/** Revisions of events. */
+const READ_AT_ONCE = 200;
+
+/** What the gateway said last, while the cluster takes no events. */
+/** @type {Row | null} */
+let down = null;
+/** Draws the page anew: another reading is behind it. */
+let redraw = () => {};
+
+/** @param {() => void} act */
+export function onOutage(act) { redraw = act; }
+
+export function isOut() { return down !== null; }
+
+/**
+ * Takes what the gateway says of the cluster. When it takes events again, the whole page is back by itself.
+ * @param {Row} cluster
+ */
+export function notice(cluster) {
+  const wasDown = down !== null;
+  down = cluster.serves ? null : cluster;
+  if (wasDown && !down) {
+    session.asksOneNode = false;
+    redraw();
+  }
+  tell();
+}
+
+function askOneNode() {
+  session.asksOneNode = true;
+  redraw();
+  tell();
+}
+
+/** Says above the page what holds for all of it. */
+export function tell() {
+  const place = find("outage");
+  // Some pages say it themselves.
+  place.hidden = !down || document.querySelector("main > .cards, main > .outage") !== null;
+  if (!down) return;
+  const since = session.heardAt ? ` since ${clock(session.heardAt)}` : "";
+  const text = session.asksOneNode
+    ? [make("b", null, "You see what one node has."), ` What was recorded${since} may be missing. The cluster takes no events now.`]
+    : [make("b", null, "The cluster takes no events now."), " What you see was read before."];
+  // A screen reader says it again when it changes, and only then.
+  const wanted = text.map((part) => (typeof part === "string" ? part : part.textContent)).join("");
+  if (place.firstElementChild?.textContent !== wanted) place.replaceChildren(make("span", null, text), make("a", { href: "#/cluster" }, "Look at the nodes"));
+}
+
+/** @param {Row[]} nodes */
+export function doNotAnswer(nodes) {
+  return `${nodes.length > 1 ? "Nodes" : "Node"} ${nodes.map((node) => node.id).join(" and ")} ${nodes.length > 1 ? "do" : "does"} not answer`;
+}
+
+/** In place of a page that needs more than one node. */
+export function outage() {
+  const nodes = down?.nodes ?? [];
+  const silent = nodes.filter((/** @type {Row} */ node) => !node.reachable);
+  const why = !silent.length ? "No node leads." : `${doNotAnswer(silent)}, and ${Math.floor(nodes.length / 2) + 1} of ${nodes.length} must run.`;
+  const canShow = SHOWN_BY_ONE.test(location.hash) && !session.asksOneNode && may("events/replay");
+  return make("div", { class: "empty outage" }, make("h1", null, "The cluster takes no events now"),
+    make("p", null, `${why} Clients keep their events and send them again.`),
+    make("p", null, "This page comes by itself as soon as the cluster answers."),
+    make("p", { class: "actions" }, canShow && make("button", { class: "main", onclick: askOneNode }, "Show what one node has"),
+      make("a", { class: "button", href: "#/cluster" }, "Look at the nodes")));
+}
+
+/**
+ * The newest events that one node has, in front of a sequence.
+ * @param {Query} query @param {Set<string>} seen events that are there in a newer revision; gets those that are read
+ * @param {AbortSignal} signal @param {number} [before]
+ * @returns {Promise<{ results: Row[], next: number | undefined }>} `next`: in front of what there may be more
+ */
+export async function readOneNode(query, seen, signal, before) {
+  const parameters = streamParameters(query);
+  parameters.set("newest", String(READ_AT_ONCE));
+  if (before !== undefined) parameters.set("until", String(before));
+  /** @type {Row[]} */
+  const results = [];
+  for (let round = 0; round < 10 && results.length < 30; round += 1) {
+    const read = (await list(`/v1/events?${parameters}`, signal)).reverse();
+    for (const row of read) {
+      if (!seen.has(row.unique_id) && meets(query, row)) results.push(row);
+      seen.add(row.unique_id);
+    }
+    tell();
+    if (read.length < READ_AT_ONCE) return { results, next: undefined };
+    parameters.set("until", String(read[read.length - 1].sequence));
+  }
+  return { results, next: Number(parameters.get("until")) };
+}

@@ -1,0 +1,81 @@
+// The time of a search, chosen from a list. The address has its two edges, so a link shows the same tomorrow.
+
+import { make } from "./dom.js";
+import { askForFilter } from "./filter.js";
+import { adding, address } from "./query.js";
+import { clock, day, fromField, moment, today } from "./time.js";
+
+/** @typedef {import("./query.js").Query} Query */
+
+const EDGE = /^(recorded_)?(since|until):/;
+const MONTHS = 12;
+
+/** @param {string} filter */
+export const isEdge = (filter) => EDGE.test(filter);
+
+/**
+ * Names with the first day and the one behind the last, such as "2026-11-02"; none: up to now.
+ * @returns {[string, string, string][]}
+ */
+function periods() {
+  const now = today();
+  const date = (/** @type {number} */ time) => new Date(time).toISOString().slice(0, 10);
+  const before = (/** @type {number} */ days) => date(Date.parse(now) - days * 86400000);
+  const [year, month] = now.split("-").map(Number);
+  const first = (/** @type {number} */ ago) => date(Date.UTC(year, month - 1 - ago, 1));
+  const name = new Intl.DateTimeFormat("en-GB", { month: "long", year: "numeric", timeZone: "UTC" });
+  return [["Today", now, ""], ["Since last evening", `${before(1)}T18:00`, ""], ["Yesterday", before(1), now], ["Last 7 days", before(6), ""], ["Last 30 days", before(29), ""],
+    ...Array.from({ length: MONTHS }, (_, ago) => /** @type {[string, string, string]} */ ([name.format(new Date(first(ago))), first(ago), first(ago - 1)]))];
+}
+
+/** @param {string} day */
+const edge = (day) => (day ? fromField(day.includes("T") ? day : `${day}T00:00`) : "");
+
+/**
+ * The filter for so many days, today among them.
+ * @param {number} days
+ */
+export const lastDays = (days) => `since:${edge(new Date(Date.parse(today()) - (days - 1) * 86400000).toISOString().slice(0, 10))}`;
+
+/**
+ * A period in words: whole days as "1 Oct 2026 to 31 Oct 2026".
+ * @param {string[]} edges filters
+ */
+export function periodWords(edges) {
+  const [since, until] = ["since", "until"].map((name) => {
+    const filter = edges.find((other) => other.split(":")[0].endsWith(name));
+    return filter && filter.slice(filter.indexOf(":") + 1);
+  });
+  const isWhole = [since, until].every((time) => !time || clock(time) === "00:00:00");
+  const say = isWhole ? day : moment;
+  const first = since && say(since);
+  // The day before it begins is the last one.
+  const last = until && say(isWhole && since ? new Date(new Date(until).getTime() - 1) : until);
+  const words = first && last ? (first === last ? first : `${first} to ${last}`) : first ? `since ${first}` : `before ${last}`;
+  return edges[0].startsWith("recorded") ? `recorded ${words}` : words;
+}
+
+/** @param {Query} query */
+export function periodChoice(query) {
+  const edges = query.filters.filter(isEdge);
+  const rest = { text: query.text, filters: query.filters.filter((filter) => !isEdge(filter)) };
+  const known = periods();
+  const chosen = known.findIndex(([, from, until]) => edges.length === (until ? 2 : 1) && edges.includes(`since:${edge(from)}`)
+    && (!until || edges.includes(`until:${edge(until)}`)));
+  const option = (/** @type {string} */ text, /** @type {string | number} */ value, isChosen = false) => make("option", { value, selected: isChosen }, text);
+  const select = /** @type {HTMLSelectElement} */ (make("select", { "aria-label": "Time", class: edges.length ? "chosen" : "" },
+    option("Any time", ""), edges.length && chosen < 0 && option(periodWords(edges), "same", true),
+    known.map(([name], place) => option(name, place, place === chosen)), option("Other …", "other")));
+  const shown = select.value;
+  select.onchange = () => {
+    if (select.value === "other") {
+      select.value = shown;
+      askForFilter(query, "");
+    } else if (select.value !== "same") {
+      const [, from, until] = known[Number(select.value)] ?? [];
+      const filters = select.value === "" ? [] : [`since:${edge(from)}`, ...(until ? [`until:${edge(until)}`] : [])];
+      location.hash = address(filters.reduce(adding, rest));
+    }
+  };
+  return select;
+}

@@ -1,0 +1,186 @@
+// The live tail: new events on top, as they are recorded. It holds still while somebody reads.
+
+import { Refusal, ask, lines } from "./api.js";
+import { make, plural, say } from "./dom.js";
+import { meets, streamParameters } from "./query.js";
+import { eventRow } from "./rows.js";
+import { clock } from "./time.js";
+
+/** @typedef {import("./query.js").Query} Query @typedef {import("./api.js").Row} Row */
+/** @typedef {{ body: HTMLElement, status: HTMLElement, trimmed: () => void }} Places `trimmed`: the last rows were taken away */
+
+/** Rows that stay in the document. Those behind them are searched for. */
+const ROWS = 200;
+/** The same while many come at once: a screen full, for each row more makes every drawing slower. */
+const ROWS_IN_HASTE = 30;
+/** Between two drawings. Nobody reads faster, and the page has its time for everything else. */
+const PACE_MILLISECONDS = 500;
+/** Out of sight the stream ends after this time: all tabs together have six connections. */
+const UNSEEN_MILLISECONDS = 30000;
+/** New events of one drawing that are many. Fewer have a tint. */
+const MANY = 15;
+
+/** @param {Query} query @param {Places} places @param {AbortSignal} page */
+export function liveButton(query, places, page) {
+  const button = make("button", { type: "button", class: "live", disabled: true, "aria-pressed": "false" }, make("i", { class: "dot" }), "Live");
+  /** @type {AbortController | null} */
+  let stream = null;
+  const stop = () => {
+    stream?.abort();
+    stream = null;
+    button.setAttribute("aria-pressed", "false");
+  };
+  page.addEventListener("abort", stop);
+  button.onclick = () => {
+    if (stream) return stop();
+    stream = new AbortController();
+    button.setAttribute("aria-pressed", "true");
+    const { signal } = stream;
+    const broken = make("span", { class: "warn", role: "status", hidden: true });
+    signal.addEventListener("abort", () => broken.remove());
+    const tell = (/** @type {string} */ text) => {
+      if (!broken.isConnected) places.status.querySelector(".grow")?.before(broken);
+      broken.hidden = !text;
+      broken.textContent = text;
+    };
+    // What came since the search comes first. Behind the newest that runs there may be any number that are over.
+    const newest = !query.filters.includes("running") && places.body.querySelector("tr")?.dataset.sequence;
+    follow(query, newest ? Number(newest) + 1 : -1, { take: show(query, places, signal), tell }, signal).catch((error) => {
+      if (signal.aborted) return;
+      say(error.message);
+      stop();
+    });
+    return undefined;
+  };
+  return button;
+}
+
+/**
+ * Whether somebody reads the rows or is about to click on one: then none of them moves.
+ * @param {HTMLElement} body
+ */
+function isRead(body) {
+  return scrollY > 80 || body.contains(document.activeElement) || getSelection()?.isCollapsed === false
+    || (body.matches(":hover") && matchMedia("(hover: hover)").matches);
+}
+
+/**
+ * Draws what it is given, many rows at once.
+ * @param {Query} query @param {Places} places @param {AbortSignal} signal
+ * @returns {(row: Row) => void}
+ */
+function show(query, { body, status, trimmed }, signal) {
+  /** @type {Row[]} */
+  let waiting = [];
+  let [fresh, held, total, timer, last] = [0, 0, 0, 0, 0];
+  const began = clock(new Date());
+  const text = make("span", null, "New events come on top");
+  const notice = make("button", { class: "main", hidden: true });
+  // Another page of rows writes the status anew.
+  const attach = () => { if (!text.isConnected) status.firstElementChild?.replaceWith(text, notice); };
+  attach();
+  status.classList.add("follows");
+  // Nobody wants a count read aloud twice a second.
+  status.removeAttribute("role");
+  const release = () => {
+    total += held;
+    held = 0;
+    notice.hidden = true;
+    attach();
+    text.textContent = `${plural(total, "new event")} since ${began}`;
+    const limit = fresh > MANY ? ROWS_IN_HASTE : ROWS;
+    const end = body.querySelector("tr[data-id]:last-child");
+    put(waiting, query, body, limit);
+    waiting = [];
+    if (end && !end.isConnected) trimmed();
+  };
+  const draw = () => {
+    [timer, last] = [0, performance.now()];
+    if (signal.aborted) return;
+    if (!isRead(body)) release();
+    fresh = 0;
+    if (!waiting.length) return;
+    attach();
+    notice.textContent = `Held while you read: show ${plural(held, "new event")}`;
+    notice.hidden = false;
+    plan();
+  };
+  const plan = () => {
+    timer ||= setTimeout(() => requestAnimationFrame(draw), Math.max(0, last + PACE_MILLISECONDS - performance.now()));
+  };
+  notice.onclick = () => { scrollTo(0, 0); release(); };
+  signal.addEventListener("abort", () => { clearTimeout(timer); notice.remove(); status.classList.remove("follows"); });
+  const isRunning = query.filters.includes("running");
+  return (row) => {
+    const isWanted = meets(query, row);
+    // A run that is over leaves the list of those that run.
+    if (!isWanted && !isRunning) return;
+    waiting.push(row);
+    if (waiting.length >= 2 * ROWS) waiting = waiting.slice(-ROWS);
+    held += Number(isWanted);
+    fresh += 1;
+    plan();
+  };
+}
+
+/**
+ * Puts events on top, each once: an older revision of it goes.
+ * @param {Row[]} rows @param {Query} query @param {HTMLElement} body @param {number} limit of all rows
+ */
+function put(rows, query, body, limit) {
+  const newest = new Map(rows.map((row) => [row.unique_id, row]));
+  const made = rows.filter((row) => newest.get(row.unique_id) === row && meets(query, row)).reverse().slice(0, limit)
+    .map((row) => eventRow(row, query));
+  // What came in between may be gone: then nothing older stands below as if it followed.
+  if (rows.length >= limit) body.replaceChildren();
+  for (const old of body.querySelectorAll("tr")) if (!old.dataset.id || newest.has(old.dataset.id)) old.remove();
+  while (body.children.length > limit - made.length) body.lastElementChild?.remove();
+  body.prepend(...made);
+  if (made.length <= MANY) for (const row of made) row.classList.add("new");
+}
+
+/**
+ * Waits until the tab is seen. What is returned aborts when it was out of sight for long, and at the end.
+ * @param {AbortSignal} end
+ */
+async function whileSeen(end) {
+  while (document.hidden) await new Promise((done) => { document.addEventListener("visibilitychange", done, { once: true }); });
+  const unseen = new AbortController();
+  end.addEventListener("abort", () => unseen.abort(), { signal: unseen.signal });
+  let timer = 0;
+  document.addEventListener("visibilitychange", () => {
+    clearTimeout(timer);
+    if (document.hidden) timer = setTimeout(() => unseen.abort(), UNSEEN_MILLISECONDS);
+  }, { signal: unseen.signal });
+  return unseen;
+}
+
+/**
+ * @param {Query} query @param {number} next the first sequence; -1: what is recorded from now on
+ * @param {{ take: (row: Row) => void, tell: (trouble: string) => void }} reader @param {AbortSignal} signal
+ */
+async function follow(query, next, { take, tell }, signal) {
+  const parameters = streamParameters(query);
+  // After a long silence only what is shown is read again.
+  for (const [name, value] of Object.entries({ follow: "true", keep_alive: "true", newest: String(ROWS) })) parameters.set(name, value);
+  let pause = 1;
+  while (!signal.aborted) {
+    const seen = await whileSeen(signal);
+    try {
+      if (next < 0) next = (await ask("/v1/cluster", { signal })).next_sequence;
+      parameters.set("from", String(next));
+      await lines(`/v1/events?${parameters}`, (row) => {
+        next = row.sequence + 1;
+        take(row);
+      }, seen.signal, () => { pause = 1; tell(""); });
+    } catch (error) {
+      if (signal.aborted || (error instanceof Refusal && error.status && error.status < 500 && error.status !== 429)) throw error;
+    } finally {
+      seen.abort();
+    }
+    // It broke off: on from the last one, without a gap or a double.
+    tell(`Not connected, next try in ${pause} s`);
+    await new Promise((done) => { setTimeout(done, pause * 1000); });
+    pause = Math.min(2 * pause, 4);
+  }
+}
