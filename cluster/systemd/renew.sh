@@ -1,0 +1,31 @@
+#!/bin/sh
+# Renews the certificates in a directory of `daybook setup`, and brings them to their hosts by ssh.
+# An archive stays until its host has it, so the next run reaches a host that was down.
+set -eu
+
+directory=${1:?name the directory that daybook setup made}
+daybook tls renew --dir "$directory"
+
+# A broken connection must not leave a key without its certificate, so the archive arrives first.
+install='set -e; archive=$(mktemp); trap "rm $archive" EXIT; cat > "$archive"
+    test "$(cksum < "$archive")" = "$sum"
+    tar -xf "$archive" -C /etc/daybook
+    systemctl try-reload-or-restart daybook-node daybook-gateway'
+
+status=0
+for archive in "$directory"/*.tar; do
+    [ -f "${archive%.tar}/node.pem" ] || continue
+    # A host's first archive must never be unpacked twice.
+    if tar -tf "$archive" | grep -qx founding; then continue; fi
+    host=$(basename "$archive" .tar)
+    sum=$(cksum < "$archive")
+    if ssh -o BatchMode=yes -o ConnectTimeout=20 -o ServerAliveInterval=20 \
+        "root@$host" "sum='$sum'; $install" < "$archive"; then
+        rm "$archive"
+        echo "$host has its new certificates"
+    else
+        echo "$host did not get its new certificates; the next run tries again" >&2
+        status=1
+    fi
+done
+exit $status

@@ -1,0 +1,50 @@
+"""The files of a package, laid out as below /usr: bin, lib and share."""
+
+import shutil
+from pathlib import Path
+
+from packages import completions
+from packages.failure import run
+from packages.helptexts import Program
+from packages.manpages import man_pages
+from packages.release import ROOT, Release, git
+
+SYSTEMD = ROOT / "cluster" / "systemd"
+SETTINGS = Path(__file__).parent / "settings"
+
+
+def put(text: str, path: Path) -> None:
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_text(text)
+
+
+def copy(source: Path, path: Path) -> None:
+    path.parent.mkdir(parents=True, exist_ok=True)
+    shutil.copyfile(source, path)
+
+
+def make_tree(tree: Path, binary: Path, program: Program, release: Release) -> None:
+    (tree / "bin").mkdir(parents=True)
+    # .comment holds the compilers' versions, which nothing reads.
+    run("strip", "--remove-section=.comment", "-o", tree / "bin" / "daybook", binary)
+    # The build sets a search path for libraries beside the program; there are none.
+    run("chrpath", "--delete", tree / "bin" / "daybook")
+    (tree / "bin" / "daybook").chmod(0o755)
+    for unit in [*SYSTEMD.glob("*.service"), *SYSTEMD.glob("*.timer")]:
+        copy(unit, tree / "lib" / "systemd" / "system" / unit.name)
+    for kind in ("sysusers", "tmpfiles"):
+        copy(SYSTEMD / f"{kind}.conf", tree / "lib" / f"{kind}.d" / "daybook.conf")
+    share = tree / "share"
+    copy(SYSTEMD / "renew.sh", share / "daybook" / "renew.sh")
+    (share / "daybook" / "renew.sh").chmod(0o755)
+    for name, page in man_pages(program, release.epoch).items():
+        put(page, share / "man" / "man1" / name)
+    put(completions.bash(program), share / "bash-completion" / "completions" / "daybook")
+    put(completions.zsh(program), share / "zsh" / "site-functions" / "_daybook")
+    put(completions.fish(program), share / "fish" / "vendor_completions.d" / "daybook.fish")
+    # The layout of the sources keeps the links between pages valid.
+    documents = ("README.md", "CHANGELOG.md", "docs", "cluster/monitoring", ":!*_test.yml")
+    for name in git("ls-files", *documents).splitlines():
+        copy(ROOT / name, share / "doc" / "daybook" / name)
+    for settings in SETTINGS.iterdir():
+        copy(settings, share / "doc" / "daybook" / "examples" / settings.name)
