@@ -1,0 +1,295 @@
+# Alerts for a Daybook cluster. Prometheus must scrape its gateways as the job `daybook`.
+#
+# severity: critical   events are refused or data are at risk now: wake somebody
+#           warning    nothing is lost yet: look at it the same day
+#
+# runbook_url is a path in Daybook's documentation, because every site keeps that elsewhere. To get
+# links, put the address or directory in front, such as /usr/share/doc/daybook:
+#
+#   sed -i 's|runbook_url: |&https://wiki.example.com/daybook/|' alerts.yml
+#
+# Several gateways report the same node: `max without (instance)` makes one alert of it. Gateways of
+# release 0.1.0 report 0 for what they do not know of a silent node: `and daybook_node_up == 1` leaves
+# that out.
+
+groups:
+  - name: daybook-service
+    rules:
+      # Without a leader, or with one that finds too few voters with room on their disks.
+      - alert: DaybookTakesNoEvents
+        expr: |
+          daybook_cluster_has_leader == 0
+          or 2 * sum without (node) (daybook_node_disk_low and daybook_member_voter == 1)
+            >= sum without (node) (daybook_member_voter)
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Gateway {{ $labels.instance }} cannot take events.
+          description: >-
+            Acknowledged events are safe. New ones are refused, and are lost unless clients repeat
+            them.
+          runbook_url: docs/guides/runbooks.md#no-events-are-taken
+
+      - alert: DaybookNoGateway
+        expr: |
+          sum without (instance) (up{job="daybook"}) == 0
+            or absent(up{job="daybook"})
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: No gateway answers.
+          description: >-
+            Acknowledged events are safe. New ones are lost unless clients repeat them. Without a
+            gateway, no other alert can fire.
+          runbook_url: docs/guides/runbooks.md#a-gateway-is-down
+
+      - alert: DaybookGatewayDown
+        expr: |
+          up{job="daybook"} == 0
+            and ignoring (instance) sum without (instance) (up{job="daybook"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Gateway {{ $labels.instance }} does not answer.
+          description: Nothing is lost. Clients that know only this gateway cannot post.
+          runbook_url: docs/guides/runbooks.md#a-gateway-is-down
+
+      # Clients wait at most 5 s. 0.5 s is an election in every minute, or a disk that hangs.
+      - alert: DaybookAcknowledgesSlowly
+        expr: |
+          histogram_quantile(0.99, sum without (instance) (
+            rate(daybook_gateway_append_duration_seconds_bucket[5m]))) > 0.5
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: One event in a hundred waits longer than {{ printf "%.1f" $value }} s.
+          description: Nothing is lost. Clients with short timeouts may give up.
+          runbook_url: docs/guides/runbooks.md#events-are-taken-slowly
+
+      # A scanner or one mistake ends within the hour; a client with an old token does not.
+      - alert: DaybookRefusesClients
+        expr: |
+          sum without (instance, status) (
+            increase(daybook_gateway_requests_total{status=~"400|401|403|413"}[15m])) > 0
+          or sum without (instance) (increase(daybook_gateway_events_refused_total[15m])) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: Gateways have been refusing requests for an hour.
+          description: >-
+            The events in these requests are not recorded. The answers say why: a token, a
+            permission or the data are wrong.
+          runbook_url: docs/guides/runbooks.md#clients-are-refused
+
+  - name: daybook-copies
+    rules:
+      # Repairs since the node's start, with gaps while it is silent: a 0 would count all again.
+      - record: node:daybook_repairs:max
+        expr: |
+          max without (instance) (
+            daybook_repair_chunks_total + daybook_repair_entries_total
+              and daybook_node_up == 1)
+
+      - alert: DaybookNodeDown
+        expr: max without (instance) (daybook_node_up) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Node {{ $labels.node }} does not answer.
+          description: >-
+            Nothing is lost, but new events have one copy less. With three nodes, the next loss
+            stops the cluster.
+          runbook_url: docs/guides/runbooks.md#a-node-is-down
+
+      # Some entries are always under way, and a new node catches up for a while.
+      - alert: DaybookNodeLags
+        expr: |
+          max without (instance) (
+            min_over_time(daybook_member_lag_entries[5m]) > 20
+              and delta(daybook_member_lag_entries[5m]) >= 0
+              unless daybook_member_disk_went_back == 1
+          ) and max without (instance) (daybook_node_up) == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: Node {{ $labels.node }} answers, but does not store new events.
+          description: New events have one copy less, as if the node were down.
+          runbook_url: docs/guides/runbooks.md#a-node-lags
+
+      # Somebody forgot to promote or to add the node that replaces another.
+      - alert: DaybookVoterMissing
+        expr: max without (instance) (sum without (node) (daybook_member_voter)) % 2 == 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: The cluster has an even number of voters.
+          description: >-
+            Nothing is lost. But it tolerates no more losses than with one voter less: with two
+            voters, none.
+          runbook_url: docs/guides/runbooks.md#a-voter-is-missing
+
+      - alert: DaybookDiskWentBack
+        expr: max without (instance) (daybook_member_disk_went_back) == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: Node {{ $labels.node }} has lost events that it had acknowledged.
+          description: >-
+            Its disk is new or was set back. The other nodes have the events. This one does not
+            count until it is replaced.
+          runbook_url: docs/guides/runbooks.md#a-disk-was-set-back
+
+      - alert: DaybookEventsDiffered
+        expr: max without (instance) (daybook_node_differed) == 1
+        labels: {severity: critical}
+        annotations:
+          summary: Node {{ $labels.node }} had other events than the majority.
+          description: >-
+            It has replaced its log, and no event is lost. Its checksums were right, so somebody
+            may have changed its files.
+          runbook_url: docs/guides/runbooks.md#a-node-had-other-events
+
+      - alert: DaybookDamage
+        expr: max without (instance) (daybook_damaged_segments) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: Node {{ $labels.node }} has damaged files and gets no good copy from its peers.
+          description: >-
+            Some events cannot be read on this node. They are lost if no other node or backup has
+            them.
+          runbook_url: docs/guides/runbooks.md#damaged-files
+
+      - alert: DaybookDiskLosesData
+        expr: increase(node:daybook_repairs:max[1d]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: Node {{ $labels.node }} has repaired damaged files in the last day.
+          description: Nothing is lost. But its disk returned wrong data, and may do so again.
+          runbook_url: docs/guides/runbooks.md#damaged-files
+
+  - name: daybook-disks
+    rules:
+      # Bytes until the node takes no more events; 0 while it is silent.
+      - record: node:daybook_disk_room_bytes:max
+        expr: |
+          max without (instance) (
+            daybook_node_disk_free_bytes - daybook_node_disk_watermark_bytes)
+
+      - alert: DaybookDiskFull
+        expr: max without (instance) (daybook_node_disk_low) == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: The disk of node {{ $labels.node }} is full.
+          description: >-
+            Nothing is lost. But all nodes store the same, and the cluster takes no events once half
+            of the disks are full.
+          runbook_url: docs/guides/runbooks.md#a-full-disk
+
+      # By what the last day took, or the last hour. Neither says anything before it has passed.
+      - alert: DaybookDiskFillsUp
+        expr: |
+          node:daybook_disk_room_bytes:max > 0 and (
+            node:daybook_disk_room_bytes:max
+              < 7 * (node:daybook_disk_room_bytes:max offset 1d - node:daybook_disk_room_bytes:max)
+            or node:daybook_disk_room_bytes:max
+              < 6 * (node:daybook_disk_room_bytes:max offset 1h - node:daybook_disk_room_bytes:max))
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            The disk of node {{ $labels.node }} has {{ humanize1024 $value }}B left: enough for less
+            than a week, or for hours if this load lasts.
+          description: Nothing is lost. The node takes no events once its disk is full.
+          runbook_url: docs/guides/runbooks.md#a-full-disk
+
+  - name: daybook-care
+    rules:
+      - alert: DaybookClockWrong
+        expr: max without (instance, node) (daybook_node_log_ahead_seconds) > 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The time of the newest event is {{ $value }} s ahead of a node's clock.
+          description: >-
+            No event is lost and the order is right, but `recorded_at` may be wrong by that much.
+          runbook_url: docs/guides/runbooks.md#a-wrong-clock
+
+      # They are renewed by a command; whoever looks once a month has the time for it.
+      - alert: DaybookCertificateRunsOut
+        expr: |
+          min without (instance) (daybook_certificate_expiry_timestamp_seconds) - time() < 21 * 86400
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: The certificate of {{ $labels.holder }} runs out in {{ humanizeDuration $value }}.
+          description: Nothing is lost. From then on, new connections to it are refused.
+          runbook_url: docs/guides/runbooks.md#expired-certificates
+
+      - alert: DaybookCompactionIncomplete
+        expr: |
+          max without (instance, node) (
+            daybook_node_compaction_failed + daybook_node_compaction_abandoned) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: A compaction did not complete.
+          description: Nothing is lost. Old revisions still take disk space.
+          runbook_url: docs/guides/runbooks.md#a-compaction-does-not-complete
+
+      # From the node exporter of the host that makes backups.
+      - alert: DaybookBackupLate
+        expr: >-
+          time() - daybook_backup_last_success_timestamp_seconds > 26 * 3600
+          or daybook_backup_last_run_succeeded == 0
+        labels: {severity: warning}
+        annotations:
+          summary: The backup in {{ $labels.directory }} is late, or its last run failed.
+          description: Events since the last good backup are on the nodes alone.
+          runbook_url: docs/guides/runbooks.md#a-backup-is-late
+
+      - alert: DaybookErasureWaits
+        expr: max without (instance, node) (daybook_node_erasures_pending) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: Erased data are still on the disks of nodes.
+          description: Nobody can read them through Daybook, but they are in its files.
+          runbook_url: docs/guides/runbooks.md#an-erasure-waits
+
+  - name: daybook-delivery
+    rules:
+      - alert: DaybookMailWaits
+        expr: |
+          time() - (max without (instance) (daybook_mail_oldest_owed_timestamp_seconds) > 0) > 900
+        labels: {severity: warning}
+        annotations:
+          summary: Mail has waited for {{ humanizeDuration $value }}.
+          description: No event is lost. Mail is given up after a day.
+          runbook_url: docs/guides/runbooks.md#mail-waits
+
+      # Not `daybook_sink_troubled`: that stays 0 for a sink that no gateway delivers to.
+      - alert: DaybookSinkStuck
+        expr: |
+          max without (instance) (
+            min_over_time(daybook_sink_behind_entries[5m]) > 0
+              and changes(daybook_sink_position[5m]) == 0)
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: Sink {{ $labels.sink }} gets no events.
+          description: >-
+            They wait in the log. A compaction that removes them does not wait for the sink.
+          runbook_url: docs/guides/runbooks.md#a-sink-gets-no-events
+
+      - alert: DaybookNotificationsUnread
+        expr: max without (instance) (daybook_mail_notifications_unread) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: Notifications have been unread for an hour.
+          description: >-
+            They name mail that was given up, events that a sink refused, and hosts whose times may
+            be read wrongly.
+          runbook_url: docs/guides/runbooks.md#unread-notifications
