@@ -307,6 +307,83 @@ def full_disks(suite, cluster, directory, place):
         del place
 
 
+def dated(directory):
+    """Names of the dated backups, the oldest first."""
+    return sorted(name for name in os.listdir(directory) if name.endswith("Z"))
+
+
+def nightly(suite, cluster, place, port):
+    """Dated backups that share their files."""
+    directory, metrics = os.path.join(place, "nightly"), os.path.join(place, "backup.prom")
+    to = f"http://127.0.0.1:{cluster.base}"
+    environment = {"DAYBOOK_TOKEN": cluster.admin_token}
+
+    def run(*flags, expected=0, to=to):
+        out, said = daybook("backup", directory, "--keep", "2", "--metrics", metrics, "--json",
+                            "--to", to, *flags, expected=expected, environment=environment)
+        return json.loads(out) if expected == 0 else said
+
+    def shared():
+        """The first segment's inode in each backup."""
+        return [os.stat(os.path.join(directory, name, "0" * 19 + "1.segment")).st_ino
+                for name in dated(directory)]
+    with suite.check("a command gets the whole backup as a tar, and its failure is the run's"):
+        piped, copy = directory + " piped", directory + "-copy"
+        words = ("backup", piped, "--to", to, "--keep", "1", "--metrics", metrics, "--pipe")
+        daybook(*words, f"mkdir {copy} && gzip | tar -xz -C {copy}", environment=environment)
+        daybook("verify", copy)
+        for command in ("(cat; false) | wc -c", "true", "no-such-command"):
+            _, said = daybook(*words, command, expected=4, environment=environment)
+            holds("--pipe ended with" in said, said)
+            holds(f'succeeded{{directory="{piped}"}} 0' in harness.read_text(metrics), "metrics")
+    with suite.check("of three dated backups two stay; they share what has not changed"):
+        made = []
+        for number in range(3):
+            post(cluster.base, CREATE, event(f"night-{number}", token=cluster.token))
+            made.append(run())
+        equal([row["backups_removed"] for row in made], [0, 0, 1], "removed")
+        equal(dated(directory), [row["backup"] for row in made[1:]], "what is there")
+        equal(os.readlink(os.path.join(directory, "latest")), made[-1]["backup"], "the newest")
+        holds(made[-1]["segments_kept"] > 0, f"{made[-1]}")
+        equal(len(set(shared())), 1, "files of the first segment")
+        for name in dated(directory):
+            daybook("verify", os.path.join(directory, name))
+        out, _ = daybook("verify", directory)
+        holds(f"events 0 to {made[-1]['next_sequence'] - 1}" in out, out)
+        out, _ = daybook("doctor", directory)
+        holds("All is well" in out and "2 backups" in out, out)
+    with suite.check("a damaged file that they share is copied anew for both"):
+        flip(os.path.join(directory, made[-1]["backup"], "0" * 19 + "1.segment"), 5000)
+        daybook("verify", os.path.join(directory, made[1]["backup"]), expected=1)
+        again = run("--keep", "3")
+        equal(again["repaired"], ["0" * 19 + "1.segment"], "what was repaired")
+        equal(len(set(shared())), 1, "files of the first segment")
+        for name in dated(directory):
+            daybook("verify", os.path.join(directory, name))
+    with suite.check("a run that fails keeps all of them, and the metrics say so"):
+        before = dated(directory)
+        with open(metrics, encoding="utf-8") as file:
+            good = file.read()
+        holds("last_run_succeeded{" in good and "} 1\n" in good, good)
+        run("--wait", "0", expected=3, to=f"http://127.0.0.1:{port}")
+        equal(dated(directory), before, "the backups")
+        with open(metrics, encoding="utf-8") as file:
+            bad = file.read()
+        line = next(line for line in good.splitlines() if line.startswith("daybook_backup_last_success"))
+        holds(line in bad and 'last_run_succeeded{directory="' + directory + '"} 0' in bad, bad)
+        said = daybook("backup", place, "--keep", "2", "--to", to, expected=4,
+                       environment=environment)[1]
+        holds("something else" in said, said)
+    with suite.check("an older one is restored, and the newest by the directory's name"):
+        for source, name in ((os.path.join(directory, dated(directory)[0]), "night-old"),
+                             (directory, "night-new")):
+            rows, _ = read_log(source if name == "night-old" else os.path.join(directory, "latest"))
+            data = os.path.join(place, name)
+            daybook("restore", source, "--data", data)
+            check_restored(data, port, rows)
+            shutil.rmtree(data)
+
+
 def lost_cluster(suite, cluster, place, port):
     with suite.check("of a cluster that is lost the directory of one node is restored"):
         rows = events(cluster.base, cluster.admin_token)
@@ -334,6 +411,7 @@ def main():
         with suite.check("what a backup lost is copied again"):
             holds(name in os.listdir(copy), f"{name} is back")
             daybook("verify", copy)
+        nightly(suite, cluster, place, cluster.base + 9)
         erased(suite, cluster, directory, place, cluster.base + 9)
         refused(suite, cluster, directory, place)
         full_disks(suite, cluster, directory, place)

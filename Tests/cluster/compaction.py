@@ -249,18 +249,29 @@ def killed(suite, cluster):
             same_digests(cluster)
 
 
+def unchanged_segments(cluster, node):
+    """Names of full archived segments that were never compacted."""
+    archived = cluster.view()[node].get("archived_through", 0)
+    directory = cluster.data(node)
+    return [name for name in os.listdir(directory)
+            if re.fullmatch(r"[0-9]{20}\.segment", name) and int(name[:20]) <= archived
+            and os.path.getsize(os.path.join(directory, name)) > 64 * 1024]
+
+
 def damaged(suite, cluster):
     """One node cannot read what it should compact: it takes what the others made."""
     node = cluster.leader() % 3 + 1
     with suite.check(f"an input of node {node} is damaged: it gets the outputs from the others"):
         fill(cluster, range(150, 162))
         cluster.until_equal()
+        # Damage to a segment that is not archived yet would be repaired by the start.
+        names = until(lambda: unchanged_segments(cluster, node), 15, "a segment is archived")
         pid = cluster.pid(node)
         os.kill(pid, signal.SIGKILL)
         until(lambda: not is_running(pid), 10, "it is gone")
         directory = cluster.data(node)
         # Of those that were never compacted, the one that holds most: much of it will go.
-        name = max((name for name in digests(cluster, node) if name.count(".") == 1),
+        name = max(names,
                    key=lambda name: (os.path.getsize(os.path.join(directory, name)), name))
         with open(os.path.join(directory, name), "r+b") as file:
             file.seek(os.path.getsize(file.name) // 2)

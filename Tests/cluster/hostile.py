@@ -162,7 +162,7 @@ def peak_bytes(pid):
 def memory_bound():
     """The most memory of a gateway, by the constants that docs/reference/limits.md adds up."""
     text = read(os.path.join(ROOT, "docs", "reference", "limits.md"))
-    names = re.search(r"^A gateway's memory is at most (.*?)\s+and\s+(\d+)\s+MiB", text, re.S | re.M)
+    names = re.search(r"^The memory of a gateway is .*? at most\s+(.*?)\s+and\s+(\d+)\s+MiB", text, re.S | re.M)
     total = int(names.group(2)) * MIB
     for times, name in re.findall(r"(twice )?`(\w+)`", names.group(1)):
         value = re.search(rf"^\| `{name}` \| ([\d,]+) \|", text, re.M).group(1)

@@ -173,7 +173,8 @@ action(type="omfile" file="{directory}/rows" template="row")
     def taken(self) -> list[str]:
         if not self.rows.exists():
             return []
-        lines = read_text(str(self.rows)).splitlines()
+        # The last one may be half written.
+        lines = read_text(str(self.rows)).split("\n")[:-1]
         return [json.loads(line)["unique_id"] for line in lines if "sinks/test" not in line]
 
 

@@ -30,7 +30,7 @@ def previous():
     # Not optimized: that takes most of the time of a build, and nothing is measured here.
     built = subprocess.run(
         ["swift", "build", "--package-path", source, "-c", "release", "-Xswiftc", "-Onone",
-         "--static-swift-stdlib", "--product", "daybook"],
+         "-debug-info-format", "none", "--static-swift-stdlib", "--product", "daybook"],
         stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False, timeout=1200)
     if built.returncode != 0:
         raise RuntimeError("the previous release does not build:\n" + built.stdout[-4000:])

@@ -6,10 +6,13 @@ Needs the packages of tools/requirements.txt; rsyslog is skipped where it is not
 
 from __future__ import annotations
 
+import contextlib
 import json
 import os
+import select
 import shutil
 import signal
+import socket
 import ssl
 import subprocess
 import sys
@@ -24,7 +27,7 @@ from receivers import Receiver, Syslog, first_ones, wait_for
 from wire import ask, bearer, equal, event, holds, json_lines
 
 PORT = harness.PORTS + 480
-FIRST, SECOND, HOOK, SPLUNK, OTLP, SYSLOG = range(PORT + 9, PORT + 15)
+FIRST, SECOND, HOOK, SPLUNK, OTLP, SYSLOG, HASTY = range(PORT + 9, PORT + 16)
 ADDRESSES = {
     "hook": ("webhook", f"https://127.0.0.1:{HOOK}/hook"),
     "splunk": ("splunk", f"http://127.0.0.1:{SPLUNK}"),
@@ -45,7 +48,7 @@ class Place:
         for words in (["make-ca"], ["issue", "--web", "--host", "127.0.0.1"]):
             self.run("tls", words[0], "--dir", str(self.tls), *words[1:])
         self.certificate = self.tls / "web-127.0.0.1"
-        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        self.context = context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         context.load_cert_chain(f"{self.certificate}.pem", f"{self.certificate}.key")
         self.hook = Receiver(HOOK, receivers.webhook, context)
         self.splunk = Receiver(SPLUNK, receivers.splunk)
@@ -154,6 +157,30 @@ def misbehave(suite: Suite, place: Place) -> None:
         wait_for(place.otlp, names, 20, "OTLP")
 
 
+def hang_up(suite: Suite, place: Place) -> None:
+    with (
+        suite.check("a syslog server that closes before it has read everything gets the events again"),
+        socket.create_server(("127.0.0.1", HASTY)) as server,
+    ):
+        server.settimeout(30)
+        (place.secrets / "hasty").write_text("127.0.0.1\n")
+        place.sink("create", "hasty", f"tls://127.0.0.1:{HASTY}", "--kind", "syslog")
+        place.append("hasty", 1)
+        for manner in ("reset", "notify", "read"):
+            with place.context.wrap_socket(server.accept()[0], server_side=True) as connection:
+                if manner == "read":
+                    holds(b"hasty-0" in connection.makefile("rb").read(), "the event is lost")
+                    break
+                # Until the gateway has sent everything and waits for the end.
+                poll = select.poll()
+                poll.register(connection, select.POLLRDHUP)
+                holds(poll.poll(30_000), "the gateway does not finish")
+                if manner == "notify":
+                    with contextlib.suppress(ssl.SSLError):
+                        connection.unwrap()
+        place.sink("delete", "hasty")
+
+
 def notifications(place: Place, sink: str) -> list[dict[str, object]]:
     body = json.dumps({"token": place.cluster.admin_token, "page.size": 100}).encode()
     headers = [("Content-Type", "application/json")]
@@ -167,6 +194,10 @@ def survive(suite: Suite, place: Place) -> None:
     ):
         before = {name: len(receiver.taken) for name, receiver in place.all.items()}
         names = place.append("e", 300)
+        if syslog := place.all.get("syslog"):
+            # rsyslog may drop what it reads while it ends, and no sender can know.
+            wait_for(syslog, names, 60, "syslog")
+            syslog.stop()
         place.splunk.stop()
         names += place.append("f", 300)
         leader = place.cluster.leader()
@@ -178,18 +209,22 @@ def survive(suite: Suite, place: Place) -> None:
         names += place.append("h", 300)
         place.splunk.start()
         place.otlp.start()
-        if isinstance(syslog := place.all.get("syslog"), Syslog):
-            syslog.stop()
+        if syslog:
             syslog.start()
-        # The leases of the gateway that is gone last for a minute.
+        begun = time.monotonic()
+        # The leases of the gateway that is gone last for a minute, and pauses behind failures double.
         for name, receiver in place.all.items():
-            wait_for(receiver, names, 150, name)
+            wait_for(receiver, names, 200, name)
             taken = receiver.taken[before[name] :]
             equal(first_ones(taken), names, f"what {name} got")
-            suite.note(f"{name}: {len(taken) - len(names)} of {len(names)} came twice")
+            seconds = time.monotonic() - begun
+            suite.note(
+                f"{name}: all after {seconds:.0f} s, {len(taken) - len(names)} of {len(names)} twice"
+            )
         equal(place.faults(), [], "requests that could not be read")
         place.cluster.restart(leader)
-        place.gateways[0] = place.gateway(FIRST)
+    place.gateways[0].end()
+    place.gateways[0] = place.gateway(FIRST)
 
 
 def hurry(suite: Suite, place: Place) -> None:
@@ -241,7 +276,7 @@ def main() -> int:
     with Cluster(PORT, suite=suite) as cluster, tempfile.TemporaryDirectory() as directory:
         place = Place(cluster, Path(directory))
         try:
-            for part in (begin, misbehave, survive, hurry, guard):
+            for part in (begin, misbehave, hang_up, survive, hurry, guard):
                 part(suite, place)
         finally:
             place.end()

@@ -21,7 +21,7 @@ def processor_seconds(pids: Iterable[int]) -> float:
     ticks = 0
     for pid in pids:
         # PostgreSQL has helpers that come and go.
-        with contextlib.suppress(FileNotFoundError):
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
             # The name, in parentheses, may hold spaces.
             fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
             # With those of children that have ended.

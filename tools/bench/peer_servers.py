@@ -79,7 +79,9 @@ class System:
         found = [server.pid for server in self.servers]
         for pid in found:
             for children in Path(f"/proc/{pid}/task").glob("*/children"):
-                found += map(int, children.read_text().split())
+                # PostgreSQL has helpers that come and go.
+                with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+                    found += map(int, children.read_text().split())
         return found
 
     def run(self, *command: str | Path, user: str | None = None) -> None:

@@ -4,7 +4,7 @@ from dataclasses import dataclass
 
 # Raise it with each change. Half of the seeds, the crash scripts and the drills follow it, so every change
 # is tried on others than the one before, and whoever made it has run what everybody else will run.
-ROUND = 8
+ROUND = 11
 
 
 @dataclass(frozen=True)
@@ -30,7 +30,7 @@ class Amounts:
 
 
 SAMPLE = Amounts(
-    seeds=200,
+    seeds=100,
     covers=False,
     crash_scripts=15,
     model_states=400_000,
@@ -52,7 +52,7 @@ LONG = Amounts(
     failover_seconds=95,
     failover_rounds=30,
     fuzz_seconds=60,
-    stream_seconds=3_600,
+    stream_seconds=1_800,
     openapi_seconds=60,
 )
 

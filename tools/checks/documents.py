@@ -21,12 +21,16 @@ LIMIT_FILES = (
     "Sources/HTTPWire/HTTPLimits.swift",
 )
 METRICS = "docs/reference/metrics.md"
+BACKUPS = "docs/guides/backup.md"
 METRICS_FILES = (
     "Sources/Gateway/Answers/Metrics.swift",
-    "Sources/Gateway/Answers/StorageMetrics.swift",
+    "Sources/Gateway/Answers/NodeMetrics.swift",
+    "Sources/Gateway/Answers/NodeCondition.swift",
+    "Sources/Gateway/Answers/CertificateRows.swift",
     "Sources/Gateway/MailDelivery/MailMetrics.swift",
     "Sources/Gateway/Sinks/SinkMetrics.swift",
 )
+MONITORING = "cluster/monitoring/"
 FLAGS = ("docs/reference/cli.md", "docs/reference/configuration.md")
 COMMANDS = "Sources/daybook/"
 ARCHITECTURE = "docs/ARCHITECTURE.md"
@@ -137,12 +141,24 @@ def check_metrics(code: str, words: str) -> Iterator[Finding]:
             yield METRICS, number, f"{METRICS_FILES[0]} or its neighbour writes no {name}"
 
 
+def check_monitoring(path: str, text: str, words: str, read: Read) -> Iterator[Finding]:
+    """Alerts lead to headings that are there, and all metrics are documented."""
+    rows = table(words)
+    for number, line in enumerate(text.splitlines(), 1):
+        found = re.search(r"runbook_url: ([^#]+)#(\S+)", line)
+        if found and found[2] not in anchors(read(found[1]) or ""):
+            yield path, number, f"{found[1]} has no heading #{found[2]}"
+        for name in re.findall(r"(?<![\w:])daybook_\w+", line):
+            if name.removesuffix("_bucket") not in rows:
+                yield path, number, f"{METRICS} has no {name}"
+
+
 FLAG = re.compile(r"(?<![\w-])--([a-z][a-z0-9-]*)")
 
 
 def flags(code: str) -> set[str]:
     """The flags that commands take."""
-    return set(re.findall(r'\.(?:value|toggle|repeated)\(\s*"([a-z][a-z0-9-]*)",', code)) | {"help"}
+    return set(re.findall(r'\.(?:value|toggle|repeated|credential)\(\s*"([a-z][a-z0-9-]*)",', code)) | {"help"}
 
 
 def check_examples(path: str, text: str, taken: set[str]) -> Iterator[Finding]:
@@ -193,6 +209,8 @@ def check_words(paths: list[str], targets: Targets, read: Read) -> Iterator[Find
     yield from check_flags(texts(commands), texts(FLAGS))
     taken = flags(texts(commands))
     for path in paths:
+        if path.startswith(MONITORING):
+            yield from check_monitoring(path, read(path) or "", texts((METRICS, BACKUPS)), read)
         if path.endswith(".md"):
             yield from check_examples(path, read(path) or "", taken)
     yield from check_architecture(targets, read(ARCHITECTURE) or "")
@@ -206,6 +224,11 @@ def self_test() -> list[str]:
     words = "[x](../../Sources/A.swift)\n| `a` | 8,192 | at it |\n| `b` | 1 | at it |\n## C\n"
     metric = '"daybook_a_total"'
     row = "| `A` | words | what | Bytes |\n"
+    row_a = "| `daybook_a` | counter |\n"
+
+    def page(_: str) -> str:
+        return "# B c\n"
+
     targets = {"Sources/A": ("A", "module", {"Bytes"}), "Tests/ATests": ("A", "tests", {"A"})}
     cases: list[tuple[Iterator[Finding], str]] = [
         (check_architecture(targets, row), ""),
@@ -220,6 +243,9 @@ def self_test() -> list[str]:
         (check_metrics(metric, "| `daybook_a_total` | counter |\n"), ""),
         (check_metrics(metric, "`daybook_a_total`\n"), "no row for daybook_a_total"),
         (check_metrics("", "| `daybook_a_total` | counter |\n"), "writes no daybook_a_total"),
+        (check_monitoring("a.yml", "runbook_url: a.md#b-c\nsum(daybook_a_bucket)\n", row_a, page), ""),
+        (check_monitoring("a.yml", "runbook_url: a.md#c\n", row_a, page), "no heading #c"),
+        (check_monitoring("a.yml", "x:daybook_b:max > daybook_c\n", row_a, page), "no daybook_c"),
         (check_flags('.value(\n "to", "URL")', "`--to URL`, `--help`"), ""),
         (check_flags('.toggle("json", "x")', "--jso"), "names --json"),
         (check_flags('arguments.value("to")', "`--to URL`"), "names --to, which no command takes"),

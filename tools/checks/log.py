@@ -32,6 +32,7 @@ class Log:
         self.path = LOGS / f"{name}.log"
         self.path.write_bytes(b"")
         self.is_idle = idle
+        self.environment = dict(os.environ)
         self.notes: list[str] = []
 
     def run(
@@ -53,7 +54,7 @@ class Log:
                 stdin=subprocess.DEVNULL,
                 stdout=file,
                 stderr=file,
-                env={**os.environ, **(environment or {})},
+                env={**self.environment, **(environment or {})},
                 start_new_session=True,
             )
         self.running.add(child)

@@ -16,31 +16,40 @@ from checks.schedule import Lane, Row
 CLUSTER_CHECKS = [
     "released",
     "clusters",
+    "setup",
     "bad_input",
     "storage",
-    "repair",
-    "minority",
     "transfer",
     "segments",
-    "backup",
+    "doctor",
+    "commands",
     "failover",
     "compaction",
     "erasing",
-    "disk_full",
-    "members",
     "index",
     "inputs",
     "settings",
     "tls",
-    "mail",
-    "hostile",
     "filemaker",
-    "streams",
     "exports",
-    "subscriptions",
     "reports",
+    "loops",
     "allocations",
     "contract",
+]
+# Those that mostly wait for timers.
+WAITING_CHECKS = [
+    "mail",
+    "minority",
+    "members",
+    "repair",
+    "backup",
+    "disk_full",
+    "streams",
+    "subscriptions",
+    "node_health",
+    "differing",
+    "receipts",
 ]
 CLOSING_LINE = re.compile(r"^(\d+) passed, (\d+) failed$", re.MULTILINE)
 TEST_SUMMARY = re.compile(r"Test run with (\d+) tests? .*?(passed|failed) after")
@@ -61,8 +70,13 @@ DRILL_COUNTS = re.compile(
     re.MULTILINE,
 )
 FAILOVER_LINE = re.compile(r"^ *without service in (\d+) rounds: .*$", re.MULTILINE)
-# Nobody steps through these builds, and without what that needs they are done sooner.
-PLAIN = ("-debug-info-format", "none")
+# Nobody steps through these builds, and nobody changes them file by file: without what that needs they
+# take a quarter less.
+PLAIN = (
+    *("-debug-info-format", "none", "-Xswiftc", "-whole-module-optimization"),
+    *("-Xswiftc", "-num-threads", "-Xswiftc", "2"),
+    *("-Xswiftc", "-no-emit-module-separately-wmo", "-Xswiftc", "-index-ignore-system-modules"),
+)
 # The one build of the tests has the planted bugs as switches, for the tests that plant them.
 TEST_BUILD = ("--scratch-path", ".build/tests", *PLAIN)
 TEST_ENVIRONMENT = {"DAYBOOK_PLANTED_BUGS": "1"}
@@ -127,7 +141,14 @@ def javascript(log: Log) -> int:
     log.run("tools/setup", "--types")
     log.run(".venv/bin/oxlint", "--deny", "correctness", "Sources/CConsole/files")
     log.run("tsc", "--project", "tools/checks/tsconfig.json")
-    return 2
+    if not (ROOT / ".build" / "eslint").exists():
+        log.note("skipped: ESLint, which needs micromamba")
+        return 2
+    log.run(
+        *("micromamba", "run", "--prefix", str(ROOT / ".build" / "eslint")),
+        *("eslint", "--config", "tools/checks/eslint.config.mjs", "Sources/CConsole/files"),
+    )
+    return 3
 
 
 def console(log: Log) -> int:
@@ -140,7 +161,7 @@ def console(log: Log) -> int:
 
 def units(log: Log) -> int:
     """The systemd units are well-formed and shut in; says so where there is no systemd."""
-    files = sorted((ROOT / "cluster" / "systemd").iterdir())
+    files = sorted((ROOT / "cluster" / "systemd").glob("*.service"))
     if shutil.which("systemd-analyze") is None:
         log.note(f"{len(files)} units skipped: no systemd-analyze here")
         return 1
@@ -285,15 +306,33 @@ def clients(log: Log) -> int:
     return counted(output)
 
 
-def sinks(log: Log) -> int:
-    """Receivers of others; says so where there is no rsyslog."""
-    log.run("tools/setup", "--python")
+def with_programs(log: Log, option: str, *arguments: str) -> int:
+    """A check with programs of others, which `tools/setup` installs; says what it skips without them."""
     with contextlib.suppress(Failed):
-        log.run("tools/setup", "--syslog")
-    output = log.run(".venv/bin/python", "Tests/cluster/sinks.py", seconds=900, expected=None)
+        log.run("tools/setup", option)
+    output = log.run(*arguments, seconds=900, expected=None)
     if skipped := re.search(r"^skipped: .*$", output, re.MULTILINE):
         log.note(skipped[0])
     return counted(output)
+
+
+def sinks(log: Log) -> int:
+    log.run("tools/setup", "--python")
+    return with_programs(log, "--syslog", ".venv/bin/python", "Tests/cluster/sinks.py")
+
+
+def signed_tree(log: Log) -> int:
+    with contextlib.suppress(Failed):
+        log.run("tools/setup", "--witness")
+    return with_programs(log, "--go", "python3", "Tests/cluster/tlog.py")
+
+
+def packages(log: Log) -> int:
+    return with_programs(log, "--packages", "python3", "Tests/cluster/package.py")
+
+
+def monitoring(log: Log) -> int:
+    return with_programs(log, "--monitoring", "python3", "Tests/cluster/monitoring.py")
 
 
 def upgrade(log: Log) -> int:
@@ -362,6 +401,19 @@ def bench(log: Log) -> int:
     return 1
 
 
+# Rows of which `tools/test --long` runs more; of the others there is no more.
+LONG_ROWS = {
+    "openapi",
+    "drill",
+    "drill-failover",
+    "endurance",
+    "seeds",
+    "crash-points",
+    "model-check",
+    "fuzz",
+}
+
+
 def all_rows(amounts: Amounts) -> list[Row]:
     """In the order in which a lane takes them: what others need comes first."""
 
@@ -374,10 +426,10 @@ def all_rows(amounts: Amounts) -> list[Row]:
     def processors(name: str, check: Callable[[Log], int], *needs: str) -> Row:
         return Row(name, check, needs=("setup", *needs), lane=Lane.PROCESSORS)
 
-    scripts = [
-        cluster(f"cluster-{name.replace('_', '-')}", command("python3", f"Tests/cluster/{name}.py"))
-        for name in CLUSTER_CHECKS
-    ]
+    def script(name: str, lane: Lane = Lane.CLUSTERS) -> Row:
+        check = command("python3", f"Tests/cluster/{name}.py")
+        return Row(f"cluster-{name.replace('_', '-')}", check, needs=("release",), lane=lane)
+
     seconds = str(amounts.openapi_seconds)
     return [
         Row("setup", setup),
@@ -391,10 +443,14 @@ def all_rows(amounts: Amounts) -> list[Row]:
         processors("tests", tests, "test-build"),
         processors("simulator", simulator),
         processors("previous", previous),
-        *scripts,
+        *map(script, CLUSTER_CHECKS),
         cluster("clients", clients),
         patient("sinks", sinks),
+        *(script(name, Lane.PATIENCE) for name in WAITING_CHECKS),
         cluster("console", console),
+        cluster("cluster-tlog", signed_tree),
+        cluster("packages", packages),
+        cluster("monitoring", monitoring),
         cluster("smtp", command(".venv/bin/python", "Tests/cluster/smtp.py", needs_python=True)),
         cluster("conformance", command(".venv/bin/python", "tools/conformance/run", needs_python=True)),
         cluster(
@@ -404,6 +460,8 @@ def all_rows(amounts: Amounts) -> list[Row]:
                 needs_python=True,
             ),
         ),
+        # These judge latencies, so they come when no other cluster runs any more.
+        script("hostile"),
         cluster("drill", drill(amounts)),
         cluster("drill-failover", drill_failover(amounts)),
         patient(

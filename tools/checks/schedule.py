@@ -32,6 +32,13 @@ class Row:
     lane: Lane = Lane.CLUSTERS
 
 
+def with_needs(rows: list[Row], names: set[str]) -> list[Row]:
+    """These rows, and those that must have passed before."""
+    while more := {need for row in rows if row.name in names for need in row.needs} - names:
+        names = names | more
+    return [row for row in rows if row.name in names]
+
+
 @dataclass
 class Schedule:
     """Runs rows, prints a line for each as it ends, and counts."""
@@ -80,6 +87,10 @@ class Schedule:
     def check(self, row: Row) -> None:
         # Alone, the idle class has both processors.
         log = Log(row.name, idle=row.lane == Lane.PROCESSORS)
+        if row.lane == Lane.PATIENCE:
+            # Scripts share ports with each other.
+            ports = int(log.environment.get("DAYBOOK_TEST_PORTS", "7600"))
+            log.environment["DAYBOOK_TEST_PORTS"] = str(ports + 2_000)
         start = time.monotonic()
         result: int | Failed
         try:
