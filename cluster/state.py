@@ -156,8 +156,9 @@ class Cluster:
             connection.close()
 
     def is_ready(self):
+        """With full disks too: a cluster has to run to be compacted."""
         answer = self.get("/health/ready")
-        return answer is not None and answer[0] == 200
+        return answer is not None and (answer[0] == 200 or b"the disks are full" in answer[1])
 
     def view(self):
         """What the gateway knows of each node, by number; empty when it does not answer."""

@@ -92,6 +92,31 @@ struct ClusterCommandTests {
         #expect(upgrade() == #"{"rules":3,"since":1,"newest_rules":3,"waits_for":[]"#)
     }
 
+    /// Node 1 leads; nodes that are no voters learn.
+    @Test(
+        arguments: [
+            (3, [], false), (3, [2], false), (3, [2, 3], true), (3, [1], true), (2, [2], true),
+            (2, [3], false), (1, [2, 3], false),
+        ] as [(UInt32, [UInt32], Bool)])
+    func `disks are full with that of the leader or those of half of the voters`(
+        voters: UInt32, low: [UInt32], areFull: Bool
+    ) {
+        var cluster = ScriptedCluster()
+        for node: UInt32 in 1...3 {
+            var status = NodeStatus(node: NodeID(node))
+            status.role = node == 1 ? .leader : .follower
+            status.storage.disk = DiskSpace(
+                free: low.contains(node) ? 1 : 5, total: 9, watermark: 2)
+            for id: UInt32 in 1...3 {
+                var member = NodeStatus.Member(id: NodeID(id), address: "", durable: .zero)
+                if id > voters { member.role = .learner }
+                status.members.append(member)
+            }
+            cluster.client.heard(status)
+        }
+        #expect(ClusterStatus.disksAreFull(cluster.client.nodes) == areFull)
+    }
+
     @Test func `what is so before anybody began is told apart`() throws {
         var cluster = ScriptedCluster()
         cluster.lead(2, term: 1)

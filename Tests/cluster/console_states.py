@@ -217,6 +217,20 @@ def other_events(page: Page, console: Console) -> None:
     expect(page).to_have_url(f"{console.url}#/cluster")
 
 
+def full_disks(page: Page, console: Console) -> None:
+    headers = {"Authorization": f"Bearer {console.cluster.token}"}
+    cluster = page.request.get(console.url.replace("console/", "v1/cluster"), headers=headers).json()
+    cluster["disks_full"] = True
+    for node in cluster["nodes"]:
+        node.update(disk_low=True, disk_free_bytes=100_000_000)
+    page.route("**/v1/cluster", lambda route: route.fulfill(json=cluster))
+    page.goto("about:blank")
+    page.goto(f"{console.url}#/cluster")
+    expect(page.get_by_role("heading", level=1)).to_have_text("No events are taken. The disks are full.")
+    expect(page.locator("#health")).to_contain_text("Takes no events")
+    console.take(page, "cluster-full")
+
+
 def dark_and_dialogs(page: Page, console: Console) -> None:
     page.goto(console.url + "#/event/run-100")
     page.get_by_role("button", name="Use a token").click()
@@ -252,6 +266,7 @@ STATES = {
     "a time that was probably read in the wrong zone is pointed out": without_zone,
     "the export of a search gets no period that the search did not have": whole_export,
     "a node that had other events is warned of": other_events,
+    "with full disks no events are taken": full_disks,
 }
 
 

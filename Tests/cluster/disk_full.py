@@ -117,6 +117,20 @@ def status_of(cluster, node):
     return cluster.view()[node]
 
 
+def until_told(cluster, is_full):
+    """Everything that tells whether events are taken says the same."""
+    def told():
+        health = ask(cluster.base, "GET", "/health/ready")
+        view = ask(cluster.base, "GET", "/v1/cluster", headers=bearer(cluster.token)).json
+        metrics = ask(cluster.base, "GET", "/metrics").body
+        status = subprocess.run(
+            [harness.BINARY, "status", "--to", f"http://127.0.0.1:{cluster.base}"],
+            env={**os.environ, "DAYBOOK_TOKEN": cluster.token}, capture_output=True, check=False)
+        return {health.status == 503, b"the disks are full" in health.body, view.get("disks_full"),
+                b"\ndaybook_cluster_disks_full 1" in metrics, b"too little room" in status.stdout}
+    until(lambda: told() == {is_full}, 15, f"health, status and metrics say {is_full}", 0.1)
+
+
 def all_nodes(suite):
     """All three disks are full."""
     cluster = Cluster(harness.PORTS + 120, suite=suite)
@@ -137,6 +151,7 @@ def all_nodes(suite):
                 holds(is_running(cluster.pid(node)), f"node {node} runs on")
         with suite.check("full disks: reads and replay go on, status says what is wrong"):
             all_there(cluster, acknowledged)
+            until_told(cluster, is_full=True)
             low = [node for node in (1, 2, 3) if status_of(cluster, node)["disk_low"]]
             holds(len(low) >= 2, f"short of disk: {low}")
         with suite.check("full disks: nodes start, and serve reads"):
@@ -145,6 +160,8 @@ def all_nodes(suite):
             for node in (1, 2, 3):
                 cluster.restart(node)
             cluster.leader(30)
+            cluster.kill("gateway")
+            cluster.restart("gateway")
             all_there(cluster, acknowledged)
         with suite.check("room is made: events are taken again by themselves"):
             for node in (1, 2, 3):
@@ -168,6 +185,7 @@ def one_node(suite):
             holds(not is_full, "all events are taken")
             until(lambda: status_of(cluster, 3)["disk_low"], 10, "it says that it is short of disk")
             until(lambda: cluster.leader() != 3, 10, "another node leads")
+            until_told(cluster, is_full=False)
             holds(is_running(cluster.pid(3)), "it runs on")
             all_there(cluster, acknowledged)
         with suite.check("one full disk: it starts again as it is"):

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import harness
 from files import fill, flip, node_arguments, segments, small_disk, stop
-from harness import BINARY, Cluster, Daybook, Suite, until
+from harness import BINARY, Cluster, Daybook, Suite, is_ready, until
 from segments import daybook, snapshot
 from wire import Closed, ask, bearer, equal, event, holds, json_lines
 
@@ -124,7 +124,7 @@ def directories(suite: Suite, place: Place) -> None:
     with suite.check("a directory of another cluster is found, and other directories are refused"):
         foreign = str(place.directory / "foreign")
         with Daybook("serve", "--data", foreign, "--listen", f"127.0.0.1:{cluster.base + 9}") as server:
-            until(lambda: os.path.exists(f"{foreign}/node/identity"), 15, f"it starts: {server.said()}")
+            until(lambda: is_ready(cluster.base + 9), 15, f"it starts: {server.said()}")
         holds("cluster-foreign" in place.found(foreign, expected=1), "it is of another cluster")
         said = place.run("doctor", str(place.directory), expected=4)
         holds("neither a node's directory nor a backup" in said, said)
@@ -218,19 +218,20 @@ def full_disk(suite: Suite, place: Place) -> None:
             Suite.note("this user may not mount")
             return
         data, port = f"{disk}/data", place.cluster.base + 9
-        with Daybook("serve", "--data", data, "--listen", f"127.0.0.1:{port}") as server:
-            until(lambda: os.path.exists(f"{data}/admin-token"), 15, f"it starts: {server.said()}")
-            # The node takes some room for itself meanwhile.
-            with open(f"{disk}/filler", "wb", buffering=0) as file, contextlib.suppress(OSError):
-                while shutil.disk_usage(disk).free > 2 * 1_048_576:
-                    file.write(bytes(1_048_576))
+        # Segments that leave the disk its room until it is filled here.
+        small = {"DAYBOOK_SEGMENT_BYTES": str(1_048_576)}
+        with Daybook("serve", "--data", data, "--listen", f"127.0.0.1:{port}", environment=small) as server:
+            until(lambda: is_ready(port), 15, f"it starts: {server.said()}")
+            Path(disk, "filler").write_bytes(bytes(shutil.disk_usage(disk).free - 4 * 1_048_576))
             token = Path(data, "admin-token").read_text().strip()
             other = Place(place.cluster, place.directory)
             other.environment, other.to = {"DAYBOOK_TOKEN": token}, f"http://127.0.0.1:{port}"
 
-            until(lambda: ask(port, "GET", "/health/ready").status != 200, 15, "it takes no events")
-            found = other.found(data, expected=3)
-            holds("disk-full" in found, f"{found}")
+            until(lambda: b"disks are full" in ask(port, "GET", "/health/ready").body, 15, "it says so")
+            holds("disk-full" in other.found(expected=3), "by the gateway")
+            holds("disk-full" in other.found(data, to=""), "by the directory")
+            Path(disk, "filler").unlink()
+            until(lambda: is_ready(port), 15, "it is ready again")
 
 
 def main() -> int:

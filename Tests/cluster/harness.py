@@ -15,7 +15,7 @@ import tempfile
 import time
 import traceback
 
-from wire import ask, bearer, equal
+from wire import Closed, ask, bearer, equal
 
 HERE = os.path.dirname(os.path.realpath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
@@ -121,6 +121,13 @@ def is_running(pid):
         return False
 
 
+def is_ready(port):
+    """Whether a gateway listens there, and its cluster takes events."""
+    with contextlib.suppress(OSError, Closed):
+        return ask(port, "GET", "/health/ready").status == 200
+    return False
+
+
 class Cluster:
     """A cluster of cluster/run, wiped in front and behind; kept when something failed."""
 
@@ -212,7 +219,8 @@ class Cluster:
         def found():
             view = self.view()
             leaders = [node for node in view.values() if node.get("role") == "leader"]
-            ready = ask(self.base, "GET", "/health/ready").status == 200
+            health = ask(self.base, "GET", "/health/ready")
+            ready = health.status == 200 or b"the disks are full" in health.body
             best = max(leaders, key=lambda node: node["term"], default=None)
             return best["id"] if best and ready else None
         return until(found, seconds, "a leader serves")

@@ -17,10 +17,7 @@ groups:
     rules:
       # Without a leader, or with one that finds too few voters with room on their disks.
       - alert: DaybookTakesNoEvents
-        expr: |
-          daybook_cluster_has_leader == 0
-          or 2 * sum without (node) (daybook_node_disk_low and daybook_member_voter == 1)
-            >= sum without (node) (daybook_member_voter)
+        expr: daybook_cluster_has_leader == 0 or daybook_cluster_disks_full == 1
         for: 1m
         labels: {severity: critical}
         annotations:

@@ -25,9 +25,7 @@ tests:
     input_series:
       - {series: 'up{job="daybook", instance="a"}', values: '1x40'}
       - {series: 'daybook_cluster_has_leader{instance="a"}', values: '1x40'}
-      - {series: 'daybook_member_voter{instance="a", node="1"}', values: '1x40'}
-      - {series: 'daybook_member_voter{instance="a", node="2"}', values: '1x40'}
-      - {series: 'daybook_member_voter{instance="a", node="3"}', values: '1x40'}
+      - {series: 'daybook_cluster_disks_full{instance="a"}', values: '0x8 1x40'}
       - {series: 'daybook_node_disk_low{instance="a", node="1"}', values: '0 1x40'}
       - {series: 'daybook_node_disk_low{instance="b", node="1"}', values: '0 1x40'}
       - {series: 'daybook_node_disk_low{instance="a", node="2"}', values: '0x8 1x40'}

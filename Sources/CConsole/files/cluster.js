@@ -15,8 +15,9 @@ export function showHealth(cluster) {
   notice(cluster);
   const silent = cluster.nodes.filter((/** @type {Row} */ node) => !node.reachable);
   const open = tasks(cluster).length;
-  const state = !cluster.serves ? "bad" : open ? "warn" : "good";
-  const text = !cluster.serves ? "Takes no events" : silent.length ? doNotAnswer(silent) : open ? `${plural(open, "thing")} to look at` : "All is well";
+  const refuses = !cluster.serves || cluster.disks_full;
+  const state = refuses ? "bad" : open ? "warn" : "good";
+  const text = refuses ? "Takes no events" : silent.length ? doNotAnswer(silent) : open ? `${plural(open, "thing")} to look at` : "All is well";
   find("health").replaceChildren(make("i", { class: `dot ${state}` }), make("span", null, text));
 }
 
@@ -41,6 +42,7 @@ function draw(cluster, publicID) {
   const found = tasks(cluster);
   find("main").replaceChildren(make("h1", null, sentence(cluster, silent)),
     make("p", { class: "lead" }, !cluster.serves ? "Clients keep their events and send them again. Start the nodes that do not answer."
+      : cluster.disks_full ? "What is recorded is safe and can be read. Events are taken again as soon as there is room."
       : spare < 0 ? "" : voters === 1 ? "There is one node: while it is down, no events are taken." : spare === 0 ? "If one more node fails, no events are taken." : `${plural(spare, "node")} can fail without anybody noticing.`),
     make("div", { class: "cards" }, cluster.nodes.map((/** @type {Row} */ node) => card(node, cluster))),
     make("section", null, make("h2", null, "What to do"), found.length
@@ -69,6 +71,7 @@ const hasDiffered = (node) => typeof node.differed_from === "number";
 /** @param {Row} cluster @param {Row[]} silent */
 function sentence(cluster, silent) {
   if (!cluster.serves) return `No events are taken. ${silent.length ? doNotAnswer(silent) : "No node leads"}.`;
+  if (cluster.disks_full) return "No events are taken. The disks are full.";
   const other = cluster.nodes.find(hasDiffered);
   if (other && !silent.length) return `Events are taken. Node ${other.id} had other events than the majority.`;
   return silent.length ? `Events are taken. ${doNotAnswer(silent)}.` : "Events are taken, and all nodes are in step.";

@@ -13,7 +13,7 @@ package enum ClusterStatus {
         certificates: [CertificateRow] = [], at time: Timestamp = .absent, to output: inout [UInt8]
     ) {
         let statuses = nodes.compactMap(\.status)
-        let leader = statuses.filter { $0.role == .leader }.max { $0.term < $1.term }
+        let leader = leader(of: statuses)
         var object = JSONObjectWriter(to: &output)
         object.member("cluster_id", clusterID.description, to: &output)
         object.member("version", version, to: &output)
@@ -26,6 +26,7 @@ package enum ClusterStatus {
         let term = statuses.map(\.term).max() ?? .zero
         object.member("term", term.value, to: &output)
         object.member("serves", leader?.serves ?? false, to: &output)
+        object.member("disks_full", disksAreFull(nodes), to: &output)
         let newest = statuses.max { $0.commit < $1.commit }
         object.member("commit", newest?.commit.value ?? 0, to: &output)
         object.member("next_sequence", newest?.nextSequence.value ?? 0, to: &output)
@@ -60,6 +61,19 @@ package enum ClusterStatus {
         }
         array.close(to: &output)
         object.close(to: &output)
+    }
+
+    /// Whether the leader refuses events for want of room, by the rule of `ReplicatedLog.lacksRoom`.
+    package static func disksAreFull(_ nodes: [ClusterClient.Node]) -> Bool {
+        let statuses = nodes.compactMap(\.status)
+        guard let leader = leader(of: statuses) else { return false }
+        let voters = leader.members.filter { $0.role == .voter }.map(\.id)
+        let low = statuses.count { $0.storage.disk.isLow && voters.contains($0.node) }
+        return leader.storage.disk.isLow || low > (voters.count - 1) / 2
+    }
+
+    private static func leader(of statuses: [NodeStatus]) -> NodeStatus? {
+        statuses.filter { $0.role == .leader }.max { $0.term < $1.term }
     }
 
     private static func append(_ doubts: [ToldDoubt], to output: inout [UInt8]) {

@@ -126,8 +126,11 @@ package struct GatewayMetrics: Sendable {
         _ nodes: [ClusterClient.Node], _ leader: NodeID?, _ text: inout Exposition
     ) {
         text.one(
-            "daybook_cluster_has_leader", "gauge", "Whether a node leads and takes events.",
+            "daybook_cluster_has_leader", "gauge", "Whether a node leads and serves.",
             leader == nil ? 0 : 1)
+        text.one(
+            "daybook_cluster_disks_full", "gauge", "Whether events are refused for want of room.",
+            ClusterStatus.disksAreFull(nodes) ? 1 : 0)
         text.metric("daybook_node_up", "gauge", "Whether the gateway hears the node.")
         for node in nodes { text.sample("{node=\"\(node.id)\"}", node.status == nil ? 0 : 1) }
         members(nodes, leader, &text)

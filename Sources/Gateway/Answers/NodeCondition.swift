@@ -41,7 +41,7 @@ package struct NodeCondition: Sendable {
             "daybook_node_healthy", "gauge", "1 while /health answers 200.",
             troubles(now: now).isEmpty ? 1 : 0)
         text.one(
-            "daybook_node_leads", "gauge", "1 while it leads and takes events.",
+            "daybook_node_leads", "gauge", "1 while it leads and serves.",
             absence == nil && status?.serves == true ? 1 : 0)
         NodeMetrics.append(status.map { [$0] } ?? [], to: &text)
         text.process(version, residentBytes: residentBytes, nanoseconds: processorNanoseconds)

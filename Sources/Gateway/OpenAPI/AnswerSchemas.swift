@@ -410,7 +410,8 @@ enum AnswerSchemas {
         [
             .required("cluster_id", .text()), .required("version", .text()),
             .required("leader", .nullable(.integer())), .required("term", .integer()),
-            .required("serves", .flag), .required("commit", .integer()),
+            .required("serves", .flag), .required("disks_full", .flag),
+            .required("commit", .integer()),
             .required("next_sequence", .integer()), .required("nodes", .array(.reference("Node"))),
             .required("upgrade", upgrade), .optional("access", access),
             .optional("sinks", .array(sink)),

@@ -43,6 +43,10 @@ extension GatewayServer {
             reasons.append("no leader was heard for more than 10 seconds")
         }
         if cluster.leader == nil { reasons.append("no node leads and takes events") }
+        // Only as the one reason: load balancers take it to mean that reads go on.
+        if reasons.isEmpty, ClusterStatus.disksAreFull(cluster.nodes) {
+            reasons.append("the disks are full")
+        }
         return health(
             reasons.isEmpty ? 200 : 503, reasons.isEmpty ? "ready" : "not ready",
             verbose || !reasons.isEmpty ? reasons : [])

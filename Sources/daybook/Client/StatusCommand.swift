@@ -70,12 +70,21 @@ enum StatusCommand {
         return parts.isEmpty ? "" : Printable.text(parts.joined(separator: "; ")) + "\n"
     }
 
+    /// Whether events are refused for want of room. Older gateways do not say; there the leader's disk does.
+    static func disksAreFull(_ answer: JSONAnswer) -> Bool {
+        let root = answer.document.root
+        return answer.isTrue("disks_full", root)
+            || answer.elements("nodes", root).contains {
+                answer.isTrue("disk_low", $0)
+                    && answer.text("id", $0) == answer.text("leader", root)
+            }
+    }
+
     /// Why there is no room for events; empty where there is.
     private static func full(_ answer: JSONAnswer) -> String {
+        guard disksAreFull(answer) else { return "" }
         let nodes = answer.elements("nodes", answer.document.root)
         let full = nodes.filter { answer.isTrue("disk_low", $0) }.map { answer.text("id", $0) }
-        let leader = answer.text("leader", answer.document.root)
-        guard full.contains(leader) || full.count > nodes.count / 2 else { return "" }
         return "too little room on the disk of node \(full.joined(separator: ", "))"
     }
 

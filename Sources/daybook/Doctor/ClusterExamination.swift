@@ -95,12 +95,7 @@ struct ClusterExamination {
     /// Whether events are taken and will be: a leader that lost its majority takes a moment to notice.
     var isSteady: Bool { answer.isTrue("serves", root) && answeringVoters >= majority }
 
-    /// Whether too few nodes have room for events.
-    var lacksRoom: Bool {
-        answeringVoters - voters.count { isReachable($0) && answer.isTrue("disk_low", $0) }
-            < majority
-            && answeringVoters >= majority
-    }
+    var lacksRoom: Bool { StatusCommand.disksAreFull(answer) }
 
     var takesEvents: Bool { answer.isTrue("serves", root) && !lacksRoom }
 
@@ -149,6 +144,8 @@ struct ClusterExamination {
         let meaning =
             if answer.text("member", node) == "learner" {
                 "It has no vote, so the cluster is as safe as before."
+            } else if lacksRoom {
+                "The others are short of room, so the cluster may need it to take events."
             } else if spare < 0, answer.isTrue("serves", root) {
                 "Events are taken, so other nodes reach it, and this gateway does not: look at its network."
             } else if spare < 0 {

@@ -68,7 +68,7 @@ extension ClusterExamination {
                 problem:
                     "\(title(node)) takes no events: \(free) are free, and \(watermark) have to be.",
                 meaning: (lacksRoom
-                    ? "This holds for a majority, so events are refused."
+                    ? "Too few nodes have room, so events are refused."
                     : "Events are refused when this holds for a majority.")
                     + " Nothing is lost, and reads go on. A compaction removes old revisions.",
                 command: daybook("compact --wait")))
