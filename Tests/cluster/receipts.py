@@ -8,13 +8,15 @@ import os
 import subprocess
 import sys
 import tempfile
+import threading
 from concurrent.futures import ThreadPoolExecutor
+from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
 from typing import Any
 
 import harness
 from compaction import daybook
-from harness import BINARY, ROOT, Cluster, Suite, until
+from harness import BINARY, ROOT, Cluster, Daybook, Suite, until
 from tlog import Log
 from wire import CREATE, ask, bearer, equal, event, holds, replay
 
@@ -92,6 +94,61 @@ def check_erasures(suite: Suite, cluster: Cluster, log: Log) -> None:
         equal(posted(cluster, "ada-1", "wait=300").get("erased"), True, "erased")
 
 
+def check_periods(suite: Suite, cluster: Cluster, log: Log) -> None:
+    path = log.folder / "period.tar"
+    admin = bearer(cluster.admin_token)
+
+    def exports() -> int:
+        rows = replay(PORT, cluster.admin_token, "resource=administration")
+        return sum(row["action"] == "events/export" for row in rows)
+
+    def export(query: str, seconds: int, headers: list[tuple[str, str]] = admin) -> int:
+        headers = [*headers, ("Prefer", f"wait={seconds}")]
+        return int(ask(PORT, "GET", f"/v1/export?format=tar&{query}", headers=headers, timeout=70).status)
+
+    with suite.check("an export waits until its period is signed, and is on record once"):
+        before = exports()
+        end = posted(cluster, "last", "wait=0")["recorded_at"]
+        daybook(cluster, "export", "-o", str(path), "--recorded-until", end)
+        said_by(f"{ROOT}/tools/verify_export.py", path, log.key)
+        equal(exports(), before + 1, "exports")
+    with suite.check("it waits no longer than asked, and not for a period that cannot be"):
+        equal(export("until=1000000", 1), 503, "the status")
+        for query in ("until=0", "from=3&until=3", "from=5&until=2"):
+            equal(export(query, 60), 400, query)
+    with suite.check("a token that is revoked while its export waits gets no events"):
+        made = json.loads(daybook(cluster, "token", "create", "--kind", "admin", "--json"))
+        before, end = exports(), posted(cluster, "later", "wait=0")["sequence"] + 3
+        with ThreadPoolExecutor() as pool:
+            waiting = pool.submit(export, f"until={end}", 60, bearer(made["token"]))
+            until(lambda: exports() > before, 15, "the export waits")
+            daybook(cluster, "token", "revoke", made["id"])
+            equal(waiting.result(), 401, "the status")
+
+
+class Breaking(BaseHTTPRequestHandler):
+    """Ends each answer at the same byte, as a proxy with a limit does."""
+
+    protocol_version = "HTTP/1.1"
+
+    def do_GET(self) -> None:
+        self.wfile.write(b"HTTP/1.1 200 OK\r\nContent-Length: 2048\r\n\r\n" + bytes(1024))
+        self.close_connection = True
+
+
+def check_breaking(suite: Suite, path: Path) -> None:
+    with (
+        suite.check("a download that breaks at the same place again and again is given up"),
+        HTTPServer(("127.0.0.1", 0), Breaking) as server,
+    ):
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        words = ["export", "-o", str(path), "--wait", "1", "--to", f"http://127.0.0.1:{server.server_port}"]
+        with Daybook(*words, environment={"DAYBOOK_TOKEN": "any"}) as export:
+            equal(export.wait(15), 3, f"the exit code ({export.said()})")
+        server.shutdown()
+        holds(not path.exists(), "half a file is left")
+
+
 def check_unsigned(suite: Suite, cluster: Cluster) -> None:
     cluster.run("stop")
     for node in (1, 2, 3):
@@ -117,6 +174,8 @@ def main() -> int:
         log = Log(cluster, Path(folder))
         check_waiting(suite, cluster, log)
         check_erasures(suite, cluster, log)
+        check_periods(suite, cluster, log)
+        check_breaking(suite, Path(folder, "broken.tar"))
         check_unsigned(suite, cluster)
     return int(suite.finish())
 

@@ -40,7 +40,7 @@ function count(change) {
 /**
  * Sends a request, after a new login once more, and gives the response if it is a success.
  * @param {string} path
- * @param {{ method?: string, body?: object, signal?: AbortSignal }} [options]
+ * @param {{ method?: string, body?: object, signal?: AbortSignal, headers?: Record<string, string> }} [options]
  * @returns {Promise<Response>}
  */
 export async function send(path, options = {}) {
@@ -70,12 +70,12 @@ export async function send(path, options = {}) {
 
 /**
  * @param {string} path
- * @param {{ method?: string, body?: object, signal?: AbortSignal }} options
+ * @param {{ method?: string, body?: object, signal?: AbortSignal, headers?: Record<string, string> }} options
  * @param {string} token
  */
 async function request(path, options, token) {
   /** @type {Record<string, string>} */
-  const headers = { Authorization: `Bearer ${token}` };
+  const headers = { ...options.headers, Authorization: `Bearer ${token}` };
   if (options.body) headers["Content-Type"] = "application/json";
   const isStale = session.asksOneNode && path.startsWith("/v1/events");
   try {

@@ -49,7 +49,8 @@ export async function showExport(parameters, signal) {
       const asked = chosen();
       asked.set("format", format.value);
       if (newest.checked) asked.set("revisions", "newest");
-      const response = await send(`/v1/export?${asked}`, { signal });
+      if (format.value === "tar") status.textContent = "Waiting until the period is signed, up to a minute.";
+      const response = await send(`/v1/export?${asked}`, { signal, headers: { Prefer: "wait=90" } });
       const name = `daybook-${new Date().toISOString().slice(0, 10)}.${format.value}`;
       await save(response, name, (bytes) => { status.textContent = `${(bytes / 1e6).toFixed(1)} MB so far`; });
       status.textContent = `${name} is saved.${format.value === "tar" && !asked.has("recorded_until") ? " It ends with the last signed event, up to a minute ago." : ""}`;

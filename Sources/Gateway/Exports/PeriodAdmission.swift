@@ -1,7 +1,7 @@
 import Bytes
 import JSON
 package import PeerWire
-import Records
+package import Records
 import Transparency
 
 /// An export that proves its period: what the cluster is asked before the first event is read.
@@ -11,6 +11,8 @@ package struct PeriodAdmission: Sendable {
     /// The first events that were recorded in the period and behind it, once they are known.
     private var begin: Sequence?
     private var end: Sequence?
+    /// Whether the time that the client gave for `awaited` is spent.
+    package var hasWaited = false
 
     init(_ replay: ReplayAdmission, _ origin: ProofArchive.Origin) {
         self.replay = replay
@@ -25,6 +27,9 @@ package struct PeriodAdmission: Sendable {
         let count = until.map { UInt32(clamping: $0.value - min(from, $0).value) }
         return .run(from: from, count: count ?? .max)
     }
+
+    /// The event that has to be signed, when `take` has refused with `not-ready`.
+    package var awaited: Sequence { until?.advanced(by: -1) ?? from }
 
     /// The event in front of the period shows where that begins.
     private var from: Sequence {
@@ -50,6 +55,11 @@ package struct PeriodAdmission: Sendable {
                 end = sequence
             }
             return nil
+        }
+        if let until, until <= from {
+            throw Refusal.judging([
+                ParameterFault("until", .notAllowed, "the period has to end after it begins")
+            ])
         }
         guard let proof = RunProof(String(decoding: answer, as: UTF8.self)) else {
             throw Refusal(.applicationCrash)

@@ -125,8 +125,8 @@ extension GatewayServer {
             let isMailLate = isMailLate ?? false
             if receipt.verdict == .appended || receipt.verdict == .duplicate,
                 awaitsProof(
-                    of: receipt.sequence, posted: (receipt, event, isMailLate), connection, now: now
-                )
+                    of: receipt.sequence, for: .post(receipt, event, isMailLate: isMailLate),
+                    connection, now: now)
             {
                 return
             }

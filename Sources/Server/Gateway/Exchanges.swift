@@ -202,7 +202,7 @@ extension GatewayServer {
         case .fetch(let item, let node):
             // Anybody may ask a public log, but not hold its connections.
             if case .tree(.inclusion(let sequence)) = item, connection.isIdentified,
-                awaitsProof(of: sequence, posted: nil, connection, now: now)
+                awaitsProof(of: sequence, for: .proof, connection, now: now)
             {
                 return
             }

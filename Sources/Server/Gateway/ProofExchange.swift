@@ -5,17 +5,24 @@ import Records
 
 /// A request that waits until a checkpoint has its event.
 struct ProofExchange {
+    enum Purpose {
+        case proof
+        /// What a post is answered with, proven or not.
+        case post(Receipt, EventAdmission, isMailLate: Bool)
+        /// The event is the last one of its period.
+        case export(PeriodAdmission)
+    }
+
     let sequence: Sequence
     let deadline: Instant
-    /// What a post is answered with, proven or not; nil where the proof alone was asked for.
-    let posted: (receipt: Receipt, event: EventAdmission, isMailLate: Bool)?
+    let purpose: Purpose
     var isAsking = false
 }
 
 extension GatewayServer {
     /// Whether the client prefers to wait for the proof of that event; then it does from now on.
     func awaitsProof(
-        of sequence: Sequence, posted: @autoclosure () -> (Receipt, EventAdmission, Bool)?,
+        of sequence: Sequence, for purpose: @autoclosure () -> ProofExchange.Purpose,
         _ connection: ClientConnection, now: Instant
     ) -> Bool {
         guard let seconds = PreferredWait.seconds(connection.http.head, connection.http.bytes.span),
@@ -23,7 +30,7 @@ extension GatewayServer {
         else { return false }
         let deadline = now.advanced(byNanoseconds: seconds * 1_000_000_000)
         begin(
-            .proof(ProofExchange(sequence: sequence, deadline: deadline, posted: posted())),
+            .proof(ProofExchange(sequence: sequence, deadline: deadline, purpose: purpose())),
             connection)
         advanceProof(connection, now: now)
         return true
@@ -64,11 +71,15 @@ extension GatewayServer {
     ) {
         // Under another name, by which no late answer finds it.
         begin(.none, connection)
-        if let (receipt, event, isMailLate) = waiting.posted {
+        switch waiting.purpose {
+        case .export(var period):
+            period.hasWaited = true
+            return ask(for: period, connection, now: now)
+        case .post(let receipt, let event, let isMailLate):
             respond(
                 to: receipt, of: event, isMailLate: isMailLate,
                 proof: found.outcome == .found ? found.bytes : nil, on: connection, now: now)
-        } else {
+        case .proof:
             let item = FetchItem.tree(.inclusion(waiting.sequence))
             respond(
                 core.answer(found, to: item, requestID: connection.requestID), on: connection,

@@ -172,6 +172,11 @@ extension GatewayServer {
             }
             beginReplay(replay, connection, now: now)
         } catch {
+            if error.status == .notReady, !period.hasWaited,
+                awaitsProof(of: period.awaited, for: .export(period), connection, now: now)
+            {
+                return
+            }
             respond(
                 core.refuse(error, on: .native, requestID: connection.requestID), on: connection,
                 now: now)

@@ -49,20 +49,10 @@ enum ErasureReceipt {
                 .refused, "no receipt: an older release erased it, and did not name the events")
         }
         (query.isExport, query.format, query.from, query.until) = (true, "tar", from, end + 1)
-        try awaitSignature(of: end, client)
+        StandardStream.error.write("waits until the erasure is signed, up to a minute\n")
         var download = ProofDownload(
             client: client, target: query.target, path: path, patience: patience())
         try download.carryOut()
-    }
-
-    /// Not by trying the export again and again: each attempt would go on record.
-    private static func awaitSignature(of sequence: UInt64, _ client: HTTPClient) throws {
-        StandardStream.error.write("waits until the erasure is signed, up to a minute\n")
-        // Each wait is shorter than the silence that the client bears.
-        let request = HTTPRequest(
-            target: "/tlog/proof?sequence=\(sequence)", headers: [("Prefer", "wait=20")])
-        for _ in 0..<4 where (try? client.answer(to: request)) != nil { return }
-        _ = try client.answer(to: request)
     }
 
     private static func newestEvent(of id: String, _ client: HTTPClient) throws -> UInt64 {

@@ -13,9 +13,7 @@ enum ExportCommand {
             query.format = "tar"
             var download = ProofDownload(
                 client: try HTTPClient(arguments), target: query.target, path: path,
-                // A period is signed within a minute.
-                patience: Patience(
-                    seconds: max(wait, 90), now: Clock.monotonicNanoseconds()))
+                patience: Patience(seconds: wait, now: Clock.monotonicNanoseconds()))
             try download.carryOut()
             return .done
         }

@@ -8,10 +8,15 @@ struct ProofDownload {
         var retryAfterSeconds: UInt64?
     }
 
+    /// For how long the gateway is asked to wait until the period is signed: each attempt goes on record.
+    private static let signingSeconds: UInt64 = 90
+
     let client: HTTPClient
     let target: String
     let path: String
     var patience: Patience
+    /// Of the attempt that got furthest. The same bytes once more are no progress.
+    var mostByteCount = 0
 
     mutating func carryOut() throws {
         while true {
@@ -35,7 +40,9 @@ struct ProofDownload {
 
     private mutating func fetch() throws -> Int {
         do {
-            let head = try client.send(HTTPRequest(target: target))
+            let head = try client.send(
+                HTTPRequest(target: target, headers: [("Prefer", "wait=\(Self.signingSeconds)")]),
+                idleNanoseconds: Self.signingSeconds * 1_000_000_000 + HTTPClient.idleNanoseconds)
             guard head.status == 200 else {
                 let body = try client.collectBody(limit: HTTPClient.answerLimit)
                 let refusal = ServiceRefusal(head, body)
@@ -50,6 +57,8 @@ struct ProofDownload {
                 try file.write(bytes, 0..<bytes.count)
                 byteCount += bytes.count
                 bytes.removeAll(keepingCapacity: true)
+                guard byteCount > mostByteCount else { continue }
+                mostByteCount = byteCount
                 patience.progress(now: Clock.monotonicNanoseconds())
             }
             try file.finish()
