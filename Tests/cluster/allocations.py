@@ -9,8 +9,8 @@ import sys
 import tempfile
 
 import harness
-from harness import Cluster, Daybook, Suite, until
-from wire import JSON_TYPE, Connection, ask, bearer, equal, event, holds
+from harness import Cluster, Daybook, Suite, is_ready, until
+from wire import JSON_TYPE, Connection, bearer, equal, event, holds
 
 PORT = harness.PORTS + 380
 OTHER = PORT + 9
@@ -34,13 +34,6 @@ def counter(directory):
 def count(environment):
     with open(environment["ALLOCATIONS"], "rb") as file:
         return struct.unpack("Q", file.read(8))[0]
-
-
-def is_ready():
-    try:
-        return ask(OTHER, "GET", "/health/ready").status == 200
-    except OSError:
-        return False
 
 
 def allocations(cluster, environment):
@@ -69,7 +62,7 @@ def main():
         genesis = os.path.join(cluster.directory, "genesis")
         arguments = ["gateway", "--genesis", genesis, "--listen", f"127.0.0.1:{OTHER}"]
         with Daybook(*arguments, environment=environment):
-            until(is_ready, 15, "the gateway is ready")
+            until(lambda: is_ready(OTHER), 15, "the gateway is ready")
             with suite.check("a gateway allocates little for an event"):
                 found = allocations(cluster, environment)
                 suite.note(f"{found:.1f} allocations for an event")

@@ -12,7 +12,7 @@ import tempfile
 
 import harness
 from files import fill, flip, small_disk
-from harness import BINARY, Cluster, Daybook, Suite, until
+from harness import BINARY, Cluster, Daybook, Suite, is_ready, until
 from load import Load, account_for
 from segments import daybook, listed, read_log
 from wire import CREATE, ask, bearer, equal, event, holds, post, replay
@@ -38,11 +38,7 @@ def events(port, token):
 def served(data, port):
     """`daybook serve` on a restored directory; yields its administrator's token."""
     with Daybook("serve", "--data", data, "--listen", f"127.0.0.1:{port}") as process:
-        def ready():
-            with contextlib.suppress(OSError):
-                return ask(port, "GET", "/health/ready").status == 200
-            return False
-        until(ready, 20, f"the restored node serves: {process.said()}")
+        until(lambda: is_ready(port), 20, f"the restored node serves: {process.said()}")
         with open(os.path.join(data, "admin-token"), encoding="utf-8") as file:
             yield file.read().strip()
 
@@ -177,16 +173,12 @@ def three_members(suite, cluster, directory, place):
             stack.enter_context(Daybook("gateway", "--genesis", genesis,
                                         "--listen", f"127.0.0.1:{base}"))
 
-            def ready():
-                with contextlib.suppress(OSError):
-                    return ask(base, "GET", "/health/ready").status == 200
-                return False
-            until(ready, 20, "the new cluster serves")
+            until(lambda: is_ready(base), 20, "the new cluster serves")
             with open(token, encoding="utf-8") as file:
                 admin = file.read().strip()
             equal(events(base, admin)[:-1], rows, "the events")
             nodes[0].end(signal.SIGKILL)
-            until(ready, 20, "two of three serve")
+            until(lambda: is_ready(base), 20, "two of three serve")
             equal(len(events(base, admin)), len(rows) + 1, "the events")
 
 

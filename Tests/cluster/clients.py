@@ -14,8 +14,8 @@ import tempfile
 import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
-from harness import PORTS, Daybook, Suite, until
-from wire import CREATE, Closed, ask, bearer, equal, event, holds, json_lines, post
+from harness import PORTS, Daybook, Suite, is_ready, until
+from wire import CREATE, ask, bearer, equal, event, holds, json_lines, post
 
 PORT = PORTS + 280
 PROXY_PORT = PORT + 1
@@ -333,12 +333,6 @@ def nginx(clients):
             yield
         finally:
             process.terminate()
-
-
-def is_ready(port):
-    with contextlib.suppress(OSError, Closed):
-        return ask(port, "GET", "/health/ready").status == 200
-    return False
 
 
 def main():

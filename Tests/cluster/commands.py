@@ -13,7 +13,7 @@ import time
 from pathlib import Path
 
 import harness
-from harness import BINARY, Cluster, Daybook, Suite, until
+from harness import BINARY, Cluster, Daybook, Suite, is_ready, until
 from segments import daybook
 from wire import ask, bearer, equal, event, holds, json_lines, replay
 
@@ -38,13 +38,7 @@ def gateways(suite: Suite, cluster: Cluster, place: Path) -> None:
     def other() -> Daybook:
         gateway = Daybook("gateway", "--genesis", str(genesis), "--listen", f"127.0.0.1:{OTHER}")
 
-        def is_ready() -> bool:
-            try:
-                return bool(ask(OTHER, "GET", "/health/ready").status == 200)
-            except OSError:
-                return False
-
-        until(is_ready, 15, "the other gateway is ready")
+        until(lambda: is_ready(OTHER), 15, "the other gateway is ready")
         return gateway
 
     with suite.check("a gateway that does not answer is passed over; if none does, all are named"):

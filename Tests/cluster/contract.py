@@ -7,20 +7,18 @@ README.md says what cases are made of.
 """
 
 import base64
-import contextlib
 import json
 import os
 import shutil
 import signal
-import socket
 import sys
 import tempfile
 import threading
 import time
 
 import harness
-from harness import Cluster, Daybook, Suite, until
-from wire import Connection, Closed, ask, bearer, equal, holds, post, request_bytes
+from harness import Cluster, Daybook, Suite, is_ready, until
+from wire import Connection, ask, bearer, equal, holds, post, request_bytes
 
 # One case in so many meets a kill; which ones, the seed says.
 KILL_EVERY = 10
@@ -296,13 +294,6 @@ def embedded(suite):
             run_cases(suite, "serve", port, tokens)
     finally:
         shutil.rmtree(directory)
-
-
-def is_ready(port):
-    with contextlib.suppress(OSError, Closed, socket.timeout):
-        with Connection(port, timeout=2) as connection:
-            return connection.ask("GET", "/health/ready").status == 200
-    return False
 
 
 def main():

@@ -30,9 +30,9 @@ import time
 import attacks
 from attacks import MIB
 from good_client import GoodClient, at
-from harness import BINARY, PORTS, ROOT, Cluster, Daybook, Suite, until
+from harness import BINARY, PORTS, ROOT, Cluster, Daybook, Suite, is_ready, until
 from wire import (
-    CREATE, JSON_TYPE, Closed, Connection, ask, bearer, equal, event, holds, post, replay,
+    CREATE, JSON_TYPE, Connection, ask, bearer, equal, event, holds, post, replay,
     request_bytes,
 )
 
@@ -124,11 +124,7 @@ def serve(directory, port, *flags, **more):
 
 
 def until_ready(port):
-    def is_ready():
-        with contextlib.suppress(OSError, Closed):
-            return ask(port, "GET", "/health/ready").status == 200
-        return False
-    until(is_ready, 30, "the gateway is ready")
+    until(lambda: is_ready(port), 30, "the gateway is ready")
 
 
 def admin_token(directory, port):

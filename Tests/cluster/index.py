@@ -5,7 +5,6 @@ and by cursor, over tail and archive, while events are appended, erased and comp
 The model is a list of what was posted and receipted. Segments are small, so that there are many.
 """
 
-import contextlib
 import datetime
 import json
 import os
@@ -18,7 +17,7 @@ import unicodedata
 import urllib.parse
 
 import harness
-from harness import BINARY, Cluster, Daybook, Suite, until
+from harness import BINARY, Cluster, Daybook, Suite, is_ready, until
 from wire import ask, bearer, equal, event, holds, json_lines, post
 
 INDEX = "/api/v1/audit_events_fmp/index"
@@ -412,12 +411,6 @@ def embedded(suite):
             check(suite, "serve", index)
     finally:
         shutil.rmtree(directory)
-
-
-def is_ready(port):
-    with contextlib.suppress(OSError):
-        return ask(port, "GET", "/health/ready").status == 200
-    return False
 
 
 def main():

@@ -5,7 +5,6 @@ Each file of data/inputs is a row: what `daybook append` records of it, and what
 grow, are rotated and are cut, read with a checkpoint.
 """
 
-import contextlib
 import dataclasses
 import json
 import os
@@ -15,7 +14,7 @@ import sys
 import tempfile
 
 import harness
-from harness import BINARY, Daybook, Suite, until
+from harness import BINARY, Daybook, Suite, is_ready, until
 from wire import ask, bearer, equal, event, holds, json_lines, post
 
 INPUTS = os.path.join(harness.FILES, "inputs")
@@ -246,12 +245,6 @@ def main():
     finally:
         shutil.rmtree(directory)
     return suite.finish()
-
-
-def is_ready(port):
-    with contextlib.suppress(OSError):
-        return ask(port, "GET", "/health/ready").status == 200
-    return False
 
 
 if __name__ == "__main__":

@@ -3,7 +3,6 @@
 while gateways and leaders are killed."""
 
 import base64
-import contextlib
 import json
 import os
 import signal
@@ -14,7 +13,7 @@ import tempfile
 import threading
 import time
 
-from harness import BINARY, PORTS, Cluster, Daybook, Suite, read_text, until
+from harness import BINARY, PORTS, Cluster, Daybook, Suite, is_ready, read_text, until
 from mandrill import PATH, Mandrill
 from wire import CREATE, ask, bearer, equal, event, holds, json_lines, post
 
@@ -100,12 +99,6 @@ class Place:
         parameters = {"token": token, "first_name": "Ada", "last_name": f"L{self.number}"}
         answer = sensitive(port, "users/client_register", parameters, key=email)
         return answer, email, parameters
-
-
-def is_ready(port):
-    with contextlib.suppress(OSError):
-        return ask(port, "GET", "/health/ready").status == 200
-    return False
 
 
 def sensitive(port, route, parameters, key=None):

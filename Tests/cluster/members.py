@@ -15,7 +15,7 @@ import tempfile
 import time
 
 import harness
-from harness import BINARY, Daybook, Suite, until
+from harness import BINARY, Daybook, Suite, is_ready, until
 from load import Load, account_for
 from wire import CREATE, ask, bearer, equal, event, holds, post, replay
 
@@ -79,9 +79,7 @@ class Nodes:
         return os.path.join(self.directory, f"node-{node}")
 
     def is_ready(self):
-        with contextlib.suppress(OSError):
-            return ask(self.base, "GET", "/health/ready").status == 200
-        return False
+        return is_ready(self.base)
 
     def init(self, *arguments):
         done = subprocess.run([self.binary("cli"), "init", *arguments], stdin=subprocess.DEVNULL,
@@ -336,11 +334,7 @@ def shrink(suite, nodes, load):
         node = next(iter(nodes.roles()))
         with Daybook("gateway", "--listen", f"127.0.0.1:{nodes.base + 10}", "--genesis",
                      nodes.genesis, "--nodes", f"{node}={nodes.address(node)}"):
-            def is_ready():
-                with contextlib.suppress(OSError):
-                    return ask(nodes.base + 10, "GET", "/health/ready").status == 200
-                return False
-            until(is_ready, 15, "the second gateway is ready")
+            until(lambda: is_ready(nodes.base + 10), 15, "the second gateway is ready")
 
 
 def moved_together(suite):

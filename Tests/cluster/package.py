@@ -19,7 +19,7 @@ import sys
 import tempfile
 
 import harness
-from harness import BINARY, ROOT, Suite, until
+from harness import BINARY, ROOT, Suite, is_ready, until
 from load import Load, account_for
 from machine import Booted, Machine, Service, apart, run_in
 from three_hosts import three_hosts
@@ -162,12 +162,7 @@ def started(machine):
 
 
 def until_ready():
-    def is_ready():
-        with contextlib.suppress(OSError):
-            return ask(PORT, "GET", "/health/ready").status == 200
-        return False
-
-    until(is_ready, 15, "the service is ready")
+    until(lambda: is_ready(PORT), 15, "the service is ready")
 
 
 def use(suite, machine, deb):

@@ -1,7 +1,6 @@
 #!/usr/bin/env python3
 """How applications write times: set by one gateway, followed by all, kept; and wrong settings told of."""
 
-import contextlib
 import json
 import os
 import re
@@ -11,7 +10,7 @@ import sys
 from datetime import UTC, datetime, timedelta
 
 import harness
-from harness import BINARY, Cluster, Daybook, Suite, until
+from harness import BINARY, Cluster, Daybook, Suite, is_ready, until
 from wire import CREATE, ask, bearer, equal, event, holds, post
 
 PORT = harness.PORTS + 360
@@ -31,11 +30,7 @@ def daybook(cluster, *arguments, port=PORT, code=0):
 
 def until_ready():
     """Waits for the other gateway."""
-    def is_ready():
-        with contextlib.suppress(OSError):
-            return ask(OTHER, "GET", "/health/ready").status == 200
-        return False
-    until(is_ready, 15, "the other gateway is ready")
+    until(lambda: is_ready(OTHER), 15, "the other gateway is ready")
 
 
 def application(cluster, port, slug="planox2"):
