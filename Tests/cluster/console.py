@@ -18,6 +18,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
+import console_sinks
 import console_states
 import harness
 from console_states import accessible, go_live
@@ -329,9 +330,12 @@ def walk(suite: Suite, console: Console) -> None:
         with console.page(console.cluster.admin_token, **telephone) as page:
             page.goto(URL)
             expect(page.locator("tbody tr").first).to_be_visible()
-            console.take(page, "telephone")
-            width = page.evaluate("document.documentElement.scrollWidth")
-            holds(width <= 390, f"the page is {width} wide")
+            for name, text in PAGES.items():
+                page.goto(f"{URL}#/{name}")
+                expect(page.locator("body")).to_contain_text(text)
+                console.take(page, f"telephone-{name}")
+                width = page.evaluate("document.documentElement.scrollWidth")
+                holds(width <= 390, f"{name} is {width} wide")
 
 
 def fail(suite: Suite, console: Console) -> None:
@@ -409,7 +413,7 @@ def main() -> int:
         console = Console(browser, cluster, options.pictures)
         console_states.empty(suite, console)
         fill(cluster)
-        for part in (let_in, search, look, console_states.walk, follow, govern, walk, fail):
+        for part in (let_in, search, look, console_states.walk, follow, govern, walk, console_sinks.walk, fail):
             part(suite, console)
         with suite.check("the page names all its modules, so that they load side by side"):
             files = Path(harness.ROOT, "Sources", "CConsole", "files")

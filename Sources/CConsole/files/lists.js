@@ -12,7 +12,7 @@ import { moment, whole } from "./time.js";
 export function table(titles, rows, empty) {
   if (!rows.length) return make("p", { class: "empty" }, empty);
   return make("table", { class: "list" }, make("thead", null, make("tr", null, titles.map((title) => make("th", null, title)))),
-    make("tbody", null, rows.map((cells) => make("tr", null, cells.map((cell) => make("td", { class: "wrap" }, cell))))));
+    make("tbody", null, rows.map((cells) => make("tr", null, cells.map((cell, column) => make("td", { class: "wrap", "data-title": titles[column] }, cell))))));
 }
 
 /** @param {string} title @param {string} lead @param {Child[]} parts */
