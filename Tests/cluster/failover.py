@@ -16,6 +16,7 @@ import time
 
 import harness
 import revisions
+from files import until_same_segments
 from harness import BINARY, FILES, Cluster, Suite, until
 from load import Load, account_for
 from wire import ask, bearer, equal, holds, replay
@@ -134,28 +135,14 @@ def append_in_portions(suite):
 # Convergence
 
 
-def log_files(cluster, node):
-    """The segments of a node by name, without the zeros behind the last entry."""
-    files = {}
-    for name in sorted(os.listdir(cluster.data(node))):
-        if name.endswith(".segment") and name != "spare.segment":
-            with open(os.path.join(cluster.data(node), name), "rb") as file:
-                files[name] = file.read().rstrip(b"\0")
-    holds(files, f"node {node} has segments")
-    return files
-
-
 def check_converges(suite, cluster, down):
     with suite.check("nodes that come back have the same commit and the same bytes on disk"):
         for node in down:
             cluster.restart(node)
         cluster.until_equal()
-        first = log_files(cluster, 1)
-        for node in (2, 3):
-            other = log_files(cluster, node)
-            equal(list(other), list(first), f"the segments of node {node}")
-            for name, content in first.items():
-                holds(other[name] == content, f"{name} differs between node 1 and node {node}")
+        until_same_segments([cluster.data(node) for node in (1, 2, 3)])
+        equal([node for node, row in cluster.view().items() if "differed_from" in row], [],
+              "nodes that had to replace their log")
 
 
 # Kills under load

@@ -6,6 +6,7 @@ import re
 import signal
 import subprocess
 import tempfile
+from pathlib import Path
 
 from harness import is_running, until
 from wire import ask, bearer, event, holds, json_lines
@@ -17,6 +18,29 @@ def segments(directory):
     """Paths of the segments that hold entries, in order."""
     return [os.path.join(directory, name) for name in sorted(os.listdir(directory))
             if re.fullmatch(r"[0-9]{20}\.segment", name)]
+
+
+def until_same_segments(directories):
+    """Waits until running nodes have the same segments, but for the zeros behind the last entry; returns
+    how many. One look is not enough: a leader appends checkpoints while nobody posts."""
+    def contents(directory):
+        return {os.path.basename(path): Path(path).read_bytes().rstrip(b"\0") for path in segments(directory)}
+
+    differing = []
+
+    def count():
+        first = contents(directories[0])
+        differing.clear()
+        for directory in directories[1:]:
+            other = contents(directory)
+            differing.extend(f"{directory}/{name}" for name in sorted({*first, *other})
+                             if first.get(name) != other.get(name))
+        return 0 if differing else len(first)
+
+    try:
+        return until(count, 15, "the same segments")
+    except AssertionError:
+        raise AssertionError(f"segments that are not as in {directories[0]}: {differing}") from None
 
 
 def fill(cluster, megabytes, name="fill"):

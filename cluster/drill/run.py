@@ -8,6 +8,7 @@ import time
 
 import history
 from clients import Clients
+from files import until_same_segments
 from harness import until
 from members import ELECTION_TIMEOUT_SECONDS, GATEWAY, GATEWAYS, PORT, Members, Watcher, text_of
 from network import Network
@@ -43,6 +44,7 @@ class Run:
         self.notes = []
         self.mounts = []
         self.rows = []
+        self.segments = 0
 
     def run(self, seconds):
         """Runs the scenario; returns its result as a dictionary."""
@@ -308,21 +310,13 @@ class Run:
         until(same, HEALED_SECONDS, "all nodes have the same log", 0.1)
 
     def compare_files(self):
-        """All replicas' segments are equal, but for the zeros behind the last entry."""
-        def digests(node):
-            found = {}
-            for name in sorted(os.listdir(self.members.data(node))):
-                if name.endswith(".segment") and name != "spare.segment":
-                    with open(os.path.join(self.members.data(node), name), "rb") as file:
-                        found[name] = file.read().rstrip(b"\0")
-            return found
-        first = digests(1)
-        self.segments = len(first)
-        for node in self.members.nodes[1:]:
-            other = digests(node)
-            for name in sorted(set(first) | set(other)):
-                if first.get(name) != other.get(name):
-                    self.failures.append(f"{name} differs between node 1 and node {node}")
+        try:
+            self.segments = until_same_segments([self.members.data(node) for node in self.members.nodes])
+        except AssertionError as error:
+            self.failures.append(str(error))
+        for node in ask(PORT, "GET", "/v1/cluster", headers=bearer(self.members.admin_token)).json["nodes"]:
+            if "differed_from" in node:
+                self.failures.append(f"node {node['id']} had other events than the majority")
 
     def replacements(self):
         """Seconds from each blow to a leader until another node served; None where none did."""

@@ -4,7 +4,7 @@ from dataclasses import dataclass
 
 # Raise it with each change. Half of the seeds, the crash scripts and the drills follow it, so every change
 # is tried on others than the one before, and whoever made it has run what everybody else will run.
-ROUND = 11
+ROUND = 12
 
 
 @dataclass(frozen=True)
