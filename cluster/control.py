@@ -51,6 +51,8 @@ def tail(path, count):
 
 def prepare_machine():
     """Installs what is missing and builds; both are quick when there is nothing to do."""
+    if "DAYBOOK_TEST_BINARY" in os.environ:
+        return
     for step in (["tools/setup"], ["tools/build"]):
         done = subprocess.run(
             [os.path.join(ROOT, step[0])], stdin=subprocess.DEVNULL, stdout=sys.stderr,

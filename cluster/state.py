@@ -11,7 +11,8 @@ import time
 import processes
 
 ROOT = os.path.realpath(os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-BINARY = os.path.join(ROOT, ".build", "release", "daybook")
+BINARY = os.path.abspath(
+    os.environ.get("DAYBOOK_TEST_BINARY", os.path.join(ROOT, ".build", "release", "daybook")))
 TOPOLOGIES = os.path.join(ROOT, "cluster", "topologies")
 KEYS = {"nodes": 3, "election_timeout_ms": 500}
 MOST_NODES = 15

@@ -8,11 +8,11 @@ import subprocess
 import sys
 import tempfile
 
-import harness
-from harness import Cluster, Daybook, Suite, is_ready, until
-from wire import JSON_TYPE, Connection, bearer, equal, event, holds
+from support.harness import Cluster, Daybook, Suite, is_ready, until
+from support.ports import allocate
+from support.wire import JSON_TYPE, Connection, bearer, equal, event, holds
 
-PORT = harness.PORTS + 380
+PORT = allocate(10)
 OTHER = PORT + 9
 EVENTS = 500
 # Of one event in a request of its own, the frames to and from the cluster included. It is 8 to 9 on a quiet
@@ -23,7 +23,7 @@ MOST = 15
 def counter(directory):
     """What is loaded in front of the program, and the file in which it counts."""
     library, file = os.path.join(directory, "count.so"), os.path.join(directory, "count")
-    source = os.path.join(os.path.dirname(os.path.abspath(__file__)), "allocations.c")
+    source = os.path.join(os.path.dirname(os.path.abspath(__file__)), "support", "allocations.c")
     # Swift brings it.
     subprocess.run(["clang", "-O2", "-shared", "-fPIC", "-o", library, source], check=True)
     with open(file, "wb") as made:

@@ -10,12 +10,15 @@ import subprocess
 import sys
 import tempfile
 
-import harness
-from files import fill, flip, small_disk
-from harness import BINARY, Cluster, Daybook, Suite, is_ready, until
-from load import Load, account_for
-from segments import daybook, listed, read_log
-from wire import CREATE, ask, bearer, equal, event, holds, post, replay
+from support import harness
+from support.files import fill, flip, small_disk
+from support.harness import BINARY, Cluster, Daybook, Suite, is_ready, until
+from support.load import Load, account_for
+from support.offline import daybook, listed, read_log
+from support.ports import allocate
+from support.wire import CREATE, ask, bearer, equal, event, holds, post, replay
+
+BASE = allocate(20)
 
 
 def backup(cluster, directory, expected=0):
@@ -394,7 +397,7 @@ def lost_cluster(suite, cluster, place, port):
 def main():
     suite = Suite()
     with tempfile.TemporaryDirectory(prefix="daybook-backup-") as place, \
-            Cluster(harness.PORTS + 110, suite=suite) as cluster:
+            Cluster(BASE, suite=suite) as cluster:
         directory = under_load(suite, cluster, place)
         restored(suite, directory, place, cluster.base + 9)
         three_members(suite, cluster, directory, place)

@@ -9,14 +9,25 @@ import select
 import sys
 import time
 
-import frames
-import harness
-from harness import Cluster, Suite, processor_seconds, resident_bytes, socket_count, until
-from wire import (
-    CREATE, JSON_TYPE, Closed, Connection, ask, bearer, equal, event, holds, post, replay,
+from support import frames, harness
+from support.harness import Cluster, Suite, processor_seconds, resident_bytes, socket_count, until
+from support.ports import allocate
+from support.wire import (
+    CREATE,
+    JSON_TYPE,
+    Closed,
+    Connection,
+    ask,
+    bearer,
+    equal,
+    event,
+    holds,
+    post,
+    replay,
     request_bytes,
 )
 
+BASE = allocate(10)
 MEMORY_LIMIT = 256 * 1024 * 1024
 IDLE_CONNECTIONS = 1000
 SILENT_CONNECTIONS = 400
@@ -462,12 +473,12 @@ def node_port(suite, cluster):
 
 def other_cluster(suite, cluster):
     """A whole node of another cluster at this one's door: both logs say why it may not in."""
-    with Cluster(harness.PORTS + 55, topology="one", suite=suite) as other:
+    with Cluster(BASE + 5, topology="one", suite=suite) as other:
         with suite.check("a gateway of another cluster is refused, both logs say why"):
             genesis = os.path.join(other.directory, "genesis")
             address = f"127.0.0.1:{cluster.base + 1}"
             with harness.Daybook(
-                    "gateway", "--listen", f"127.0.0.1:{harness.PORTS + 58}", "--genesis", genesis,
+                    "gateway", "--listen", f"127.0.0.1:{BASE + 8}", "--genesis", genesis,
                     "--nodes", address) as gateway:
                 until(lambda: "of different clusters" in gateway.said(), 5, "the gateway says it")
                 until(lambda: "of different clusters" in cluster.log(1), 5, "the node says it")
@@ -475,7 +486,7 @@ def other_cluster(suite, cluster):
 
 def main():
     suite = Suite()
-    with Cluster(harness.PORTS + 50, suite=suite) as cluster:
+    with Cluster(BASE, suite=suite) as cluster:
         cluster.until_equal()
         pids = {member: cluster.pid(member) for member in (1, 2, 3, "gateway")}
         counts = {member: socket_count(pid) for member, pid in pids.items()}

@@ -14,10 +14,11 @@ import tempfile
 import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
-from harness import PORTS, Daybook, Suite, is_ready, until
-from wire import CREATE, ask, bearer, equal, event, holds, json_lines, post
+from support.harness import Daybook, Suite, is_ready, until
+from support.ports import allocate
+from support.wire import CREATE, ask, bearer, equal, event, holds, json_lines, post
 
-PORT = PORTS + 280
+PORT = allocate(10)
 PROXY_PORT = PORT + 1
 PAGE_PORT = PORT + 2
 PATH = os.environ["PATH"] + ":/usr/sbin:/sbin"

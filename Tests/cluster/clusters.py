@@ -11,10 +11,12 @@ import subprocess
 import sys
 import tempfile
 
-import harness
-from harness import ROOT, Cluster, Daybook, Suite, is_running, until
-from wire import CREATE, ask, equal, event, holds, post, replay
+from support import harness
+from support.harness import ROOT, Cluster, Daybook, Suite, is_running, until
+from support.ports import allocate
+from support.wire import CREATE, ask, equal, event, holds, post, replay
 
+BASE = allocate(30)
 RUN = os.path.join(ROOT, "cluster", "run")
 NODE_KEYS = ["id", "pid", "port", "role", "term", "commit", "data"]
 STATUS_KEYS = ["gateway", "nodes", "token_file", "admin_token_file", "election_timeout_ms"]
@@ -129,7 +131,7 @@ def kill_and_restart(suite, cluster):
 
 
 def side_by_side(suite, cluster):
-    with Cluster(harness.PORTS + 85, topology="one", suite=suite) as second:
+    with Cluster(BASE + 15, topology="one", suite=suite) as second:
         with suite.check("two clusters side by side, each with its own events and tokens"):
             equal(len(second.status()["nodes"]), 1, "the nodes of the second")
             equal(post(second.base, CREATE, event("second", token=second.token)).status, 200,
@@ -150,7 +152,7 @@ def side_by_side(suite, cluster):
 
 
 def port_in_use(suite):
-    base = harness.PORTS + 90
+    base = BASE + 20
     with socket.create_server(("127.0.0.1", base + 2)):
         with suite.check("a port in use is an error that names who has it; nothing is left"):
             done = run("start", "--no-build", "--ports", str(base))
@@ -163,7 +165,7 @@ def port_in_use(suite):
 
 
 def stop_and_wipe(suite):
-    base = harness.PORTS + 80
+    base = BASE + 10
     with Cluster(base, suite=suite) as cluster:
         post(base, CREATE, event("stays", token=cluster.token))
         token = cluster.token
@@ -197,7 +199,7 @@ def stop_and_wipe(suite):
 
 
 def interrupted_start(suite):
-    base = harness.PORTS + 80
+    base = BASE + 10
     with suite.check("a start that is told to end leaves no process"):
         child = subprocess.Popen(
             [RUN, "start", "--no-build", "--ports", str(base)], stdin=subprocess.DEVNULL,
@@ -213,7 +215,7 @@ def interrupted_start(suite):
 def embedded(suite):
     """daybook serve: stops on SIGTERM, keeps its data, refuses a second process and a taken port."""
     directory = tempfile.mkdtemp(prefix="daybook-")
-    port = harness.PORTS + 95
+    port = BASE + 25
     arguments = ["serve", "--data", directory, "--listen", f"127.0.0.1:{port}"]
 
     def ready(server):
@@ -256,7 +258,7 @@ def preloaded(suite):
 
 
 def check_second_process(arguments, directory):
-    other_port = ["serve", "--data", directory, "--listen", f"127.0.0.1:{harness.PORTS + 96}"]
+    other_port = ["serve", "--data", directory, "--listen", f"127.0.0.1:{BASE + 26}"]
     with tempfile.TemporaryDirectory() as empty:
         taken_port = ["serve", "--data", empty, *arguments[3:]]
         for words in (other_port, taken_port):
@@ -267,7 +269,7 @@ def check_second_process(arguments, directory):
 
 def main():
     suite = Suite()
-    with Cluster(harness.PORTS + 70, suite=suite) as cluster:
+    with Cluster(BASE, suite=suite) as cluster:
         start_and_status(suite, cluster)
         kill_and_restart(suite, cluster)
         side_by_side(suite, cluster)

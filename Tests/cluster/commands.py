@@ -12,12 +12,12 @@ import tempfile
 import time
 from pathlib import Path
 
-import harness
-from harness import BINARY, Cluster, Daybook, Suite, is_ready, until
-from segments import daybook
-from wire import ask, bearer, equal, event, holds, json_lines, replay
+from support.harness import BINARY, Cluster, Daybook, Suite, is_ready, until
+from support.offline import daybook
+from support.ports import allocate
+from support.wire import ask, bearer, equal, event, holds, json_lines, replay
 
-BASE = harness.PORTS + 620
+BASE = allocate(10)
 OTHER = BASE + 8
 DEAD = f"http://127.0.0.1:{BASE + 9}"
 EVENTS = 3_000

@@ -10,47 +10,21 @@ import json
 import os
 import re
 import signal
-import subprocess
 import sys
 
-import harness
-from harness import BINARY, Cluster, Suite, is_running, until
-from wire import CREATE, ask, bearer, equal, event, holds, json_lines, post, replay
+from support.harness import Cluster, Suite, is_running, until
+from support.operations import append, daybook, history, revision
+from support.ports import allocate
+from support.wire import CREATE, ask, equal, event, holds, json_lines, post, replay
 
+BASE = allocate(10)
 SEGMENT_BYTES = 128 * 1024
 IDS = 60
 NODES = (1, 2, 3)
 
 
-def daybook(cluster, *arguments, code=0, token="admin-token", timeout=180):
-    """Runs a command to its end; returns its standard output, or what it refused."""
-    done = subprocess.run(
-        [BINARY, *arguments, "--to", f"http://127.0.0.1:{cluster.base}", "--token-file",
-         os.path.join(cluster.directory, token)],
-        stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=timeout, check=False)
-    equal(done.returncode, code, f"the exit code of {arguments}, {done.stdout}{done.stderr}")
-    return done.stdout if code == 0 else done.stderr
-
-
 def compact(cluster, *arguments):
     return json.loads(daybook(cluster, "compact", "--wait", "--json", *arguments))
-
-
-def append(cluster, events):
-    """Posts events in bulk; returns the receipts."""
-    receipts = []
-    for start in range(0, len(events), 500):
-        answer = ask(
-            cluster.base, "POST", "/v1/events", json_lines(events[start:start + 500]),
-            bearer(cluster.token) + [("Content-Type", "application/x-ndjson")], timeout=60)
-        equal(answer.status, 200, "the status of a bulk post")
-        holds(all(line["code"] == 200 for line in answer.lines), f"{answer.lines[:1]}")
-        receipts += [line["data"] for line in answer.lines]
-    return receipts
-
-
-def revision(number, turn):
-    return event(f"id-{number}", notes=[f"turn {turn} of id-{number}", "x" * 300])
 
 
 def fill(cluster, turns):
@@ -81,11 +55,6 @@ def same_digests(cluster, seconds=60):
     except AssertionError:
         names = [sorted(digests(cluster, node)) for node in NODES]
         raise AssertionError(f"the segments differ: {names}") from None
-
-
-def history(cluster, unique_id):
-    return [json.loads(line) for line in
-            daybook(cluster, "history", "--json", unique_id).splitlines()]
 
 
 def files_with(cluster, text):
@@ -308,7 +277,7 @@ def away(suite, cluster):
 def main():
     os.environ["DAYBOOK_SEGMENT_BYTES"] = str(SEGMENT_BYTES)
     suite = Suite()
-    with Cluster(harness.PORTS + 65, suite=suite) as cluster:
+    with Cluster(BASE, suite=suite) as cluster:
         keeping_latest(suite, cluster)
         erasing(suite, cluster)
         forgetting(suite, cluster)

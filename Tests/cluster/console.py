@@ -18,15 +18,14 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-import console_sinks
-import console_states
-import harness
-from console_states import accessible, go_live
-from harness import BINARY, Cluster, Suite, until
 from playwright.sync_api import Browser, Page, expect, sync_playwright
-from wire import ask, bearer, equal, event, holds, json_lines
+from support import console_sinks, console_states, harness
+from support.console_states import accessible, go_live
+from support.harness import BINARY, Cluster, Suite, until
+from support.ports import allocate
+from support.wire import ask, bearer, equal, event, holds, json_lines
 
-PORT = harness.PORTS + 540
+PORT = allocate(20)
 URL = f"http://127.0.0.1:{PORT}/console/"
 PAGES = {
     "events": "Running now",

@@ -16,10 +16,12 @@ import tempfile
 import threading
 import time
 
-import harness
-from harness import Cluster, Daybook, Suite, is_ready, until
-from wire import Connection, ask, bearer, equal, holds, post, request_bytes
+from support import harness
+from support.harness import Cluster, Daybook, Suite, is_ready, until
+from support.ports import allocate
+from support.wire import Connection, ask, bearer, equal, holds, post, request_bytes
 
+BASE = allocate(10)
 # One case in so many meets a kill; which ones, the seed says.
 KILL_EVERY = 10
 ENVELOPE = ["code", "status", "message", "data", "errors", "session", "application", "redirect",
@@ -192,7 +194,7 @@ def is_known(port, token):
 
 
 def in_front_of_three(suite):
-    with Cluster(harness.PORTS, suite=suite) as cluster:
+    with Cluster(BASE, suite=suite) as cluster:
         run_cases(suite, "gateway", cluster.base,
                   make_tokens(cluster.base, cluster.admin_token, cluster.token))
         with suite.check("gateway: who follows the log reads on until the token is revoked"):
@@ -272,7 +274,7 @@ class Killer:
 
 def while_killed(suite):
     """No answer may differ: the gateway finds the next leader long before its deadline."""
-    with Cluster(harness.PORTS, suite=suite) as cluster:
+    with Cluster(BASE, suite=suite) as cluster:
         tokens = make_tokens(cluster.base, cluster.admin_token, cluster.token)
         with Killer(suite, cluster) as killer:
             run_cases(suite, "killed", cluster.base, tokens, killer.strike)
@@ -283,7 +285,7 @@ def while_killed(suite):
 
 def embedded(suite):
     directory = tempfile.mkdtemp(prefix="daybook-")
-    port = harness.PORTS + 8
+    port = BASE + 8
     token_file = os.path.join(directory, "admin-token")
     try:
         with Daybook("serve", "--data", directory, "--listen", f"127.0.0.1:{port}") as serve:

@@ -10,14 +10,14 @@ import sys
 import tempfile
 from pathlib import Path
 
-import harness
-from compaction import daybook
-from harness import BINARY, Cluster, Suite, until
-from load import Load
-from tlog import Log, remove_some
-from wire import CREATE, ask, equal, event, holds, post, replay
+from support.harness import BINARY, Cluster, Suite, until
+from support.load import Load
+from support.operations import daybook
+from support.ports import allocate
+from support.signed_log import Log, remove_some
+from support.wire import CREATE, ask, equal, event, holds, post, replay
 
-PORT = harness.PORTS + 700
+PORT = allocate(10)
 # The polynomial of CRC-32C: bytes that differ by it have the same checksum.
 POLYNOMIAL = 0x105EC76F1.to_bytes(5, "little")
 

@@ -11,10 +11,12 @@ import subprocess
 import sys
 import tempfile
 
-import harness
-from harness import Cluster, Suite, is_running, until
-from wire import CREATE, ask, bearer, equal, event, holds, json_lines, post, replay
+from support import harness
+from support.harness import Cluster, Suite, is_running, until
+from support.ports import allocate
+from support.wire import CREATE, ask, bearer, equal, event, holds, json_lines, post, replay
 
+BASE = allocate(10)
 DISK_BYTES = 64 * 1024 * 1024
 BALLAST_BYTES = 8 * 1024 * 1024
 # Events of one request, of about 15 KB each.
@@ -133,7 +135,7 @@ def until_told(cluster, is_full):
 
 def all_nodes(suite):
     """All three disks are full."""
-    cluster = Cluster(harness.PORTS + 120, suite=suite)
+    cluster = Cluster(BASE, suite=suite)
     with Disks(cluster, (1, 2, 3)) as disks:
         if disks is None:
             suite.note("skipped 1 group: this user may not mount file systems")
@@ -175,7 +177,7 @@ def all_nodes(suite):
 
 def one_node(suite):
     """One of three disks is full: two go on, and it catches up when there is room."""
-    cluster = Cluster(harness.PORTS + 120, suite=suite)
+    cluster = Cluster(BASE, suite=suite)
     with Disks(cluster, (3,)) as disks:
         if disks is None:
             return
@@ -201,7 +203,7 @@ def one_node(suite):
 
 def compacted(suite):
     """A full disk, most of it revisions that nobody needs: a compaction gives the room back."""
-    cluster = Cluster(harness.PORTS + 120, topology="one", suite=suite)
+    cluster = Cluster(BASE, topology="one", suite=suite)
     with Disks(cluster, (1,)) as disks:
         if disks is None:
             return

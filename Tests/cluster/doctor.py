@@ -10,16 +10,17 @@ import sys
 import tempfile
 from pathlib import Path
 
-import harness
-from files import fill, flip, node_arguments, segments, small_disk, stop
-from harness import BINARY, Cluster, Daybook, Suite, is_ready, until
-from segments import daybook, snapshot
-from wire import Closed, ask, bearer, equal, event, holds, json_lines
+from support import harness
+from support.files import fill, flip, node_arguments, segments, small_disk, stop
+from support.harness import BINARY, Cluster, Daybook, Suite, is_ready, until
+from support.offline import daybook, snapshot
+from support.ports import allocate
+from support.wire import Closed, ask, bearer, equal, event, holds, json_lines
 
 sys.path.insert(0, os.path.join(harness.ROOT, "cluster", "drill"))
 from faults import Faults, compile_shim
 
-BASE = harness.PORTS + 600
+BASE = allocate(10)
 
 
 class Place:

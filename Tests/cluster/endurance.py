@@ -19,11 +19,12 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
-import harness
-from harness import Cluster, Suite, until
-from wire import CREATE, Closed, ask, bearer, equal, event, holds, post, replay
+from support import harness
+from support.harness import Cluster, Suite, until
+from support.ports import allocate
+from support.wire import CREATE, Closed, ask, bearer, equal, event, holds, post, replay
 
-PORT = harness.PORTS + 460
+PORT = allocate(10)
 PROXY_PORT = PORT + 9
 # As docs/guides/operating.md advises.
 NGINX = """

@@ -12,12 +12,13 @@ import subprocess
 import sys
 import tempfile
 
-import harness
-from compaction import daybook, history
-from harness import BINARY, Cluster, Suite, until
-from load import Load
-from wire import ask, bearer, equal, event, holds
+from support.harness import BINARY, Cluster, Suite, until
+from support.load import Load
+from support.operations import daybook, history
+from support.ports import allocate
+from support.wire import ask, bearer, equal, event, holds
 
+BASE = allocate(10)
 SEGMENT_BYTES = 7 * 1024 * 1024
 SEGMENTS = 7
 REQUEST_EVENTS = 2000
@@ -80,7 +81,7 @@ def erase_all(cluster: Cluster, suite: Suite, kept: str) -> None:
 def main() -> int:
     os.environ["DAYBOOK_SEGMENT_BYTES"] = str(SEGMENT_BYTES)
     suite = Suite()
-    with Cluster(harness.PORTS + 340, suite=suite) as cluster, tempfile.TemporaryDirectory() as kept:
+    with Cluster(BASE, suite=suite) as cluster, tempfile.TemporaryDirectory() as kept:
         count = fill(cluster)
         suite.note(f"{count} events")
         with Load(cluster.base, cluster.token, "client", clients=1) as load:

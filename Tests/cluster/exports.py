@@ -14,11 +14,11 @@ import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
-import harness
-from harness import BINARY, Cluster, Suite, until
-from wire import ask, bearer, equal, event, holds, json_lines, post, replay
+from support.harness import BINARY, Cluster, Suite, until
+from support.ports import allocate
+from support.wire import ask, bearer, equal, event, holds, json_lines, post, replay
 
-PORT = harness.PORTS + 420
+PORT = allocate(10)
 Row = dict[str, object]
 OFFICE = shutil.which("soffice")
 # What spreadsheets calculate, cut or read otherwise, and what they must leave alone.

@@ -14,13 +14,14 @@ import sys
 import threading
 import time
 
-import harness
-import revisions
-from files import until_same_segments
-from harness import BINARY, FILES, Cluster, Suite, until
-from load import Load, account_for
-from wire import ask, bearer, equal, holds, replay
+from support import revisions
+from support.files import until_same_segments
+from support.harness import BINARY, FILES, Cluster, Suite, until
+from support.load import Load, account_for, longest_gap
+from support.ports import allocate
+from support.wire import ask, bearer, equal, holds, replay
 
+BASE = allocate(10)
 EVENTS = os.path.join(FILES, "events-2k.ndjson")
 LEADER_KILLS = 6
 OTHER_KILLS = 6
@@ -84,7 +85,7 @@ def appended(cluster):
 
 def append_while_killed(suite):
     """daybook append FILE with the leader killed at the same moment."""
-    with Cluster(harness.PORTS + 20, suite=suite) as cluster:
+    with Cluster(BASE, suite=suite) as cluster:
         leader = cluster.leader()
         with suite.check("append of a file, the leader killed meanwhile, ends well"):
             url = f"http://127.0.0.1:{cluster.base}"
@@ -106,7 +107,7 @@ def append_in_portions(suite):
     """daybook append - fed by and by, with three leaders killed on the way."""
     with open(EVENTS, encoding="utf-8") as file:
         lines = file.readlines()
-    with Cluster(harness.PORTS + 20, suite=suite) as cluster:
+    with Cluster(BASE, suite=suite) as cluster:
         process = run_daybook(
             cluster, "append", "-", "--to", f"http://127.0.0.1:{cluster.base}",
             stdin=subprocess.PIPE)
@@ -148,15 +149,6 @@ def check_converges(suite, cluster, down):
 # Kills under load
 
 
-def longest_gap(load, since, until_time):
-    """The longest time without an acknowledgement that began or ended in the interval."""
-    with load.lock:
-        times = sorted(sent.acknowledged_at for sent in load.acknowledged)
-    gaps = [after - before for before, after in zip(times, times[1:])
-            if after >= since and before <= until_time]
-    return max(gaps)
-
-
 def served_since(load, moment):
     """How many events that were sent after the moment are acknowledged."""
     with load.lock:
@@ -189,7 +181,7 @@ def report(suite, gaps, election_timeout):
 
 
 def kills_under_load(suite):
-    with Cluster(harness.PORTS + 20, suite=suite) as cluster:
+    with Cluster(BASE, suite=suite) as cluster:
         timeout = cluster.status()["election_timeout_ms"] / 1000
         gaps = []
         plan = ["leader"] * LEADER_KILLS + [1 + turn % 3 for turn in range(OTHER_KILLS)]

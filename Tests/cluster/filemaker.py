@@ -12,13 +12,14 @@ import sys
 import tempfile
 from datetime import datetime, timedelta
 
-import harness
-from filemaker_calculations import Region
-from filemaker_scripts import File, milliseconds
-from harness import Daybook, Suite, until
-from wire import ask, equal, holds, post
+from support import harness
+from support.filemaker_calculations import Region
+from support.filemaker_scripts import File, milliseconds
+from support.harness import Daybook, Suite, until
+from support.ports import allocate
+from support.wire import ask, equal, holds, post
 
-PORT = harness.PORTS + 8
+PORT = allocate(10)
 URL = f"http://127.0.0.1:{PORT}/api/v1/"
 # Era dates in full-width digits: the worst that a file can make of a date.
 WIDE = str.maketrans("0123456789", "".join(chr(0xFF10 + digit) for digit in range(10)))

@@ -27,16 +27,26 @@ import sys
 import tempfile
 import time
 
-import attacks
-from attacks import MIB
-from good_client import GoodClient, at
-from harness import BINARY, PORTS, ROOT, Cluster, Daybook, Suite, is_ready, until
-from wire import (
-    CREATE, JSON_TYPE, Connection, ask, bearer, equal, event, holds, post, replay,
+from support import attacks
+from support.attacks import MIB
+from support.good_client import GoodClient, at
+from support.harness import BINARY, ROOT, Cluster, Daybook, Suite, is_ready, until
+from support.ports import allocate
+from support.wire import (
+    CREATE,
+    JSON_TYPE,
+    Connection,
+    ask,
+    bearer,
+    equal,
+    event,
+    holds,
+    post,
+    replay,
     request_bytes,
 )
 
-PORT = PORTS + 260
+PORT = allocate(20)
 TLS_PORT = PORT + 1
 LIMITED_PORT = PORT + 2
 PIPE_PORT = PORT + 3

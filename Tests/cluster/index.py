@@ -16,10 +16,12 @@ import tempfile
 import unicodedata
 import urllib.parse
 
-import harness
-from harness import BINARY, Cluster, Daybook, Suite, is_ready, until
-from wire import ask, bearer, equal, event, holds, json_lines, post
+from support import harness
+from support.harness import BINARY, Cluster, Daybook, Suite, is_ready, until
+from support.ports import allocate
+from support.wire import ask, bearer, equal, event, holds, json_lines, post
 
+BASE = allocate(10)
 INDEX = "/api/v1/audit_events_fmp/index"
 SEGMENT_BYTES = 128 * 1024
 GENERATED = 2000
@@ -388,7 +390,7 @@ def as_people_read(suite, index):
 
 
 def in_front_of_three(suite):
-    with Cluster(harness.PORTS, suite=suite) as cluster:
+    with Cluster(BASE, suite=suite) as cluster:
         index = Index(cluster.base, cluster.token, cluster.admin_token, suite.random)
         fill(suite, "gateway", index)
         check(suite, "gateway", index)
@@ -400,7 +402,7 @@ def in_front_of_three(suite):
 
 def embedded(suite):
     directory = tempfile.mkdtemp(prefix="daybook-")
-    port = harness.PORTS + 8
+    port = BASE + 8
     try:
         with Daybook("serve", "--data", directory, "--listen", f"127.0.0.1:{port}") as serve:
             until(lambda: is_ready(port), 10, f"it is ready; it said {serve.said()}")

@@ -13,10 +13,12 @@ import subprocess
 import sys
 import tempfile
 
-import harness
-from harness import BINARY, Daybook, Suite, is_ready, until
-from wire import ask, bearer, equal, event, holds, json_lines, post
+from support import harness
+from support.harness import BINARY, Daybook, Suite, is_ready, until
+from support.ports import allocate
+from support.wire import ask, bearer, equal, event, holds, json_lines, post
 
+BASE = allocate(10)
 INPUTS = os.path.join(harness.FILES, "inputs")
 CHECKED = {"script_name": "Prüfen", "host_name": "fm1", "file_name": "Aufträge.fmp12"}
 IMPORTED = {"script_name": "Import", "host_name": "fm1", "file_name": "Orders.fmp12"}
@@ -228,7 +230,7 @@ def pipes(suite, store):
 def main():
     suite = Suite()
     directory = tempfile.mkdtemp(prefix="daybook-")
-    port = harness.PORTS + 8
+    port = BASE
     data = os.path.join(directory, "data")
     try:
         with Daybook("serve", "--data", data, "--listen", f"127.0.0.1:{port}") as serve:

@@ -11,11 +11,11 @@ import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-import harness
-from harness import Cluster, Daybook, Suite, until
-from wire import Connection, ask, bearer, equal, event, holds, json_lines, post
+from support.harness import Cluster, Daybook, Suite, until
+from support.ports import allocate
+from support.wire import Connection, ask, bearer, equal, event, holds, json_lines, post
 
-PORT = harness.PORTS + 580
+PORT = allocate(10)
 SECOND = PORT + 9
 LOOPS = 3
 

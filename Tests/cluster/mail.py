@@ -2,7 +2,6 @@
 """Mail: welcomes and alerts by way of a local Mandrill that answers well, badly, late or not at all,
 while gateways and leaders are killed."""
 
-import base64
 import json
 import os
 import signal
@@ -13,11 +12,12 @@ import tempfile
 import threading
 import time
 
-from harness import BINARY, PORTS, Cluster, Daybook, Suite, is_ready, read_text, until
-from mandrill import PATH, Mandrill
-from wire import CREATE, ask, bearer, equal, event, holds, json_lines, post
+from support.harness import BINARY, Cluster, Daybook, Suite, is_ready, read_text, until
+from support.mandrill import PATH, Mandrill
+from support.ports import allocate
+from support.wire import CREATE, ask, bearer, equal, event, holds, json_lines, post, sensitive
 
-BASE = PORTS + 200
+BASE = allocate(20)
 FIRST, SECOND, MANDRILL, SECURE = BASE + 10, BASE + 11, BASE + 12, BASE + 13
 KEY = "md-a-secret-key-of-the-test"
 # The takeover's bound: the lease, then a claim, then the attempt.
@@ -99,12 +99,6 @@ class Place:
         parameters = {"token": token, "first_name": "Ada", "last_name": f"L{self.number}"}
         answer = sensitive(port, "users/client_register", parameters, key=email)
         return answer, email, parameters
-
-
-def sensitive(port, route, parameters, key=None):
-    body = base64.b64encode(json.dumps(parameters).encode())
-    return ask(port, "POST", f"/api/v1/{route}", body,
-               [("Content-Type", "text/plain"), ("Idempotency-Key", key)], 30)
 
 
 def succeeded(answer):

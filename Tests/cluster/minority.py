@@ -12,11 +12,12 @@ import sys
 import threading
 import time
 
-import harness
-from harness import Cluster, Suite, until
-from load import Load, account_for
-from wire import CREATE, ask, bearer, equal, event, holds, json_lines, post, replay
+from support.harness import Cluster, Suite, until
+from support.load import Load, account_for
+from support.ports import allocate
+from support.wire import CREATE, ask, bearer, equal, event, holds, json_lines, post, replay
 
+BASE = allocate(10)
 READ = "/api/v1/audit_events_fmp/read"
 # The gateway waits five seconds for a leader; the rest is for a busy machine.
 DEADLINE_SECONDS = 7
@@ -92,7 +93,7 @@ def check_stale(suite, cluster):
 
 
 def two_of_three(suite):
-    with Cluster(harness.PORTS + 40, suite=suite) as cluster:
+    with Cluster(BASE, suite=suite) as cluster:
         with suite.check("an event is kept while all run"):
             equal(post(cluster.base, CREATE, event("kept", token=cluster.token)).status, 200,
                   "the status")
@@ -125,7 +126,7 @@ def two_of_three(suite):
 
 def unknown_outcome(suite):
     """A leader that took the event and cannot commit it: nobody knows what becomes of it."""
-    with Cluster(harness.PORTS + 40, suite=suite) as cluster:
+    with Cluster(BASE, suite=suite) as cluster:
         leader = cluster.leader()
         others = [node for node in (1, 2, 3) if node != leader]
         stopped = [cluster.pid(node) for node in others]
@@ -151,7 +152,7 @@ def stop_before_start(suite):
     """One request with an event's start and, in its next window, the event's end."""
     lines = [event("long job"), *(event(f"filler {number}") for number in range(4095)),
              event("long job", stop_time="2026-11-24 12:00:00"), event("other job")]
-    with Cluster(harness.PORTS + 40, suite=suite) as cluster:
+    with Cluster(BASE, suite=suite) as cluster:
         leader = cluster.leader()
         stopped = [cluster.pid(node) for node in (1, 2, 3) if node != leader]
         for pid in stopped:
@@ -174,7 +175,7 @@ def stop_before_start(suite):
 
 def stopped_leader(suite):
     """A leader that stops for a while, as a hung machine does, and then believes that it leads."""
-    with Cluster(harness.PORTS + 40, suite=suite) as cluster:
+    with Cluster(BASE, suite=suite) as cluster:
         with Load(cluster.base, cluster.token, "stopped") as load:
             for turn in range(3):
                 leader = cluster.leader()

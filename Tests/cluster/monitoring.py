@@ -15,13 +15,14 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import quote
 
-import harness
-from harness import Cluster, Daybook, Suite, until
-from load import Load
-from wire import ask, bearer, equal, holds
+from support import harness
+from support.harness import Cluster, Daybook, Suite, until
+from support.load import Load
+from support.ports import allocate
+from support.wire import ask, bearer, equal, holds
 
 MONITORING = Path(harness.ROOT, "cluster", "monitoring")
-PORT = harness.PORTS + 10
+PORT = allocate(10)
 SECOND, PROMETHEUS = PORT + 4, PORT + 5
 
 

@@ -12,11 +12,11 @@ import sys
 import tempfile
 from http.client import HTTPSConnection
 
-import harness
-from harness import BINARY, Cluster, Daybook, Suite, socket_count, until
-from wire import ask, equal, holds
+from support.harness import BINARY, Cluster, Daybook, Suite, socket_count, until
+from support.ports import allocate
+from support.wire import ask, equal, holds
 
-PORT = harness.PORTS + 720
+PORT = allocate(10)
 OWN = PORT + 8
 
 

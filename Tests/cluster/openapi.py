@@ -14,10 +14,12 @@ import subprocess
 import sys
 import tempfile
 
-import harness
-from harness import Cluster, Suite
-from wire import JSON_TYPE, ask, bearer, equal, event, holds, post
+from support import harness
+from support.harness import Cluster, Suite
+from support.ports import allocate
+from support.wire import JSON_TYPE, ask, bearer, equal, event, holds, post
 
+BASE = allocate(10)
 try:
     import openapi_spec_validator
 except ImportError:
@@ -155,7 +157,7 @@ def main():
     parser.add_argument("--seconds", type=int, default=60, help="of schemathesis, for each surface")
     seconds = parser.parse_args().seconds
     suite = Suite()
-    with Cluster(harness.PORTS + 80, topology="one", suite=suite) as cluster:
+    with Cluster(BASE, topology="one", suite=suite) as cluster:
         document = whole(suite, cluster)
         guarded(suite, cluster, document)
         fill(cluster)

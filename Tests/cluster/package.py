@@ -18,14 +18,15 @@ import subprocess
 import sys
 import tempfile
 
-import harness
-from harness import BINARY, ROOT, Suite, is_ready, until
-from load import Load, account_for
-from machine import Booted, Machine, Service, apart, run_in
-from three_hosts import three_hosts
-from wire import CREATE, ask, equal, event, holds, post, replay
+from support import harness
+from support.harness import BINARY, ROOT, Suite, is_ready, until
+from support.load import Load, account_for
+from support.machine import Booted, Machine, Service, apart, run_in
+from support.ports import allocate
+from support.three_hosts import three_hosts
+from support.wire import CREATE, ask, equal, event, holds, post, replay
 
-PORT = harness.PORTS + 580
+PORT = allocate(20)
 TOOL = os.path.join(ROOT, "tools", "package")
 TOOLS = ("chrpath", "dpkg-shlibdeps", "lintian", "skopeo", "strip", "umoci")
 FRESH = "--fresh" in sys.argv

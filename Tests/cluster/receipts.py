@@ -14,13 +14,13 @@ from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
 from typing import Any
 
-import harness
-from compaction import daybook
-from harness import BINARY, ROOT, Cluster, Daybook, Suite, until
-from tlog import Log
-from wire import CREATE, ask, bearer, equal, event, holds, replay
+from support.harness import BINARY, ROOT, Cluster, Daybook, Suite, until
+from support.operations import daybook
+from support.ports import allocate
+from support.signed_log import Log
+from support.wire import CREATE, ask, bearer, equal, event, holds, replay
 
-PORT = harness.PORTS + 710
+PORT = allocate(10)
 
 
 def posted(cluster: Cluster, name: str, prefer: str, **members: object) -> dict[str, Any]:

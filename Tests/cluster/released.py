@@ -15,12 +15,12 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-import harness
-import promises
-from harness import BINARY, ROOT, Daybook, Suite, until
-from wire import ask, equal, holds
+from support import promises
+from support.harness import BINARY, ROOT, Daybook, Suite, until
+from support.ports import allocate
+from support.wire import ask, equal, holds
 
-PORT = harness.PORTS + 330
+PORT = allocate(10)
 RELEASES = Path(ROOT, "Tests", "Recorded", "released")
 
 

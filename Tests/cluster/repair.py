@@ -7,12 +7,13 @@ import re
 import subprocess
 import sys
 
-import harness
-from files import fill, flip, node_arguments, segments, stop
-from harness import Cluster, Daybook, Suite, until
-from transfer import transfer
-from wire import CREATE, ask, bearer, equal, event, holds, post, replay
+from support.files import fill, flip, node_arguments, segments, stop
+from support.harness import Cluster, Daybook, Suite, until
+from support.operations import transfer
+from support.ports import allocate
+from support.wire import CREATE, ask, bearer, equal, event, holds, post, replay
 
+BASE = allocate(20)
 MEGABYTES = 40
 
 
@@ -223,7 +224,7 @@ def all_copies(suite, cluster, before):
 
 def alone(suite):
     """A cluster of one: nobody can help, so it names the place and changes nothing."""
-    with Cluster(harness.PORTS + 70, topology="one", suite=suite) as cluster:
+    with Cluster(BASE + 10, topology="one", suite=suite) as cluster:
         with suite.check("a node that is alone refuses to start, and says where"):
             for number in range(20):
                 equal(post(cluster.base, CREATE,
@@ -248,7 +249,7 @@ def alone(suite):
 
 def main():
     suite = Suite()
-    with Cluster(harness.PORTS + 60, suite=suite) as cluster:
+    with Cluster(BASE, suite=suite) as cluster:
         with suite.check(f"{MEGABYTES} MiB of events, two segments of them archived"):
             fill(cluster, MEGABYTES)
             for number in range(40):

@@ -11,11 +11,11 @@ from collections import Counter
 from datetime import datetime, timedelta
 from zoneinfo import ZoneInfo
 
-import harness
-from harness import BINARY, Cluster, Suite
-from wire import ask, bearer, equal, event, holds, json_lines
+from support.harness import BINARY, Cluster, Suite
+from support.ports import allocate
+from support.wire import ask, bearer, equal, event, holds, json_lines
 
-PORT = harness.PORTS + 500
+PORT = allocate(10)
 COUNTS = "/api/v1/audit_events_fmp/counts"
 HEADERS = [("Content-Type", "application/json")]
 

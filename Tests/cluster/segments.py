@@ -6,48 +6,23 @@ import json
 import os
 import re
 import signal
-import subprocess
 import sys
 import tempfile
 
-import harness
-from files import fill, flip, stop
-from harness import BINARY, ROOT, Cluster, Suite, is_running, until
-from load import Load
-from wire import CREATE, ask, bearer, equal, event, holds, json_lines, post
+from support.files import fill, flip, stop
+from support.harness import ROOT, Cluster, Suite, is_running, until
+from support.load import Load
+from support.offline import daybook, listed, read_log, snapshot
+from support.ports import allocate
+from support.wire import CREATE, ask, bearer, equal, event, holds, json_lines, post
 
 sys.path.insert(0, os.path.join(ROOT, "tools"))
 import read_segments  # pylint: disable=wrong-import-position
 
+BASE = allocate(10)
 KEYS = ["file", "region", "generation", "first_sequence", "last_sequence", "bytes", "live_bytes",
         "superseded_bytes", "erased_bytes", "sha256"]
 REVISED = 40
-
-
-def daybook(*arguments, expected=0, environment=None):
-    """Runs a command to its end; returns standard output and standard error."""
-    done = subprocess.run([BINARY, *arguments], stdin=subprocess.DEVNULL, capture_output=True,
-                          text=True, timeout=120, check=False,
-                          env={**os.environ, **(environment or {})})
-    equal(done.returncode, expected, f"the exit code of {arguments}: {done.stdout}{done.stderr}")
-    return done.stdout, done.stderr
-
-
-def listed(directory, expected=0):
-    return json.loads(daybook("segment", "list", "--data", directory, "--json",
-                              expected=expected)[0])
-
-
-def read_log(directory):
-    """The events by the independent reader, and what it holds against the files."""
-    log = read_segments.Log(directory)
-    return list(log.rows()), log.problems
-
-
-def snapshot(directory):
-    """Names, sizes and times of all files."""
-    return sorted((entry.name, entry.stat().st_size, entry.stat().st_mtime_ns)
-                  for entry in os.scandir(directory))
 
 
 def revise(cluster, count):
@@ -251,7 +226,7 @@ def main():
               "lanes and bytes")
     with suite.check("directories without a log, and with garbage, are called so"):
         not_a_directory()
-    with Cluster(harness.PORTS + 100, suite=suite) as cluster:
+    with Cluster(BASE, suite=suite) as cluster:
         with suite.check("20 MiB of events and revisions, one segment in every archive"):
             post(cluster.base, CREATE, event("small", token=cluster.token))
             fill(cluster, 20)

@@ -9,11 +9,11 @@ import subprocess
 import sys
 from datetime import UTC, datetime, timedelta
 
-import harness
-from harness import BINARY, Cluster, Daybook, Suite, is_ready, until
-from wire import CREATE, ask, bearer, equal, event, holds, post
+from support.harness import BINARY, Cluster, Daybook, Suite, is_ready, until
+from support.ports import allocate
+from support.wire import CREATE, ask, bearer, equal, event, holds, post
 
-PORT = harness.PORTS + 360
+PORT = allocate(10)
 OTHER = PORT + 9
 NODES = (1, 2, 3)
 

@@ -14,10 +14,11 @@ import sys
 import tarfile
 import tempfile
 
-from harness import BINARY, PORTS, Daybook, Suite, read_text, until
-from wire import CREATE, equal, event, holds
+from support.harness import BINARY, Daybook, Suite, read_text, until
+from support.ports import allocate
+from support.wire import CREATE, equal, event, holds
 
-PORT = PORTS + 10
+PORT = allocate(10)
 HOSTS = ["127.0.0.1", "127.0.0.2", "127.0.0.3"]
 ARCHIVED = [
     *("ca.pem", "founding", "gateway.conf", "gateway.key", "gateway.pem", "genesis"),

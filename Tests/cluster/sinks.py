@@ -20,13 +20,13 @@ import tempfile
 import time
 from pathlib import Path
 
-import harness
-import receivers
-from harness import BINARY, Cluster, Daybook, Suite, resident_bytes, until
-from receivers import Receiver, Syslog, first_ones, wait_for
-from wire import ask, bearer, equal, event, holds, json_lines
+from support import receivers
+from support.harness import BINARY, Cluster, Daybook, Suite, resident_bytes, until
+from support.ports import allocate
+from support.receivers import Receiver, Syslog, first_ones, wait_for
+from support.wire import ask, bearer, equal, event, holds, json_lines
 
-PORT = harness.PORTS + 480
+PORT = allocate(20)
 FIRST, SECOND, HOOK, SPLUNK, OTLP, SYSLOG, HASTY = range(PORT + 9, PORT + 16)
 ADDRESSES = {
     "hook": ("webhook", f"https://127.0.0.1:{HOOK}/hook"),

@@ -14,13 +14,13 @@ from email.message import EmailMessage
 from email.policy import default
 from pathlib import Path
 
-import harness
 from aiosmtpd.controller import Controller
 from aiosmtpd.smtp import SMTP, AuthResult, Envelope, LoginPassword, Session
-from harness import BINARY, Cluster, Daybook, Suite, until
-from wire import CREATE, ask, equal, event, holds, post
+from support.harness import BINARY, Cluster, Daybook, Suite, until
+from support.ports import allocate
+from support.wire import CREATE, ask, equal, event, holds, post
 
-PORT = harness.PORTS + 520
+PORT = allocate(20)
 GATEWAY, RELAY, SECURE = PORT + 9, PORT + 10, PORT + 11
 RULES = 'from = Prüfung <audit@example.com>\nalert = notes contains "error" -> devs@example.com, gone@example.com\n'
 

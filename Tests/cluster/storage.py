@@ -10,18 +10,19 @@ import subprocess
 import sys
 import tempfile
 
-import harness
-from files import segments
-from harness import BINARY, Cluster, Daybook, Suite, is_running, until
-from load import Load, account_for
-from wire import CREATE, equal, event, holds, post, replay
+from support.files import segments
+from support.harness import BINARY, Cluster, Daybook, Suite, is_running, until
+from support.load import Load, account_for
+from support.ports import allocate
+from support.wire import CREATE, equal, event, holds, post, replay
 
+BASE = allocate(10)
 POWER_CUTS = 5
 
 
 def power_cuts(suite):
     """All processes killed at once under load, again and again."""
-    with Cluster(harness.PORTS + 60, suite=suite) as cluster:
+    with Cluster(BASE, suite=suite) as cluster:
         acknowledged = []
         for turn in range(POWER_CUTS):
             with suite.check(f"power cut {turn + 1}: all nodes killed under load, all is there"):
@@ -63,7 +64,7 @@ def cut_torn_tail(cluster):
 
 def one_directory(suite):
     """A data directory is one process's own, and a foreign or empty one nobody's."""
-    with Cluster(harness.PORTS + 60, suite=suite) as cluster:
+    with Cluster(BASE, suite=suite) as cluster:
         with suite.check("a second process on a data directory is refused"):
             with Daybook("node", "--data", cluster.data(1), "--listen",
                          f"127.0.0.1:{cluster.base + 7}") as second:

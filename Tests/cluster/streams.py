@@ -6,11 +6,11 @@ import os
 import subprocess
 import sys
 
-import harness
-from harness import BINARY, Cluster, Daybook, Suite, until
-from wire import Connection, ask, bearer, equal, event, holds, json_lines, request_bytes
+from support.harness import BINARY, Cluster, Daybook, Suite, until
+from support.ports import allocate
+from support.wire import Connection, ask, bearer, equal, event, holds, json_lines, request_bytes
 
-PORT = harness.PORTS + 400
+PORT = allocate(10)
 OTHER = PORT + 9
 SSE = ("Accept", "text/event-stream")
 

@@ -9,11 +9,11 @@ import signal
 import sys
 import threading
 
-import harness
-from harness import Cluster, Daybook, Suite, until
-from wire import Answer, ask, bearer, equal, event, holds, json_lines
+from support.harness import Cluster, Daybook, Suite, until
+from support.ports import allocate
+from support.wire import Answer, ask, bearer, equal, event, holds, json_lines
 
-PORT = harness.PORTS + 440
+PORT = allocate(10)
 OTHER = PORT + 9
 
 

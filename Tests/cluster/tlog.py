@@ -18,76 +18,17 @@ import tempfile
 from collections.abc import Callable
 from pathlib import Path
 
-import harness
-from compaction import append, daybook, revision
-from harness import BINARY, ROOT, Cluster, Daybook, Suite, until
-from wire import ask, bearer, equal, event, holds, json_lines, replay
+from support import harness
+from support.harness import BINARY, ROOT, Cluster, Daybook, Suite, until
+from support.operations import daybook
+from support.ports import allocate
+from support.signed_log import Log, remove_some
+from support.wire import ask, bearer, equal, event, holds, json_lines, replay
 
+BASE = allocate(30)
 SEGMENT_BYTES = 128 * 1024
 # Bytes in front of the first entry of a segment, and of an entry's first record.
 SEGMENT_HEADER, ENTRY_HEADER = 64, 56
-GO = {"GOPATH": "/usr/share/gocode", "GO111MODULE": "off", "GOFLAGS": "", "CGO_ENABLED": "0"}
-
-
-class Log:
-    """The published log of a cluster, and the leaf hashes that its receipts named."""
-
-    def __init__(self, cluster: Cluster, folder: Path) -> None:
-        self.cluster = cluster
-        self.folder = folder
-        self.leaves: dict[int, str] = {}
-
-    def get(self, path: str, status: int = 200) -> str:
-        answer = ask(self.cluster.base, "GET", f"/tlog/{path}", headers=bearer(self.cluster.token))
-        equal(answer.status, status, f"the status of {path} ({answer.body[:200]!r})")
-        return str(answer.body.decode())
-
-    @property
-    def key(self) -> str:
-        return self.get("vkey").strip()
-
-    def size(self) -> int:
-        answer = ask(self.cluster.base, "GET", "/tlog/checkpoint", headers=bearer(self.cluster.token))
-        return int(answer.body.split(b"\n")[1]) if answer.status == 200 else 0
-
-    def post(self, turns: range) -> None:
-        events = [revision(number, turn) for turn in turns for number in range(60)]
-        for receipt in append(self.cluster, events):
-            # Nothing is told of one that was erased.
-            if "sequence" in receipt:
-                self.leaves[receipt["sequence"]] = receipt["leaf_hash"]
-
-    def until_signed(self) -> None:
-        """Waits until a checkpoint has every event that was posted."""
-        until(lambda: self.size() > max(self.leaves), 30, "a checkpoint has all events")
-
-    def verify(self, old: Path | None = None) -> int:
-        """Every leaf and an earlier checkpoint by the packages of others; the size of the log."""
-        program = self.folder / "verify"
-        if not program.exists():
-            source = os.path.join(ROOT, "Tests", "cluster", "tlog", "verify.go")
-            subprocess.run(
-                ["go", "build", "-o", str(program), source],
-                env={**os.environ, **GO, "GOCACHE": str(self.folder / "cache")},
-                check=True,
-                timeout=300,
-            )
-        done = subprocess.run(
-            [
-                str(program),
-                f"http://127.0.0.1:{self.cluster.base}",
-                self.key,
-                self.cluster.token,
-                *([str(old)] if old else []),
-            ],
-            input="".join(f"{sequence} {leaf}\n" for sequence, leaf in self.leaves.items()),
-            capture_output=True,
-            text=True,
-            timeout=120,
-            check=False,
-        )
-        equal(done.returncode, 0, f"the exit code of the verifier ({done.stdout}{done.stderr})")
-        return int(done.stdout.split()[-1])
 
 
 def check_with_go(suite: Suite, cluster: Cluster, log: Log) -> None:
@@ -112,11 +53,6 @@ def check_with_go(suite: Suite, cluster: Cluster, log: Log) -> None:
         log.post(range(7, 8))
         log.until_signed()
         log.verify(old)
-
-
-def remove_some(cluster: Cluster) -> None:
-    daybook(cluster, "erase", "id-7", "--reason", "request 12", "--wait")
-    daybook(cluster, "compact", "--wait")
 
 
 def check_proofs(suite: Suite, cluster: Cluster, log: Log) -> None:
@@ -217,7 +153,7 @@ def check_witness(suite: Suite, cluster: Cluster, log: Log) -> None:
     if not programs.exists():
         print("skipped: no witness here")
         return
-    port = harness.PORTS + 555
+    port = BASE + 15
     config = str(log.folder / "witness.json")
 
     def run(*words: str) -> str:
@@ -382,7 +318,7 @@ def check_changes(suite: Suite, cluster: Cluster, log: Log) -> None:
 
 
 def check_serve(suite: Suite, folder: Path) -> None:
-    port = harness.PORTS + 560
+    port = BASE + 20
     arguments = ["serve", "--data", str(folder / "serve"), "--listen", f"127.0.0.1:{port}"]
     with (
         suite.check("one node signs alone, and tells everybody with --tlog-public"),
@@ -402,7 +338,7 @@ def main() -> int:
     suite = Suite()
     with tempfile.TemporaryDirectory(prefix="daybook-tlog-") as name:
         folder = Path(name)
-        with Cluster(harness.PORTS + 540, suite=suite) as cluster:
+        with Cluster(BASE, suite=suite) as cluster:
             log = Log(cluster, folder)
             if shutil.which("go"):
                 check_with_go(suite, cluster, log)

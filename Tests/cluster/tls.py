@@ -16,10 +16,11 @@ import tempfile
 import time
 import warnings
 
-from harness import BINARY, PORTS, Daybook, Suite, until
-from wire import CREATE, equal, event, holds
+from support.harness import BINARY, Daybook, Suite, until
+from support.ports import allocate
+from support.wire import CREATE, equal, event, holds
 
-BASE = PORTS + 240
+BASE = allocate(20)
 NODES = (1, 2, 3)
 
 

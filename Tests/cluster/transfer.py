@@ -6,26 +6,19 @@ An election begins after an election timeout at the earliest; handing over takes
 
 import os
 import signal
-import subprocess
 import sys
 import time
 
-import harness
-from failover import longest_gap
-from harness import BINARY, Cluster, Suite, until
-from load import Load, account_for
-from wire import equal, holds, replay
+from support import harness
+from support.harness import Cluster, Suite, until
+from support.load import Load, account_for, longest_gap
+from support.operations import transfer
+from support.ports import allocate
+from support.wire import equal, holds, replay
 
+BASE = allocate(10)
 TURNS = 6
 STOPS = 4
-
-
-def transfer(cluster, node, token="admin-token", base=None):
-    """Runs daybook transfer to its end."""
-    return subprocess.run(
-        [BINARY, "transfer", str(node), "--to", f"http://127.0.0.1:{base or cluster.base}",
-         "--token-file", os.path.join(cluster.directory, token)],
-        stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60, check=False)
 
 
 def term(cluster):
@@ -94,7 +87,7 @@ def clean_stops(suite, cluster, load):
 
 def main():
     suite = Suite()
-    with Cluster(harness.PORTS + 30, suite=suite) as cluster:
+    with Cluster(BASE, suite=suite) as cluster:
         with Load(cluster.base, cluster.token, "transfer") as load:
             hand_around(suite, cluster, load)
             clean_stops(suite, cluster, load)

@@ -12,14 +12,14 @@ import subprocess
 import sys
 import tempfile
 
-import harness
-from harness import BINARY, Daybook, Suite, until
-from load import Load, account_for
-from members import Nodes
-from releases import previous
-from wire import ask, bearer, equal, holds, replay
+from support.harness import BINARY, Daybook, Suite, until
+from support.load import Load, account_for
+from support.nodes import Nodes
+from support.ports import allocate
+from support.releases import previous
+from support.wire import ask, bearer, equal, holds, replay
 
-BASE = harness.PORTS + 280
+BASE = allocate(40)
 NODES = (1, 2, 3)
 OLD, NEW = "old", "new"
 

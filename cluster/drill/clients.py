@@ -7,7 +7,7 @@ import time
 import urllib.parse
 
 from history import Acknowledged, History, Read
-from wire import CREATE, JSON_TYPE, Closed, Connection, bearer, event, json_lines
+from support.wire import CREATE, JSON_TYPE, Closed, Connection, bearer, event, json_lines
 
 NDJSON = [("Content-Type", "application/x-ndjson")]
 # The gateway answers within five seconds; the rest is for a busy machine.

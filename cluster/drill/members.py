@@ -11,7 +11,8 @@ import network
 from faults import Faults
 
 ROOT = os.path.realpath(os.path.join(os.path.dirname(os.path.realpath(__file__)), "..", ".."))
-BINARY = os.path.join(ROOT, ".build", "release", "daybook")
+BINARY = os.path.abspath(
+    os.environ.get("DAYBOOK_TEST_BINARY", os.path.join(ROOT, ".build", "release", "daybook")))
 PORT = 7700
 GATEWAYS = (PORT, PORT + 1)
 GATEWAY = network.GATEWAY

@@ -8,11 +8,11 @@ import time
 
 import history
 from clients import Clients
-from files import until_same_segments
-from harness import until
+from support.files import until_same_segments
+from support.harness import until
 from members import ELECTION_TIMEOUT_SECONDS, GATEWAY, GATEWAYS, PORT, Members, Watcher, text_of
 from network import Network
-from wire import ask, bearer, replay
+from support.wire import ask, bearer, replay
 
 # What a busy machine may add to a bound of time.
 SLACK_SECONDS = 1.0

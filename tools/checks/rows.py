@@ -13,30 +13,7 @@ from checks.log import ROOT, Failed, Log
 from checks.schedule import Lane, Row
 
 # Scripts of Tests/cluster; Tests/cluster/README.md says what each is for.
-CLUSTER_CHECKS = [
-    "released",
-    "clusters",
-    "setup",
-    "bad_input",
-    "storage",
-    "transfer",
-    "segments",
-    "doctor",
-    "commands",
-    "failover",
-    "compaction",
-    "erasing",
-    "index",
-    "inputs",
-    "settings",
-    "tls",
-    "filemaker",
-    "exports",
-    "reports",
-    "loops",
-    "allocations",
-    "contract",
-]
+OWN_ROWS = set("clients sinks console tlog package monitoring smtp openapi hostile endurance upgrade".split())
 # Those that mostly wait for timers.
 WAITING_CHECKS = [
     "mail",
@@ -51,7 +28,10 @@ WAITING_CHECKS = [
     "differing",
     "receipts",
 ]
-CLOSING_LINE = re.compile(r"^(\d+) passed, (\d+) failed$", re.MULTILINE)
+CLUSTER_CHECKS = sorted(
+    {path.stem for path in ROOT.glob("Tests/cluster/*.py")} - OWN_ROWS - set(WAITING_CHECKS)
+)
+CLOSING_LINE = re.compile(r"^(\d+) passed, (\d+) failed(?:, \d+ skipped)?$", re.MULTILINE)
 TEST_SUMMARY = re.compile(r"Test run with (\d+) tests? .*?(passed|failed) after")
 FAILED_TEST = re.compile(r"^✘ Test (?!case |run ).* failed after [\d.]+ seconds", re.MULTILINE)
 SEED_COUNTS = re.compile(
@@ -195,7 +175,7 @@ def test_build(log: Log) -> int:
 
 def previous(log: Log) -> int:
     """Builds the previous release, for the check of upgrades."""
-    log.run("python3", "Tests/cluster/releases.py")
+    log.run("python3", "-m", "support.releases", environment={"PYTHONPATH": "Tests/cluster"})
     return 1
 
 

@@ -6,12 +6,13 @@ import tempfile
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-import receivers
-from compaction import daybook
-from console_states import accessible
-from harness import Daybook, Suite, is_ready, until
 from playwright.sync_api import Page, expect
-from wire import event, holds
+
+from support import receivers
+from support.console_states import accessible
+from support.harness import Daybook, Suite, is_ready, until
+from support.operations import daybook
+from support.wire import event, holds
 
 if TYPE_CHECKING:
     from console import Console

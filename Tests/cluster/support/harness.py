@@ -15,18 +15,20 @@ import tempfile
 import time
 import traceback
 
-from wire import Closed, ask, bearer, equal
+from support.wire import Closed, ask, bearer, equal
 
-HERE = os.path.dirname(os.path.realpath(__file__))
+HERE = os.path.dirname(os.path.dirname(os.path.realpath(__file__)))
 ROOT = os.path.dirname(os.path.dirname(HERE))
-BINARY = os.environ.get(
-    "DAYBOOK_TEST_BINARY", os.path.join(ROOT, ".build", "release", "daybook"))
+BINARY = os.path.abspath(os.environ.get(
+    "DAYBOOK_TEST_BINARY", os.path.join(ROOT, ".build", "release", "daybook")))
 FILES = os.path.join(HERE, "data")
-# The lowest port; each script takes a range of its own above it.
-PORTS = int(os.environ.get("DAYBOOK_TEST_PORTS", "7600"))
 
 
 # The report
+
+
+class Skip(Exception):
+    """Raised inside a check that cannot run here; its text is the reason."""
 
 
 class Suite:
@@ -35,6 +37,7 @@ class Suite:
     def __init__(self, seed=None):
         self.passed = 0
         self.failures = []
+        self.skips = []
         self.seed = seed if seed is not None else int(os.environ.get("DAYBOOK_TEST_SEED", "1"))
         self.random = random.Random(self.seed)
         for number in (signal.SIGTERM, signal.SIGHUP):
@@ -46,6 +49,8 @@ class Suite:
         start = time.monotonic()
         try:
             yield
+        except Skip as reason:
+            self.skip(name, str(reason))
         except Exception as error:  # pylint: disable=broad-except
             reason = str(error) if isinstance(error, AssertionError) else traceback.format_exc()
             self.failures.append((name, reason))
@@ -54,6 +59,12 @@ class Suite:
         else:
             self.passed += 1
             self.line("ok", name, start)
+
+    def skip(self, name: str, reason: str) -> None:
+        """Counts a check that cannot run here."""
+        self.skips.append((name, reason))
+        self.line("skipped", name, time.monotonic())
+        self.note(reason)
 
     @staticmethod
     def line(verdict, name, start):
@@ -66,9 +77,19 @@ class Suite:
     def finish(self):
         """Prints the closing line and returns the exit code."""
         for name, reason in self.failures:
-            print(f"failed: {name}: {reason}")
-        print(f"{self.passed} passed, {len(self.failures)} failed")
-        return 1 if self.failures or not self.passed else 0
+            print(f"failed: {name} -- {summary(reason)}")
+        for name, reason in self.skips:
+            print(f"skipped: {name} -- {summary(reason)}")
+        print(f"{self.passed} passed, {len(self.failures)} failed, {len(self.skips)} skipped")
+        return 1 if self.failures or not (self.passed or self.skips) else 0
+
+
+def summary(reason: str) -> str:
+    """One line of a reason: the error of a traceback, else the first line."""
+    lines = [line for line in reason.splitlines() if line.strip()] or ["no reason given"]
+    if lines[0].startswith("Traceback"):
+        lines = [line for line in lines[1:] if not line.startswith(" ")] or lines
+    return lines[0][:300]
 
 
 def until(condition, seconds, what, pause=0.02):

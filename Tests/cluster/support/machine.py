@@ -14,8 +14,8 @@ import subprocess
 import sys
 from collections.abc import Iterator
 
-from harness import ROOT, read_text, until
-from wire import equal
+from support.harness import ROOT, read_text, until
+from support.wire import equal
 
 PLACE = os.path.join(ROOT, ".build", "machine")
 ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/root", "LC_ALL": "C.UTF-8"}

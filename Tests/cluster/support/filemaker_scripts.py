@@ -14,9 +14,9 @@ from pathlib import Path
 from typing import Any, cast
 from urllib.parse import urlsplit
 
-import harness
-from filemaker_calculations import Region, Scope, Value, evaluate
-from wire import ask, equal, holds
+from support import harness
+from support.filemaker_calculations import Region, Scope, Value, evaluate
+from support.wire import ask, equal, holds
 
 GUIDE = Path(harness.ROOT) / "docs" / "guides" / "filemaker.md"
 # Of the documented options those that the guide uses.

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Records what a release says and writes, for the tests of the releases after it.
 
-    DAYBOOK_TEST_BINARY=.build/release/daybook python3 Tests/cluster/record.py Tests/Recorded/NAME
+    PYTHONPATH=Tests/cluster python3 -m support.record Tests/Recorded/NAME
 
 It runs three nodes, a gateway and a proxy in front of each node, until frames of every kind have
 passed. `frames` gets some of each, one a line: kind and payload. `node` gets the files of one node:
@@ -18,15 +18,14 @@ import sys
 import tempfile
 import threading
 
-import frames
-import harness
-import mail
-from harness import until
-from mandrill import Mandrill
-from members import Nodes
-from wire import Connection, ask, bearer, equal, event, json_lines, post
+from support import frames
+from support.harness import until
+from support.mandrill import Mandrill
+from support.nodes import Nodes
+from support.ports import allocate
+from support.wire import Connection, ask, bearer, equal, event, json_lines, post, sensitive
 
-BASE = harness.PORTS + 240
+BASE = allocate(40)
 KINDS = {1, 2, 3, 16, 17, 18, 19, 20, 21, 24, 25, 26, 27, *range(32, 38), *range(48, 55)}
 SESSION_USES = 36
 OF_EACH_KIND = 3
@@ -170,10 +169,10 @@ def send_mail(nodes, directory, tape):
         answer = post(nodes.base, "/api/v1/users/create", {
             "token": nodes.admin_token, "email": email, "password": password})
         equal(answer.status, 200, answer.body)
-        token = mail.sensitive(nodes.base, "sessions/create", {
+        token = sensitive(nodes.base, "sessions/create", {
             "email": email, "password": password, "application": "planoorder",
         }).json["session"]["token"]
-        mail.sensitive(nodes.base, "users/client_register", {
+        sensitive(nodes.base, "users/client_register", {
             "token": token, "first_name": "Ada", "last_name": "L"})
         until(mandrill.taken, 20, "mail is handed over")
         # A use is told a minute after the one before.

@@ -3,7 +3,6 @@
 import os
 import struct
 
-
 HELLO, WELCOME, REFUSAL, SUBMIT = 1, 2, 3, 32
 GATEWAY, NODE = 2, 1
 MAGIC = 0x314B4244

@@ -5,8 +5,8 @@ import json
 import threading
 import time
 
-from harness import until
-from wire import CREATE, JSON_TYPE, Closed, Connection, equal, event, holds
+from support.harness import until
+from support.wire import CREATE, JSON_TYPE, Closed, Connection, equal, event, holds
 
 Sent = collections.namedtuple("Sent", "unique_id sequence sent_at acknowledged_at")
 
@@ -116,3 +116,12 @@ def account_for(acknowledged, rows):
             place += 1
         holds(sent.sequence > highest,
               f"{sent.unique_id} was sent after sequence {highest} was acknowledged")
+
+
+def longest_gap(load, since, until_time):
+    """The longest time without an acknowledgement that began or ended in the interval."""
+    with load.lock:
+        times = sorted(sent.acknowledged_at for sent in load.acknowledged)
+    gaps = [after - before for before, after in zip(times, times[1:])
+            if after >= since and before <= until_time]
+    return max(gaps)

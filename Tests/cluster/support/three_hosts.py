@@ -16,10 +16,10 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
-from harness import ROOT, Suite, until
-from load import Load, account_for
-from machine import Booted, finished, own_network, run_in
-from wire import CREATE, JSON_TYPE, Closed, Connection, bearer, equal, event, holds
+from support.harness import ROOT, Suite, until
+from support.load import Load, account_for
+from support.machine import Booted, finished, own_network, run_in
+from support.wire import CREATE, JSON_TYPE, Closed, Connection, bearer, equal, event, holds
 
 HOSTS = DB1, DB2, DB3 = ("db1.example.com", "db2.example.com", "db3.example.com")
 DESK = "audit.example.com"

@@ -7,9 +7,10 @@ from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING
 
 from axe_playwright_python.sync_playwright import Axe
-from harness import Suite
 from playwright.sync_api import Page, Route, expect
-from wire import equal, event
+
+from support.harness import Suite
+from support.wire import equal, event
 
 if TYPE_CHECKING:
     from console import Console

@@ -5,9 +5,9 @@ import json
 import os
 import time
 
-import attacks
-from harness import until
-from wire import CREATE, JSON_TYPE, Closed, Connection, ask, bearer, equal, event
+from support import attacks
+from support.harness import until
+from support.wire import CREATE, JSON_TYPE, Closed, Connection, ask, bearer, equal, event
 
 
 class Host:

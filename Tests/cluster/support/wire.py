@@ -1,5 +1,6 @@
 """HTTP/1.1 by hand: a client whose bytes are chosen one by one."""
 
+import base64
 import contextlib
 import json
 import socket
@@ -182,3 +183,9 @@ def replay(port, token, query="", timeout=60):
 
 def json_lines(values):
     return b"".join(json.dumps(value).encode() + b"\n" for value in values)
+
+
+def sensitive(port, route, parameters, key=None):
+    body = base64.b64encode(json.dumps(parameters).encode())
+    return ask(port, "POST", f"/api/v1/{route}", body,
+               [("Content-Type", "text/plain"), ("Idempotency-Key", key)], 30)

@@ -4,7 +4,7 @@ import os
 import shutil
 import subprocess
 
-from harness import ROOT
+from support.harness import ROOT
 
 # The last commit of the release whose protocol version is one less (docs/reference/versions.md).
 PREVIOUS = "db317537952fb317d377af7772318e388d276e3d"

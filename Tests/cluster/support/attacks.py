@@ -11,7 +11,7 @@ import select
 import socket
 import time
 
-from wire import CREATE, JSON_TYPE, bearer, event, request_bytes
+from support.wire import CREATE, JSON_TYPE, bearer, event, request_bytes
 
 MIB = 1024 * 1024
 IDLE = 10_000

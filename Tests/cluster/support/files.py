@@ -8,8 +8,8 @@ import subprocess
 import tempfile
 from pathlib import Path
 
-from harness import is_running, until
-from wire import ask, bearer, event, holds, json_lines
+from support.harness import is_running, until
+from support.wire import ask, bearer, event, holds, json_lines
 
 DISK_BYTES = 40 * 1024 * 1024
 

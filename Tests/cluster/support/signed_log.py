@@ -1,0 +1,79 @@
+"""A cluster's signed tree, as a client sees it."""
+
+from __future__ import annotations
+
+import os
+import subprocess
+from pathlib import Path
+
+from support.harness import ROOT, Cluster, until
+from support.operations import append, daybook, revision
+from support.wire import ask, bearer, equal
+
+GO = {"GOPATH": "/usr/share/gocode", "GO111MODULE": "off", "GOFLAGS": "", "CGO_ENABLED": "0"}
+
+
+class Log:
+    """The published log of a cluster, and the leaf hashes that its receipts named."""
+
+    def __init__(self, cluster: Cluster, folder: Path) -> None:
+        self.cluster = cluster
+        self.folder = folder
+        self.leaves: dict[int, str] = {}
+
+    def get(self, path: str, status: int = 200) -> str:
+        answer = ask(self.cluster.base, "GET", f"/tlog/{path}", headers=bearer(self.cluster.token))
+        equal(answer.status, status, f"the status of {path} ({answer.body[:200]!r})")
+        return str(answer.body.decode())
+
+    @property
+    def key(self) -> str:
+        return self.get("vkey").strip()
+
+    def size(self) -> int:
+        answer = ask(self.cluster.base, "GET", "/tlog/checkpoint", headers=bearer(self.cluster.token))
+        return int(answer.body.split(b"\n")[1]) if answer.status == 200 else 0
+
+    def post(self, turns: range) -> None:
+        events = [revision(number, turn) for turn in turns for number in range(60)]
+        for receipt in append(self.cluster, events):
+            # Nothing is told of one that was erased.
+            if "sequence" in receipt:
+                self.leaves[receipt["sequence"]] = receipt["leaf_hash"]
+
+    def until_signed(self) -> None:
+        """Waits until a checkpoint has every event that was posted."""
+        until(lambda: self.size() > max(self.leaves), 30, "a checkpoint has all events")
+
+    def verify(self, old: Path | None = None) -> int:
+        """Every leaf and an earlier checkpoint by the packages of others; the size of the log."""
+        program = self.folder / "verify"
+        if not program.exists():
+            source = os.path.join(ROOT, "Tests", "cluster", "support", "verify.go")
+            subprocess.run(
+                ["go", "build", "-o", str(program), source],
+                env={**os.environ, **GO, "GOCACHE": str(self.folder / "cache")},
+                check=True,
+                timeout=300,
+            )
+        done = subprocess.run(
+            [
+                str(program),
+                f"http://127.0.0.1:{self.cluster.base}",
+                self.key,
+                self.cluster.token,
+                *([str(old)] if old else []),
+            ],
+            input="".join(f"{sequence} {leaf}\n" for sequence, leaf in self.leaves.items()),
+            capture_output=True,
+            text=True,
+            timeout=120,
+            check=False,
+        )
+        equal(done.returncode, 0, f"the exit code of the verifier ({done.stdout}{done.stderr})")
+        return int(done.stdout.split()[-1])
+
+
+def remove_some(cluster: Cluster) -> None:
+    daybook(cluster, "erase", "id-7", "--reason", "request 12", "--wait")
+    daybook(cluster, "compact", "--wait")
