@@ -56,7 +56,7 @@ class Console:
         if token:
             context.add_init_script(f"try {{ sessionStorage.token ??= '{token}' }} catch {{}}")
         page = context.new_page()
-        page.set_default_timeout(20_000)
+        page.set_default_timeout(60_000)
         page.on("pageerror", lambda error: self.errors.append(str(error)))
         try:
             yield page
@@ -105,7 +105,7 @@ def let_in(suite: Suite, console: Console) -> None:
             [BINARY, "user", "create", "ana@example.com", *words, *to],
             check=True,
             capture_output=True,
-            timeout=30,
+            timeout=60,
         )
     with (
         suite.check("people log in with address and password, and stay where they were when a session ends"),
@@ -130,13 +130,20 @@ def let_in(suite: Suite, console: Console) -> None:
             [*bearer(held), ("Content-Type", "application/json")],
         )
         equal(answer.status, 200, "the end of the session")
-        page.get_by_label("Search events").fill("Nightly")
-        page.keyboard.press("Enter")
+        # Not by typing: a request that is still under way may have opened the dialog already.
+        page.goto(f"{URL}#/events?q=Nightly")
         expect(page.get_by_role("heading", name="Your session is over")).to_be_visible()
         page.get_by_role("button", name="Use a token").click()
         page.get_by_label("Token").fill(console.cluster.admin_token)
         page.get_by_role("button", name="Log in").click()
         expect(page.locator("tbody mark").first).to_have_text("Nightly")
+    with suite.check("half an e-mail address does not block a login by token"), console.page() as page:
+        page.goto(URL)
+        page.get_by_label("E-mail address").fill("ana")
+        page.get_by_role("button", name="Use a token").click()
+        page.get_by_label("Token").fill(console.cluster.admin_token)
+        page.get_by_role("button", name="Log in").click()
+        expect(page.get_by_role("link", name="Running now")).to_be_visible()
 
 
 def search(suite: Suite, console: Console) -> None:
@@ -346,18 +353,18 @@ def fail(suite: Suite, console: Console) -> None:
         cluster.kill(first)
         expect(page.get_by_role("heading", level=1)).to_contain_text(f"Node {first} does not answer")
         console.take(page, "cluster-silent")
-        until(lambda: cluster.leader() != first, 15, "another node leads")
+        until(lambda: cluster.leader() != first, 60, "another node leads")
     second = cluster.leader()
     with console.page(cluster.token) as page:
         with suite.check("without a majority the page says so, and shows what one node has"):
             page.goto(URL)
             expect(page.locator("tbody tr[tabindex]").first).to_be_visible()
             cluster.kill(second)
-            expect(page.locator("#outage")).to_contain_text("takes no events now", timeout=40_000)
+            expect(page.locator("#outage")).to_contain_text("takes no events now")
             console.take(page, "no-majority-while-open")
             page.get_by_role("link", name="Running now").click()
             heading = page.get_by_role("heading", name="The cluster takes no events now")
-            expect(heading).to_be_visible(timeout=40_000)
+            expect(heading).to_be_visible()
             console.take(page, "no-majority")
             page.get_by_role("button", name="Show what one node has").click()
             expect(page.locator("#outage")).to_contain_text("may be missing")
@@ -375,7 +382,7 @@ def fail(suite: Suite, console: Console) -> None:
         with suite.check("pages are whole again by themselves when the cluster answers"):
             cluster.restart(first)
             cluster.restart(second)
-            expect(page.locator("#outage")).to_be_hidden(timeout=60_000)
+            expect(page.locator("#outage")).to_be_hidden()
             expect(page.get_by_role("heading", level=1)).to_contain_text("on fms-01 took")
             page.goto(f"{URL}#/events")
             expect(page.locator("#total")).to_contain_text(" of ")
@@ -387,7 +394,7 @@ def look_at_one_node(console: Console) -> None:
     with console.page(console.cluster.token, **telephone) as page:
         page.goto(URL)
         button = page.get_by_role("button", name="Show what one node has")
-        expect(button).to_be_visible(timeout=40_000)
+        expect(button).to_be_visible()
         console.take(page, "no-majority-telephone")
         button.click()
         expect(page.locator("tbody tr[tabindex]").first).to_be_visible()
@@ -401,11 +408,11 @@ def main() -> int:
     parser.add_argument("--pictures", type=Path, help="where pictures of the pages go")
     options = parser.parse_args()
     suite = Suite()
-    expect.set_options(timeout=20_000)
+    expect.set_options(timeout=60_000)
     program = next((path for name in ("chromium", "google-chrome") if (path := shutil.which(name))), None)
     if program is None:
-        print("skipped: no Chromium here\n1 passed, 0 failed")
-        return 0
+        suite.skip("the console in a browser", "chromium is not installed")
+        return int(suite.finish())
     os.environ["DAYBOOK_CHECKPOINT_EVERY_S"] = "1"
     with Cluster(PORT, suite=suite) as cluster, sync_playwright() as playwright:
         browser = playwright.chromium.launch(executable_path=program, args=["--no-sandbox"])

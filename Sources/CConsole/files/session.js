@@ -81,6 +81,8 @@ async function login() {
   const other = make("button", { type: "button", class: "link" }, "Use a token");
   other.onclick = () => {
     [people.hidden, programs.hidden] = [programs.hidden, people.hidden];
+    // The browser would refuse to submit an invalid address, and say nothing because the field is hidden.
+    form.noValidate = Boolean(people.hidden);
     other.textContent = people.hidden ? "Use an e-mail address" : "Use a token";
     /** @type {HTMLInputElement | null} */ (form.querySelector("div:not([hidden]) > div input"))?.focus();
   };

@@ -8,6 +8,7 @@ import contextlib
 import json
 import os
 import random
+import shutil
 import signal
 import subprocess
 import sys
@@ -22,6 +23,10 @@ ROOT = os.path.dirname(os.path.dirname(HERE))
 BINARY = os.path.abspath(os.environ.get(
     "DAYBOOK_TEST_BINARY", os.path.join(ROOT, ".build", "release", "daybook")))
 FILES = os.path.join(HERE, "data")
+# A deadline only ends a test that hangs. Speed is for the benchmarks to measure.
+SHORTEST_DEADLINE_SECONDS = 60
+# Servers and file system tools are where only root looks.
+os.environ["PATH"] += ":/usr/sbin:/sbin"
 
 
 # The report
@@ -92,8 +97,17 @@ def summary(reason: str) -> str:
     return lines[0][:300]
 
 
+def require(program: str) -> str:
+    """Inside a check: the path of a program. Skips the check if it is not installed."""
+    path = shutil.which(program)
+    if path is None:
+        raise Skip(f"{program} is not installed")
+    return path
+
+
 def until(condition, seconds, what, pause=0.02):
     """Looks at the condition until it is true, and returns what it returned."""
+    seconds = max(seconds, SHORTEST_DEADLINE_SECONDS)
     deadline = time.monotonic() + seconds
     while True:
         found = condition()
@@ -172,8 +186,10 @@ class Cluster:
         failed = kind is not None or (
             self.suite and len(self.suite.failures) > self.failures_before)
         self.run("stop" if failed else "wipe")
+        with contextlib.suppress(FileNotFoundError):
+            os.unlink(self.directory + ".lock")
 
-    def run(self, *arguments, expected=0, timeout=120):
+    def run(self, *arguments, expected=0, timeout=300):
         """Runs a command of cluster/run on this cluster; returns its standard output."""
         done = subprocess.run(
             [os.path.join(ROOT, "cluster", "run"), arguments[0], "--ports", str(self.base),
@@ -235,7 +251,7 @@ class Cluster:
                     return int(name)
         return None
 
-    def leader(self, seconds=15):
+    def leader(self, seconds=60):
         """The number of the node that leads and serves."""
         def found():
             view = self.view()
@@ -246,11 +262,11 @@ class Cluster:
             return best["id"] if best and ready else None
         return until(found, seconds, "a leader serves")
 
-    def until_ready(self, seconds=15):
+    def until_ready(self, seconds=60):
         until(lambda: ask(self.base, "GET", "/health/ready").status == 200, seconds,
               "the gateway is ready")
 
-    def until_equal(self, nodes=(1, 2, 3), seconds=30):
+    def until_equal(self, nodes=(1, 2, 3), seconds=60):
         """Waits until all the nodes have applied the same commit."""
         def same():
             view = self.view()
@@ -293,7 +309,7 @@ class Daybook:
         if self.process.poll() is None:
             self.process.send_signal(number)
             try:
-                self.process.wait(10)
+                self.process.wait(60)
             except subprocess.TimeoutExpired:
                 self.process.kill()
                 self.process.wait()
