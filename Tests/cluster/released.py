@@ -1,133 +1,172 @@
 #!/usr/bin/env python3
-"""Every released state in `Tests/Recorded/released/`: what it stored opens whole, and what it offered is
-still there."""
+"""Every release in `Tests/Recorded/released/`: what it stored opens whole, and what it offered is still
+there. Stores are checked as they were written, after `upgrade finish`, and after a restart.
+
+Arguments name other release directories to check instead.
+"""
 
 import base64
-import contextlib
+import itertools
 import json
-import lzma
-import os
-import subprocess
 import sys
-import tarfile
 import tempfile
-from collections.abc import Iterator
+from contextlib import AbstractContextManager
 from pathlib import Path
 from typing import Any
 
-from support import promises
-from support.harness import BINARY, ROOT, Daybook, Suite, until
-from support.ports import allocate
+from support import outputs, promises, sink_payloads
+from support.harness import Suite
+from support.stores import APP_TOKEN, APPLICATION, EMAIL, RELEASES, TIMEOUT_SECONDS, Store, read_rows
 from support.wire import ask, equal, holds
 
-PORT = allocate(10)
-RELEASES = Path(ROOT, "Tests", "Recorded", "released")
+SHOWN_DIFFERENCES = 5
+# Hexadecimal digits of a hash in a tile.
+HASH_DIGITS = 64
 
 
-def rows(path: Path) -> list[dict[str, Any]]:
-    with lzma.open(path, "rt", encoding="utf-8") as file:
-        return [json.loads(line) for line in file]
+def unchanged(recorded: Any, now: Any) -> None:
+    holds(recorded, "nothing is recorded")
+    found = list(itertools.islice(promises.differences(recorded, now), SHOWN_DIFFERENCES))
+    holds(not found, "\n".join(found))
 
 
-class Store:
-    """The files of a release, unpacked, and the commands that are asked about them."""
+class ReleaseChecks:
+    """The checks of one release. Their names begin with the release and the stage of the upgrade."""
 
-    def __init__(self, release: Path, directory: str) -> None:
+    def __init__(self, suite: Suite, release: Path, store: Store) -> None:
+        self.suite = suite
         self.release = release
-        self.directory = Path(directory)
-        with tarfile.open(release / "store.tar.xz") as archive:
-            archive.extractall(directory, filter="data")
+        self.store = store
+        self.stage = "as written"
+        self.replay = read_rows(release / "replay.ndjson.xz")
+        # Release 0.1.0 had no subscriptions, sinks, tree, exports or other stream formats.
+        self.is_first = release.name == "db31753"
 
-    def run(self, *arguments: str, token: str = "data/admin-token") -> subprocess.CompletedProcess:
-        environment = {
-            **os.environ,
-            "DAYBOOK_TO": f"http://127.0.0.1:{PORT}",
-            "DAYBOOK_TOKEN_FILE": str(self.directory / token),
-        }
-        return subprocess.run(
-            [BINARY, *arguments],
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            text=True,
-            timeout=120,
-            check=False,
-            env=environment,
-        )
+    def check(self, name: str) -> AbstractContextManager[None]:
+        return self.suite.check(f"{self.release.name}, {self.stage}: {name}")
 
-    def lines(self, *arguments: str) -> list[dict[str, Any]]:
-        done = self.run(*arguments)
-        equal(done.returncode, 0, done.stderr)
-        return [json.loads(line) for line in done.stdout.splitlines()]
+    def run(self) -> None:
+        self.check_files()
+        with self.store.served():
+            self.check_interfaces()
+            self.check_served()
+            self.stage = "after upgrade finish"
+            self.finish_upgrade()
+            self.check_served()
+        self.stage = "after a restart"
+        with self.store.served():
+            self.check_served()
+        with self.check("the data directory verifies"):
+            self.store.run("verify", self.store.path("data"))
+        self.stage = "restored"
+        self.check_restore()
 
-    @contextlib.contextmanager
-    def served(self) -> Iterator[None]:
-        data = str(self.directory / "data")
-        with Daybook("serve", "--data", data, "--listen", f"127.0.0.1:{PORT}") as server:
-            until(lambda: "serves" in server.said(), 30, "it serves")
-            yield
+    def check_files(self) -> None:
+        store = self.store
+        with self.check("the data directory and the backup verify"):
+            for name in ("data", "backup"):
+                store.run("verify", store.path(name))
+        if not self.is_first:
+            with self.check("proofs that were handed out verify"):
+                for name in ("event.tlog-proof", "period.tar", "receipt.tar"):
+                    store.run("verify", store.path(name), "--key", store.read("log.vkey"))
 
+    def check_interfaces(self) -> None:
+        def help_now(command: str) -> str:
+            return self.store.run(*command.split(), "--help").stdout
 
-def check_files(suite: Suite, store: Store) -> None:
-    with suite.check("its files and its backup verify, and the backup is restored"):
-        for folder in ("data", "backup"):
-            done = store.run("verify", str(store.directory / folder))
-            equal(done.returncode, 0, f"{folder}: {done.stdout}{done.stderr}")
-        target = str(store.directory / "restored" / "new")
-        os.mkdir(store.directory / "restored")
-        done = store.run("restore", str(store.directory / "backup"), "--data", target)
-        equal(done.returncode, 0, done.stderr)
+        with self.check("every command has its flags"):
+            recorded = (self.release / "help.txt").read_text(encoding="utf-8")
+            equal(list(promises.missing_flags(recorded, help_now)), [], "missing")
+        with self.check("every route has its parameters, responses and members"):
+            document = json.loads((self.release / "openapi.json").read_text(encoding="utf-8"))
+            now = ask(self.store.port, "GET", "/openapi.json").json
+            equal(list(promises.missing_operations(document, now)), [], "missing")
 
+    def finish_upgrade(self) -> None:
+        with self.check("the log has the newest rules"):
+            newest = self.store.rows("version", "--json")[0]["rules"]
+            equal(self.store.rows("upgrade", "finish", "--json")[0]["rules"], newest, "the rules")
+            # The restart then reads a state table in the format of the new rules.
+            self.store.request("POST", "/v1/cluster/seal")
 
-def check_content(suite: Suite, store: Store) -> None:
-    with suite.check("replay gives every row as it was"):
-        recorded = rows(store.release / "replay.ndjson.xz")
-        now = store.lines("replay", "--resource", "all")
-        holds(len(now) >= len(recorded), f"{len(now)} rows of {len(recorded)}")
-        for row, then in zip(now, recorded):
-            equal({name: row.get(name) for name in then}, then, "a row")
-    with suite.check("search finds every event"):
-        recorded = rows(store.release / "search.ndjson.xz")
-        found = {row["unique_id"] for row in store.lines("search", "--limit", "0", "--json")}
-        equal({row["unique_id"] for row in recorded} - found, set(), "events that are not found")
-    with suite.check("what was posted before is recognised"):
-        done = store.run("append", str(store.directory / "more.ndjson"), "--json", token="app.token")
-        said = json.loads(done.stdout or "{}")
-        equal((said.get("recorded"), said.get("refused")), (0, 0), f"{said} {done.stderr}")
-        holds(said["duplicates"] > 5000, f"{said}")
-    with suite.check("the hold holds, and a user logs in"):
-        equal(len(store.lines("hold", "list", "--json")), 1, "holds")
-        password = (store.directory / "pw").read_text(encoding="utf-8").strip()
-        login = {"email": "ana@example.com", "password": password, "application": "planox2"}
-        body = base64.b64encode(json.dumps(login).encode())
-        answer = ask(PORT, "POST", "/api/v1/sessions/create", body, [("Content-Type", "text/plain")])
-        equal(answer.status, 200, answer.body)
+    def check_served(self) -> None:
+        self.check_events()
+        self.check_access()
+        if not self.is_first:
+            self.check_state()
+            self.check_outputs()
 
+    def check_events(self) -> None:
+        store = self.store
+        with self.check("replay gives every row as it was"):
+            unchanged(self.replay, store.rows("replay", "--resource", "all")[: len(self.replay)])
+        with self.check("search finds every event"):
+            recorded = {row["unique_id"] for row in read_rows(self.release / "search.ndjson.xz")}
+            found = {row["unique_id"] for row in store.rows("search", "--limit", "0", "--json")}
+            equal(sorted(recorded ^ found)[:SHOWN_DIFFERENCES], [], "events that are missing or new")
+        with self.check("events that were posted before are duplicates"):
+            totals = store.rows("append", store.path("more.ndjson"), "--json", token=APP_TOKEN)[0]
+            unchanged({"recorded": 0, "refused": 0}, totals)
+            count = store.read("more.ndjson").count("\n") + 1
+            equal(totals["duplicates"] + totals["erased"], count, "duplicates and erased events")
 
-def check_offer(suite: Suite, store: Store) -> None:
-    def help_now(command: str) -> str:
-        done = store.run(*command.split(), "--help")
-        return done.stdout + done.stderr
+    def check_access(self) -> None:
+        with self.check("the hold is in force, and a user logs in"):
+            equal(len(self.store.rows("hold", "list", "--json")), 1, "holds")
+            login = {"email": EMAIL, "password": self.store.read("pw"), "application": APPLICATION}
+            body, headers = base64.b64encode(json.dumps(login).encode()), [("Content-Type", "text/plain")]
+            response = ask(self.store.port, "POST", "/api/v1/sessions/create", body, headers, TIMEOUT_SECONDS)
+            equal(response.status, 200, response.body)
 
-    with suite.check("every command has its flags"):
-        recorded = (store.release / "help.txt").read_text(encoding="utf-8")
-        equal(list(promises.missing_flags(recorded, help_now)), [], "missing")
-    with suite.check("every route has its parameters, answers and members"):
-        recorded = json.loads((store.release / "openapi.json").read_text(encoding="utf-8"))
-        now = ask(PORT, "GET", "/openapi.json").json
-        equal(list(promises.missing_operations(recorded, now)), [], "missing")
+    def check_state(self) -> None:
+        store = self.store
+        state = json.loads((self.release / "state.json").read_text(encoding="utf-8"))
+        tile = state.pop("tile")
+        with self.check("subscriptions and sinks have their positions"):
+            unchanged(state, outputs.positions(store))
+        with self.check("the alert rules are in force"):
+            shown = store.run("alert", "show").stdout
+            holds(store.read("rules") in shown, shown)
+        with self.check("the log has its key and its tree"):
+            key = store.request("GET", "/tlog/vkey").body.decode()
+            holds(store.read("log.vkey") in key, key)
+            equal(outputs.tile(store, len(tile) // HASH_DIGITS), tile, "the tile")
+
+    def check_outputs(self) -> None:
+        store = self.store
+        recorded = read_rows(self.release / "outputs.json.xz")[0]
+        with self.check("search cursors lead to the same pages"):
+            searches = recorded["cursors"]
+            pages = [outputs.page(store, search["arguments"], search["cursor"]) for search in searches]
+            unchanged([search["page"] for search in searches], pages)
+        with self.check("CSV exports have their columns and cells"):
+            unchanged(recorded["tables"], outputs.tables(store))
+        with self.check("Server-Sent Events and CloudEvents have their ids and members"):
+            unchanged(recorded["streams"], outputs.streams(store))
+        with self.check("sinks of every kind send the same payloads"):
+            unchanged(recorded["sinks"], sink_payloads.capture(store))
+
+    def check_restore(self) -> None:
+        store = self.store
+        with self.check("a cluster from the backup has the backup's rows"):
+            flags = ("--data", store.path("restored"), "--keep-tokens", "--json")
+            restored = store.rows("restore", store.path("backup"), *flags)
+            with store.served(data="restored"):
+                rows = store.rows("replay", "--resource", "all", token="restored/admin-token")
+            # The backup may be older than the recorded replay. The last row records the restore.
+            end = restored[0]["parent_size"]
+            unchanged([row for row in self.replay if row["sequence"] < end], rows[:-1])
 
 
 def main() -> int:
     suite = Suite()
-    for release in sorted(RELEASES.iterdir()):
-        suite.note(f"release {release.name}")
+    for release in [Path(name) for name in sys.argv[1:]] or sorted(RELEASES.iterdir()):
         with tempfile.TemporaryDirectory(prefix="daybook-") as directory:
-            store = Store(release, directory)
-            check_files(suite, store)
-            with store.served():
-                check_content(suite, store)
-                check_offer(suite, store)
-    return suite.finish()
+            store = Store(Path(directory))
+            store.unpack(release)
+            ReleaseChecks(suite, release, store).run()
+    return int(suite.finish())
 
 
 if __name__ == "__main__":

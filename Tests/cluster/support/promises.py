@@ -1,4 +1,4 @@
-"""What a release offered and a later one may not take back: commands and flags, and what
+"""What a release offered and a later one may not take back: commands and flags, output, and what
 `/openapi.json` describes. Each function returns what is missing, one sentence for each."""
 
 import re
@@ -10,6 +10,23 @@ METHODS = ("get", "post", "put", "delete")
 DEPTH = 8
 
 Json = dict[str, Any]
+
+
+def differences(recorded: Any, now: Any, path: str = "") -> Iterator[str]:
+    """Compares two JSON values. Objects may have gained members; all else must be equal."""
+    if isinstance(recorded, dict) and isinstance(now, dict):
+        for name, value in recorded.items():
+            if name in now:
+                yield from differences(value, now[name], f"{path}.{name}")
+            else:
+                yield f"{path}.{name} is missing"
+    elif isinstance(recorded, list) and isinstance(now, list):
+        if len(recorded) != len(now):
+            yield f"{path} has {len(now)} elements, and had {len(recorded)}"
+        for index, (old, new) in enumerate(zip(recorded, now)):
+            yield from differences(old, new, f"{path}[{index}]")
+    elif recorded != now or isinstance(recorded, bool) != isinstance(now, bool):
+        yield f"{path} is {now!r}, and was {recorded!r}"
 
 
 def flags(text: str) -> set[str]:
