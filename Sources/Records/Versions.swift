@@ -5,12 +5,15 @@
 /// What processes say to each other. A connection speaks the highest version that both ends know, so a
 /// frame has what a version brought only where that is spoken.
 package enum PeerVersion: UInt16, CaseIterable, Comparable, Sendable {
-    /// Release 0.1, the oldest that this one speaks with.
+    /// Builds before release 0.1.0; the oldest that this one speaks with.
     case v3 = 3
-    /// Status and health tell the log's rules, older gateways and clocks; rules can be raised.
+    /// Release 0.1.0. Status and health tell the log's rules, older gateways and clocks; rules can be
+    /// raised.
     case v4 = 4
-    /// Open until the next release (docs/reference/versions.md).
+    /// Release 0.2.0: slices, the signed tree, files longer than a frame.
     case v5 = 5
+    /// Open until the next release (docs/reference/versions.md).
+    case v6 = 6
 
     package static let newest = allCases[allCases.count - 1]
     /// What this release speaks.
@@ -33,8 +36,10 @@ package enum LogRules: UInt32, CaseIterable, Comparable, Sendable {
     case v1 = 1
     /// State tables name the rules, and the entry since which they hold.
     case v2 = 2
-    /// Open until the next release.
+    /// Release 0.2.0: owners, subscriptions, checkpoints of the tree.
     case v3 = 3
+    /// Open until the next release.
+    case v4 = 4
 
     package static let newest = allCases[allCases.count - 1]
 
@@ -44,6 +49,7 @@ package enum LogRules: UInt32, CaseIterable, Comparable, Sendable {
         case .v1: .v3
         case .v2: .v4
         case .v3: .v5
+        case .v4: .v6
         }
     }
 

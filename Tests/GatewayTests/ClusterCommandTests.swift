@@ -81,15 +81,15 @@ struct ClusterCommandTests {
         }
         cluster.lead(1, term: 1)
         #expect(
-            upgrade() == #"{"rules":1,"since":1,"newest_rules":3,"waits_for":["#
+            upgrade() == #"{"rules":1,"since":1,"newest_rules":4,"waits_for":["#
                 + #""Node 2 runs an older release: upgrade it.","#
                 + #""Node 3 is not heard: start it, or remove it from the cluster."]"#)
         cluster.lead(1, term: 1, rules: .newest)
         #expect(
-            upgrade() == #"{"rules":3,"since":1,"newest_rules":3,"waits_for":["#
+            upgrade() == #"{"rules":4,"since":1,"newest_rules":4,"waits_for":["#
                 + #""Node 2 runs an older release: upgrade it."]"#, "it is refused")
         cluster.client.opened(NodeID(2))
-        #expect(upgrade() == #"{"rules":3,"since":1,"newest_rules":3,"waits_for":[]"#)
+        #expect(upgrade() == #"{"rules":4,"since":1,"newest_rules":4,"waits_for":[]"#)
     }
 
     /// Node 1 leads; nodes that are no voters learn.

@@ -42,10 +42,12 @@ struct RecordedFramesTests {
     @Test(arguments: PeerVersion.allCases.dropLast())
     func `frames of every kind of an older version are recorded`(version: PeerVersion) throws {
         let kinds = Set(try Self.frames(of: version).map(\.kind))
-        // Version 5 brought them.
-        let known = Set((0...255).compactMap { FrameKind(rawValue: $0) }).subtracting([
-            .directoryPart, .subscriptionUses, .sealRequest,
-        ])
+        // Version 5 added these two, but sends them only for a directory longer than a frame and
+        // for a log that differs from the majority's. The recorder causes neither.
+        var absent: Set<FrameKind> = [.directoryPart, .sealRequest]
+        if version < .v5 { absent.insert(.subscriptionUses) }
+        let last = version <= .v5 ? FrameKind.directoryPart.rawValue : .max
+        let known = Set((0...last).compactMap { FrameKind(rawValue: $0) }).subtracting(absent)
         #expect(kinds == known)
     }
 
@@ -71,7 +73,8 @@ struct RecordedFramesTests {
             let read = try NodeHealth(&cursor, bytes)
             // Version 3 had no clock: one is not written for it.
             let clock = read.clock ?? Timestamp(microseconds: 7)
-            let health = NodeHealth(disk: read.disk, clock: clock)
+            let health = NodeHealth(
+                disk: read.disk, clock: clock, tree: read.tree, agreed: read.agreed)
             return Sample.written { health.append(to: &$0, speaking: version) }
         case .status:
             let read = try NodeStatus(range, bytes)
@@ -131,6 +134,9 @@ struct RecordedFramesTests {
         case .sessionUses:
             let read = try SessionUsesFrame.uses(range, bytes)
             return Sample.written { SessionUses.append(read, to: &$0) }
+        case .subscriptionUses:
+            let read = try SubscriptionUsesFrame.uses(range, bytes)
+            return Sample.written { SubscriptionUses.append(read, to: &$0) }
         case .mailReports:
             let read = try MailReportsFrame.reports(range, bytes)
             return Sample.written { MailReports.append(read, to: &$0) }

@@ -126,7 +126,7 @@ struct DeletedUserTests {
         }
     }
 
-    @Test(arguments: LogRules.allCases.dropLast())
+    @Test(arguments: LogRules.allCases.filter { $0 < .v3 })
     func `who was deleted under older rules goes when the rules are raised`(
         rules: LogRules
     ) throws {

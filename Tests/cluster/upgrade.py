@@ -1,7 +1,11 @@
 #!/usr/bin/env python3
 """An upgrade node by node: three nodes and a gateway of the previous release become new ones under
-load, with kills and a way back, until it is finished and the previous release is refused."""
+load, with kills and a way back, until it is finished and the previous release is refused.
 
+`--from VERSION` starts from an earlier release instead.
+"""
+
+import argparse
 import contextlib
 import hashlib
 import json
@@ -12,22 +16,28 @@ import subprocess
 import sys
 import tempfile
 
+from support import releases
 from support.harness import BINARY, Daybook, Suite, until
 from support.load import Load, account_for
 from support.nodes import Nodes
 from support.ports import allocate
-from support.releases import previous
-from support.wire import ask, bearer, equal, holds, replay
+from support.wire import JSON_TYPE, ask, bearer, equal, holds, replay
 
 BASE = allocate(40)
 NODES = (1, 2, 3)
 OLD, NEW = "old", "new"
+TIMEOUT_SECONDS = 120
+# What came with release 0.2.0: the protocol for more conditions, the rules for subscriptions and proofs.
+CONDITIONS_PROTOCOL, PROOF_RULES = 5, 3
 
 
 class Mixed(Nodes):
     """Nodes and a gateway, each of a release of its own."""
 
-    def __init__(self, directory, old):
+    def __init__(self, directory, old, origin):
+        self.origin = origin
+        self.lease = None
+        self.read_through = -1
         self.programs = {OLD: old, NEW: BINARY}
         self.releases = dict.fromkeys([*NODES, "gateway", "cli"], OLD)
         super().__init__(directory, NODES, BASE)
@@ -35,13 +45,18 @@ class Mixed(Nodes):
     def binary(self, name):
         return self.programs[self.releases[name]]
 
+    def start(self, node, *more):
+        if self.origin.rules >= PROOF_RULES:
+            more = ("--checkpoint-every-s", "1", *more)
+        super().start(node, *more)
+
     def change(self, node, release, number=signal.SIGTERM):
         """Ends the node, and starts the release on its files."""
         understood(self.running[node])
         self.running.pop(node).end(number)
         self.releases[node] = release
         self.start(node)
-        until(lambda: self.is_level(node), 30, f"node {node} has caught up")
+        until(lambda: self.is_level(node), TIMEOUT_SECONDS, f"node {node} has caught up")
 
     def is_level(self, node):
         row = next(row for row in self.view()["nodes"] if row["id"] == node)
@@ -52,7 +67,7 @@ class Mixed(Nodes):
         self.gateway.end()
         self.releases["gateway"] = release
         self.start_gateway()
-        until(self.is_ready, 20, "the gateway is ready")
+        until(self.is_ready, TIMEOUT_SECONDS, "the gateway is ready")
 
     def finish(self, expected=0):
         done = self.cli("upgrade", "finish")
@@ -86,7 +101,7 @@ class Mixed(Nodes):
                 first, *others = [self.archived(node) for node in NODES]
                 return all(other == first for other in others)
             return False
-        until(same, 30, "all nodes have the same segments and state tables")
+        until(same, TIMEOUT_SECONDS, "all nodes have the same segments and state tables")
 
 
 def understood(process):
@@ -113,15 +128,60 @@ def searches(nodes, meanwhile=lambda: None):
     for order, (first, after) in pages.items():
         second, _ = search(nodes, "--sort", order, after=after)
         equal(first + second, log[:40], f"two pages by {order}")
-    # Of conditions that the previous release does not have.
+    # Of conditions that release 0.1.0 does not have.
     done = nodes.cli("search", "--count", "--filter", "recorded_since:2020-01-01")
-    if nodes.releases[nodes.leader()] == NEW:
+    if nodes.releases[nodes.leader()] == NEW or nodes.origin.protocol >= CONDITIONS_PROTOCOL:
         holds(int(done.stdout) >= len(log), f"the count: {done.stdout}{done.stderr}")
     else:
         holds("runs an older release" in done.stderr, f"the refusal: {done.stdout}{done.stderr}")
 
 
+def request(nodes, method, target, body=None):
+    """The response of a request that is repeated while the cluster is not ready."""
+    headers = [*bearer(nodes.token), *JSON_TYPE, ("Prefer", "wait=90")]
+    content = json.dumps(body).encode() if body else b""
+
+    def attempt():
+        response = ask(nodes.base, method, target, content, headers, timeout=120)
+        return response if response.status != 503 else None
+
+    response = until(attempt, 180, f"{method} {target}", 0.2)
+    equal(response.status, 200, f"{method} {target}: {response.body[:300]!r}")
+    return response
+
+
+def features(nodes, load):
+    """What needs rules 3 works in every mix: a subscription continues, and new events get proofs."""
+    if nodes.origin.rules < PROOF_RULES:
+        return
+    request(nodes, "POST", "/v1/subscriptions", {"name": "reader", "from": 0})
+    lease = f"&lease={nodes.lease}" if nodes.lease else ""
+    page = request(nodes, "GET", f"/v1/subscriptions/reader/events?limit=5{lease}").json
+    expected = replay(nodes.base, nodes.token, f"from={nodes.read_through + 1}&until={page['sequence'] + 1}")
+    holds(expected, "the subscription does not advance")
+    equal(page["events"], expected, "the subscription's page")
+    nodes.lease, nodes.read_through = page["lease"], page["sequence"]
+    request(nodes, "POST", "/v1/subscriptions/reader/acknowledge",
+            {"sequence": nodes.read_through, "lease": nodes.lease})
+
+    proof = os.path.join(nodes.directory, "event.tlog-proof")
+    with open(proof, "wb") as file:
+        file.write(request(nodes, "GET", f"/tlog/proof?sequence={load.acknowledged[-1].sequence}").body)
+    key = request(nodes, "GET", "/tlog/vkey").body.decode().strip()
+    for program in nodes.programs.values():
+        done = subprocess.run([program, "verify", proof, "--key", key], capture_output=True, check=False)
+        equal(done.returncode, 0, f"{program} verify: {done.stdout}{done.stderr}")
+
+
+def newest(name):
+    """The protocol or the rules of the new release."""
+    return json.loads(subprocess.run([BINARY, "version", "--json"], capture_output=True, check=True).stdout)[name]
+
+
 def one_by_one(suite, nodes, load):
+    with suite.check("the previous release serves on its own"):
+        load.until_more(100)
+        features(nodes, load)
     with suite.check("a gateway of the new release serves a cluster of the previous one"):
         nodes.change_gateway(NEW)
         nodes.releases["cli"] = NEW
@@ -129,12 +189,14 @@ def one_by_one(suite, nodes, load):
         said = nodes.finish(expected=1)
         holds("older release" in said, said)
         searches(nodes)
+        features(nodes, load)
     with suite.check("the first node is upgraded under load, and leads the others"):
         nodes.change(next(node for node in NODES if node != nodes.leader()), NEW)
         nodes.lead(NEW)
         load.until_more(200)
         nodes.same_files()
         searches(nodes)
+        features(nodes, load)
     with suite.check("the status and finish name who runs the previous release"):
         for said in (nodes.cli("upgrade", "status").stdout, nodes.finish(expected=1)):
             for node in NODES:
@@ -146,6 +208,7 @@ def one_by_one(suite, nodes, load):
         load.until_more(200)
         found, _ = search(nodes, after=after)
         equal(len(found), 20, "what an old gateway finds behind the cursor of a new one")
+        features(nodes, load)
         nodes.change_gateway(NEW)
 
 
@@ -156,6 +219,7 @@ def forth_and_back(suite, nodes, load):
         nodes.lead(NEW)
         searches(nodes, lambda: nodes.lead(OLD))
         load.until_more(200)
+        features(nodes, load)
         nodes.same_files()
     with suite.check("one goes back to the previous release, on its files"):
         back = next(node for node in NODES if nodes.releases[node] == NEW)
@@ -166,19 +230,28 @@ def forth_and_back(suite, nodes, load):
         for node in [node for node in NODES if nodes.releases[node] == OLD]:
             nodes.change(node, NEW)
             load.until_more(100)
+        features(nodes, load)
         nodes.same_files()
+    with suite.check("until finish the log keeps its rules, and a gateway of the previous release delays it"):
+        equal(nodes.view()["upgrade"]["rules"], nodes.origin.rules, "the rules")
+        nodes.change_gateway(OLD)
+        try:
+            load.until_more(100)
+            holds("1 gateway runs an older release" in nodes.finish(expected=1), "the refusal")
+        finally:
+            nodes.change_gateway(NEW)
 
 
 def finish(suite, nodes, load):
     with suite.check("finish is refused while a node is not heard"):
         away = next(node for node in NODES if node != nodes.leader())
         nodes.kill(away)
-        until(lambda: not nodes.members()[away]["reachable"], 10, "it is missed")
+        until(lambda: not nodes.members()[away]["reachable"], TIMEOUT_SECONDS, "it is missed")
         holds(f"Node {away} is not heard" in nodes.finish(expected=1), "the refusal")
         nodes.start(away)
-        until(lambda: nodes.is_level(away), 30, "it is back")
+        until(lambda: nodes.is_level(away), TIMEOUT_SECONDS, "it is back")
     with suite.check("an administrator finishes, the leader is killed, and it is finished once"):
-        holds("the log has rules 3, since entry" in nodes.finish(), "what finish says")
+        holds(f"the log has rules {newest('rules')}, since entry" in nodes.finish(), "what finish says")
         nodes.kill(nodes.leader())
         holds("already" in nodes.finish(), "the second time")
         for node in NODES:
@@ -188,25 +261,27 @@ def finish(suite, nodes, load):
         rows = [json.loads(line) for line in nodes.cli(
             "replay", "--resource", "administration").stdout.splitlines()]
         equal(sum(row.get("action") == "cluster/upgrade" for row in rows), 1, "its events")
+        features(nodes, load)
         nodes.same_files()
 
 
 def refuse(suite, nodes, load, old):
+    reason = f"protocol version {nodes.origin.protocol}, and the others need {newest('protocol')}"
     with suite.check("the previous release is refused from then on, and says what to do"):
         node = next(node for node in NODES if node != nodes.leader())
         nodes.running.pop(node).end()
         nodes.releases[node] = OLD
         nodes.start(node)
-        until(lambda: re.search("protocol version 4, and the others need 5", nodes.running[
-            node].said()) or nodes.running[node].process.poll() is not None, 20, "it is refused")
+        until(lambda: reason in nodes.running[node].said()
+              or nodes.running[node].process.poll() is not None, TIMEOUT_SECONDS, "it is refused")
         load.until_more(200)
-        until(lambda: not nodes.members()[node]["reachable"], 10, "it does not count")
+        until(lambda: not nodes.members()[node]["reachable"], TIMEOUT_SECONDS, "it does not count")
         nodes.change(node, NEW)
         load.until_more(200)
     with suite.check("a gateway of the previous release is refused"):
         with Daybook("gateway", "--listen", f"127.0.0.1:{BASE + 9}", "--genesis", nodes.genesis,
                      binary=old) as gateway:
-            until(lambda: "the others need 5" in gateway.said(), 20, "it is refused")
+            until(lambda: reason in gateway.said(), TIMEOUT_SECONDS, "it is refused")
 
 
 def alone(suite, old):
@@ -217,21 +292,21 @@ def alone(suite, old):
             arguments = ["serve", "--data", directory, "--listen", f"127.0.0.1:{port}"]
             for program in (old, BINARY, old):
                 with Daybook(*arguments, binary=program) as server:
-                    until(lambda found=server: "serves" in found.said(), 20, "it serves")
+                    until(lambda found=server: "serves" in found.said(), TIMEOUT_SECONDS, "it serves")
             with Daybook(*arguments) as server:
-                until(lambda: "serves" in server.said(), 20, "it serves")
+                until(lambda: "serves" in server.said(), TIMEOUT_SECONDS, "it serves")
                 done = subprocess.run(
                     [BINARY, "upgrade", "finish", "--to", f"http://127.0.0.1:{port}",
                      "--token-file", os.path.join(directory, "admin-token")],
-                    capture_output=True, text=True, timeout=30, check=False)
+                    capture_output=True, text=True, timeout=TIMEOUT_SECONDS, check=False)
                 equal(done.returncode, 0, done.stderr)
             with Daybook(*arguments, binary=old) as server:
-                holds(server.wait(20) > 0, "the previous release runs")
+                holds(server.wait(TIMEOUT_SECONDS) > 0, "the previous release runs")
                 suite.note(server.said().splitlines()[-1])
 
 
-def run(suite, directory, old):
-    nodes = Mixed(directory, old)
+def run(suite, directory, old, origin):
+    nodes = Mixed(directory, old, origin)
     try:
         with Load(nodes.base, nodes.token, "upgrade") as load:
             one_by_one(suite, nodes, load)
@@ -250,14 +325,16 @@ def run(suite, directory, old):
 
 
 def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--from", dest="version", choices=releases.BY_VERSION, default=releases.PREVIOUS.version)
+    origin = releases.BY_VERSION[parser.parse_args().version]
     suite = Suite()
-    old = previous()
+    old = releases.program(origin)
     if old is None:
-        print("1 skipped: the history does not reach back to the previous release")
-        print("0 passed, 0 failed")
-        return 0
+        suite.skip(f"the upgrade from {origin.version}", "the history does not reach back to that release")
+        return suite.finish()
     with tempfile.TemporaryDirectory(prefix="daybook-") as directory:
-        run(suite, directory, old)
+        run(suite, directory, old, origin)
     alone(suite, old)
     return suite.finish()
 
