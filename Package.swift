@@ -54,6 +54,7 @@ let package = Package(
         // C: the operating system and its libraries.
         .target(name: "CLinux"),
         .target(name: "CChecksum"),
+        .target(name: "CCommit"),
         .target(name: "CConsole", exclude: ["files"]),
         .systemLibrary(name: "COpenSSL", pkgConfig: "openssl", providers: [.apt(["libssl-dev"])]),
         .systemLibrary(name: "CIconv"),
@@ -139,9 +140,10 @@ let package = Package(
         program(
             "daybook",
             imports: [
-                "Bytes", "Consensus", "Crypto", "EventFiles", "RevisionTables", "Gateway",
-                "HTTPWire", "JSON", "Linux", "Maintenance", "Records", "Replica", "Restoration",
-                "SegmentInspection", "SegmentLog", "Server", "Transparency", "TreeFiles",
+                "Bytes", "CCommit", "Consensus", "Crypto", "EventFiles", "RevisionTables",
+                "Gateway", "HTTPWire", "JSON", "Linux", "Maintenance", "Records", "Replica",
+                "Restoration", "SegmentInspection", "SegmentLog", "Server", "Transparency",
+                "TreeFiles",
             ]),
         program(
             "simulate", path: "tools/simulator",

@@ -17,8 +17,9 @@ import shutil
 import subprocess
 import sys
 import tempfile
+from pathlib import Path
 
-from support import harness
+from support import harness, versions
 from support.harness import BINARY, ROOT, Suite, is_ready, until
 from support.load import Load, account_for
 from support.machine import Booted, Machine, Service, apart, run_in
@@ -311,11 +312,14 @@ def main():
             print("skipped: packages are made on Debian alone\n1 passed, 0 failed")
             return 0
         refusals(suite, scratch)
+        versions.check_stamps(suite, Path(scratch))
         if missing := [tool for tool in TOOLS if shutil.which(tool) is None]:
             print(f"skipped: no {', '.join(missing)} here; `tools/setup --packages` installs them")
             return suite.finish()
         packages = make(suite, scratch)
         archive(suite, packages, scratch)
+        versions.check_packages(suite, Path(packages), Path(scratch))
+        versions.check_other_commits(suite, Path(scratch))
         deb = glob.glob(f"{packages}/*.deb")[0]
         lintian = subprocess.Popen(
             ["lintian", "--no-cfg", "--allow-root", "--fail-on", "error,warning", deb],

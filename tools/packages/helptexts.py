@@ -1,5 +1,6 @@
 """The help texts of the program, read into values: what man pages and completions are made of."""
 
+import json
 import re
 import subprocess
 from dataclasses import dataclass, field
@@ -41,6 +42,9 @@ class Command:
 @dataclass(frozen=True)
 class Program:
     version: str
+    commit: str | None
+    """The full hash; None if the program does not know it."""
+    is_dirty: bool
     summary: str
     commands: list[Command]
     notes: list[str]
@@ -74,16 +78,18 @@ def said(binary: Path, *arguments: str) -> str:
 
 
 def read_program(binary: Path) -> Program:
-    version = re.match(r"daybook (\d[\w.]*)", said(binary, "version"))
-    if version is None:
+    if not re.match(r"daybook \d", said(binary, "version")):
         raise Failure(f"{binary} is not daybook: `version` does not name it")
+    version = json.loads(said(binary, "version", "--json"))
     lines = said(binary, "help").splitlines()
     rows = [row for line in lines if (row := COMMAND_ROW.match(line))]
     if not rows:
         raise Failure(f"`{binary} help` lists no commands")
     end = max(number for number, line in enumerate(lines) if COMMAND_ROW.match(line))
     return Program(
-        version=version[1],
+        version=version["version"],
+        commit=version.get("commit"),
+        is_dirty=version.get("dirty", False),
         summary=lines[0].removeprefix("daybook: "),
         commands=[read_command(row[1], said(binary, *row[1].split(), "--help")) for row in rows],
         notes=[line for line in lines[end + 1 :] if line],

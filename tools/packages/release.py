@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from packages.failure import Failure, run
+from packages.helptexts import Program
 
 ROOT = Path(__file__).resolve().parent.parent.parent
 
@@ -13,7 +14,7 @@ ROOT = Path(__file__).resolve().parent.parent.parent
 @dataclass(frozen=True)
 class Release:
     version: str
-    """The program's version and the number of commits, so that later ones are higher: 0.1.0+748."""
+    """As `package_version` makes it."""
     commit: str
     epoch: int
     """The commit's time, which all files get."""
@@ -41,12 +42,29 @@ def check_clone(with_changes: bool) -> None:
         raise Failure(f"{first}{more} changed since the last commit: commit first, or add --with-changes")
 
 
-def read_release(program_version: str) -> Release:
-    changed = "+changed" if git("status", "--porcelain") else ""
+def package_version(version: str, count: int, commit: str, is_dirty: bool) -> str:
+    """For example 0.3.0~dev+812.commit.0123456789ab.
+
+    Debian sorts `~dev` before the release 0.3.0, and `count`, the number of commits, puts later builds higher.
+    """
+    return f"{version.replace('-', '~')}+{count}.commit.{commit[:12]}{'.dirty' if is_dirty else ''}"
+
+
+def read_release(program: Program, with_changes: bool) -> Release:
+    """Packages name the commit that their program names. They are dirty if any of their files may differ."""
+    commit = program.commit
+    if commit is None:
+        raise Failure("the program does not know its commit: build it in a git clone with tools/build")
+    known = subprocess.run(["git", "-C", ROOT, "cat-file", "-e", commit], capture_output=True, check=False)
+    if known.returncode != 0:
+        raise Failure(f"the program is of commit {commit[:12]}, which this clone lacks: build it again")
+    is_dirty = program.is_dirty or commit != git("rev-parse", "HEAD") or bool(git("status", "--porcelain"))
+    if is_dirty and not with_changes:
+        raise Failure("the program is not a build of the last commit: build it again, or add --with-changes")
     return Release(
-        version=f"{program_version}+{git('rev-list', '--count', 'HEAD')}{changed}",
-        commit=git("rev-parse", "HEAD"),
-        epoch=int(git("log", "-1", "--format=%ct")),
+        version=package_version(program.version, int(git("rev-list", "--count", commit)), commit, is_dirty),
+        commit=commit,
+        epoch=int(git("log", "-1", "--format=%ct", commit)),
         architecture=run("dpkg", "--print-architecture").strip(),
         machine=os.uname().machine,
     )

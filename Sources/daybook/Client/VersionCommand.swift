@@ -8,7 +8,7 @@ enum VersionCommand {
         let (spoken, rules) = (PeerVersion.newest.rawValue, LogRules.newest.rawValue)
         guard arguments.isSet("json") else {
             StandardStream.output.write(
-                "daybook \(Version.text), protocol \(spoken), rules \(rules)\n")
+                "daybook \(Version.current.withCommit), protocol \(spoken), rules \(rules)\n")
             return .done
         }
         var body: [UInt8] = []
@@ -16,6 +16,13 @@ enum VersionCommand {
         object.member("version", Version.text, to: &body)
         object.member("protocol", UInt64(spoken), to: &body)
         object.member("rules", UInt64(rules), to: &body)
+        if let commit = Version.current.commit {
+            object.member("commit", commit, to: &body)
+            object.member("dirty", Version.current.isDirty, to: &body)
+        } else {
+            object.name("commit", to: &body)
+            body += "null".utf8
+        }
         object.close(to: &body)
         StandardStream.output.write(body + [0x0A])
         return .done
