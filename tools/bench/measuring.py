@@ -1,6 +1,5 @@
 """The load of tools/bench/load, with the processor time that servers spend on it."""
 
-import contextlib
 import json
 import os
 import subprocess
@@ -16,17 +15,40 @@ class Failure(Exception):
     """What the user is told; the command ends with 1."""
 
 
+def read_proc(path: Path) -> str:
+    """A file of /proc; empty if its process has exited, as PostgreSQL's helpers do at any moment."""
+    try:
+        return path.read_text()
+    except (FileNotFoundError, ProcessLookupError):
+        return ""
+
+
+def threads(pid: int) -> list[Path]:
+    """The directories of a process's threads; none if it has exited."""
+    try:
+        return list(Path(f"/proc/{pid}/task").iterdir())
+    except (FileNotFoundError, ProcessLookupError):
+        return []
+
+
 def processor_seconds(pids: Iterable[int]) -> float:
     """User and kernel time of the processes since their start."""
     ticks = 0
     for pid in pids:
-        # PostgreSQL has helpers that come and go.
-        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
-            # The name, in parentheses, may hold spaces.
-            fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
-            # With those of children that have ended.
-            ticks += sum(map(int, fields[11:15]))
+        # The name, in parentheses, may hold spaces.
+        fields = read_proc(Path(f"/proc/{pid}/stat")).rpartition(")")[2].split()
+        # With those of children that have ended.
+        ticks += sum(map(int, fields[11:15]))
     return ticks / os.sysconf("SC_CLK_TCK")
+
+
+def thread_nanoseconds(pid: int, name: str) -> int:
+    """Processor time of the process's threads of that name."""
+    total = 0
+    for thread in threads(pid):
+        if read_proc(thread / "comm") == name + "\n":
+            total += sum(map(int, read_proc(thread / "schedstat").split()[:1]))
+    return total
 
 
 def measured(pids: Callable[[], Iterable[int]], options: dict[str, str | int]) -> dict[str, Any]:

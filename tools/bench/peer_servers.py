@@ -19,7 +19,7 @@ import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
-from measuring import ROOT, Failure
+from measuring import ROOT, Failure, read_proc, threads
 
 sys.path.insert(0, str(ROOT / "cluster"))
 
@@ -78,10 +78,8 @@ class System:
         """With the children: PostgreSQL and nginx have one process for each connection or core."""
         found = [server.pid for server in self.servers]
         for pid in found:
-            for children in Path(f"/proc/{pid}/task").glob("*/children"):
-                # PostgreSQL has helpers that come and go.
-                with contextlib.suppress(FileNotFoundError, ProcessLookupError):
-                    found += map(int, children.read_text().split())
+            for thread in threads(pid):
+                found += map(int, read_proc(thread / "children").split())
         return found
 
     def run(self, *command: str | Path, user: str | None = None) -> None:
