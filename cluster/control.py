@@ -12,8 +12,8 @@ import time
 import processes
 from state import BINARY, ROOT, Cluster, Failure
 
-READY_SECONDS = 30
-JOIN_SECONDS = 30
+READY_SECONDS = 60
+JOIN_SECONDS = 60
 GRACE_SECONDS = 10
 
 

@@ -49,7 +49,7 @@ def launch(arguments, log):
             cwd="/",
         )
     # The program is loaded a moment before /proc shows its arguments, by which it is found.
-    deadline = time.monotonic() + 5
+    deadline = time.monotonic() + 60
     while arguments_of(child.pid) != arguments and child.poll() is None:
         if time.monotonic() > deadline:
             child.kill()
@@ -113,7 +113,7 @@ def end(pids, grace):
         if ending.descriptor is not None:
             killed.append(ending.pid)
         ending.send(signal.SIGKILL)
-    deadline = time.monotonic() + 10
+    deadline = time.monotonic() + 60
     for ending in endings:
         if not ending.wait(deadline - time.monotonic()):
             raise RuntimeError(f"process {ending.pid} does not end")

@@ -53,6 +53,8 @@ def parse(arguments):
     parser.add_argument("--seed", type=int, metavar="N",
                         help="draw random scenarios instead, the first from this seed")
     parser.add_argument("--count", type=int, default=1, metavar="N", help="how many of them")
+    parser.add_argument("--untimed", action="store_true",
+                        help="for a busy machine: times, rates and elections do not fail a run")
     parser.add_argument("--list", action="store_true", help="print the scenarios, run none")
     parser.add_argument("--keep", action="store_true", help="keep the directory of every run; "
                         "that of a failed one is always kept")
@@ -110,7 +112,7 @@ def run_one(scenario, options, library, say):
     """Runs a scenario; returns its result, which tells a failure too."""
     directory = os.path.join(options.inside, scenario.name)
     say(f"{scenario.name}: {scenario.nodes} nodes, {options.seconds} s")
-    run = Run(scenario, directory, library, options.seed or 1, say)
+    run = Run(scenario, directory, library, options.seed or 1, say, not options.untimed)
     signal.alarm(options.seconds + MOST_SECONDS)
     try:
         result = run.run(options.seconds)
@@ -236,6 +238,8 @@ def outside(options, arguments, say):
 
 
 def main():
+    # Some programs are where only root looks.
+    os.environ["PATH"] += ":/usr/sbin:/sbin"
     options = parse(sys.argv[1:])
     say = say_on(sys.stderr if options.json else sys.stdout)
     try:

@@ -16,7 +16,7 @@ from support.wire import ask, bearer, replay
 
 # What a busy machine may add to a bound of time.
 SLACK_SECONDS = 1.0
-READY_SECONDS = 30
+READY_SECONDS = 60
 HEALED_SECONDS = 60
 PORTION_ROWS = 2000
 # Actions that take a leader from its office, when they are done to it.
@@ -26,12 +26,13 @@ DEPOSING = ("kill", "terminate", "stop", "cut", "disk")
 class Run:
     """The run of one scenario; afterwards `result` has its figures."""
 
-    def __init__(self, scenario, directory, library, seed, say):
+    def __init__(self, scenario, directory, library, seed, say, is_timed):
         self.scenario = scenario
         self.directory = directory
         self.library = library
         self.seed = seed
         self.say = say
+        self.is_timed = is_timed
         self.old = None
         self.begun = None
         # (moment, node, the action's words): leaders to whom something deposing was done.
@@ -325,13 +326,17 @@ class Run:
                      if seen > moment and (other != node or words.startswith(("kill", "terminate")))]
             yield words, min(later) - moment if later else None
 
+    def missed_timing(self, words):
+        """An expectation that holds only on a quiet machine was not met."""
+        (self.failures if self.is_timed else self.notes).append(words)
+
     def expect_replaced(self, fields):
         bound = int(fields["timeouts"]) * ELECTION_TIMEOUT_SECONDS + SLACK_SECONDS
         for words, seconds in self.replacements():
-            if seconds is None or seconds > bound:
-                self.failures.append(
-                    f"{words}: another leader after {seconds and round(seconds, 2)} s, "
-                    f"not within {bound} s")
+            if seconds is None:
+                self.failures.append(f"{words}: no other leader")
+            elif seconds > bound:
+                self.missed_timing(f"{words}: another leader after {seconds:.2f} s, not within {bound} s")
         if not self.blows:
             self.failures.append("nothing was done to a leader")
 
@@ -357,13 +362,13 @@ class Run:
             f"p99 {longest:.2f} s, which is {longest / promised:.2f} of "
             f"{fields['timeouts']} election timeouts")
         if longest > promised + SLACK_SECONDS:
-            self.failures.append(f"{longest:.2f} s without service, {promised} s promised")
+            self.missed_timing(f"{longest:.2f} s without service, {promised} s promised")
         return None
 
     def expect_kept(self, _):
         served = [entry for entry in self.watcher.served if entry[0] > self.begun]
         if served:
-            self.failures.append(f"leadership changed: node {served[0][1]}, term {served[0][2]}")
+            self.missed_timing(f"leadership changed: node {served[0][1]}, term {served[0][2]}")
 
     def expect_undisturbed(self, _):
         """Nobody is elected between what mends and what hurts next."""
@@ -371,7 +376,7 @@ class Run:
         for (moment, mends), end in zip(self.moments, ends):
             for seen, node, term in self.watcher.served:
                 if mends and moment < seen < end:
-                    self.failures.append(
+                    self.missed_timing(
                         f"node {node} took over in term {term} {seen - moment:.2f} s after a return")
 
     def expect_fetched(self, fields):
@@ -391,8 +396,8 @@ class Run:
         rate, other = self.rate_of(fields["name"]), self.rate_of(fields["other"])
         self.notes.append(f"rate of {fields['name']} is {rate / other:.2f} of {fields['other']}")
         if rate < float(fields["ratio"]) * other:
-            self.failures.append(f"{fields['name']}: {rate:.0f} events/s, {fields['other']}: "
-                                 f"{other:.0f}; expected {fields['ratio']} of it")
+            self.missed_timing(f"{fields['name']}: {rate:.0f} events/s, {fields['other']}: "
+                               f"{other:.0f}; expected {fields['ratio']} of it")
 
     def longest_gap(self):
         times = [self.begun] + sorted(

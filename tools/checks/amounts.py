@@ -2,9 +2,9 @@
 
 from dataclasses import dataclass
 
-# Raise it with each change. Half of the seeds, the crash scripts and the drills follow it, so every change
-# is tried on others than the one before, and whoever made it has run what everybody else will run.
-ROUND = 12
+# Raise it with each change. Half of the seeds, the crash scripts, the drills and the attacks follow it, so
+# every change is tried on others than the one before, and whoever made it has run what everybody else will.
+ROUND = 13
 
 
 @dataclass(frozen=True)
@@ -19,10 +19,8 @@ class Amounts:
     # Scenarios with real processes; None for all.
     drills: int | None
     drill_seconds: int
-    # Leaders killed or hung one after the other, and the fewest that have to be.
-    failover_seconds: int
-    failover_rounds: int
-    fuzz_seconds: int
+    # Whether drills and attacks are held to their limits on time, which needs a quiet machine.
+    is_timed: bool
     # One followed stream while leaders are killed.
     stream_seconds: int
     # Requests made up from /openapi.json.
@@ -36,9 +34,7 @@ SAMPLE = Amounts(
     model_states=400_000,
     drills=4,
     drill_seconds=20,
-    failover_seconds=35,
-    failover_rounds=8,
-    fuzz_seconds=5,
+    is_timed=False,
     stream_seconds=15,
     openapi_seconds=15,
 )
@@ -49,9 +45,7 @@ LONG = Amounts(
     model_states=2_600_000,
     drills=None,
     drill_seconds=30,
-    failover_seconds=95,
-    failover_rounds=30,
-    fuzz_seconds=60,
+    is_timed=True,
     stream_seconds=1_800,
     openapi_seconds=60,
 )

@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import re
 import signal
 import subprocess
 from pathlib import Path
@@ -9,16 +10,11 @@ from typing import ClassVar
 
 ROOT = Path(__file__).resolve().parent.parent.parent
 LOGS = ROOT / ".build" / "test-logs"
-SHOWN_LINES = 60
+SHOWN_LINES = 40
 
 
 class Failed(Exception):
-    """The row failed; the text says why in one line. Of many checks some may have passed."""
-
-    def __init__(self, reason: str, passed: int = 0, failed: int = 1) -> None:
-        super().__init__(reason)
-        self.passed = passed
-        self.failed = failed
+    """The row failed; the text says why in one line."""
 
 
 class Log:
@@ -34,6 +30,8 @@ class Log:
         self.is_idle = idle
         self.environment = dict(os.environ)
         self.notes: list[str] = []
+        # Of the last command.
+        self.exit_code = 0
 
     def run(
         self,
@@ -64,14 +62,15 @@ class Log:
                 Path(f"/proc/{child.pid}/autogroup").write_text("19")
         name = os.path.basename(arguments[0])
         try:
-            code = child.wait(timeout=seconds)
+            self.exit_code = child.wait(timeout=seconds)
         except subprocess.TimeoutExpired:
-            raise Failed(f"{name} took more than {seconds} s") from None
+            last = self.text().strip().rpartition("\n")[2][:200]
+            raise Failed(f"{name} took more than {seconds} s; its last line: {last}") from None
         finally:
             end(child)
             self.running.discard(child)
-        if expected is not None and code != expected:
-            raise Failed(f"{name} ended with {code}")
+        if expected is not None and self.exit_code != expected:
+            raise Failed(f"{name} ended with {self.exit_code}")
         with self.path.open("rb") as file:
             file.seek(start)
             return file.read().decode(errors="replace")
@@ -82,6 +81,13 @@ class Log:
 
     def text(self) -> str:
         return self.path.read_text(encoding="utf-8", errors="replace")
+
+
+def matched(pattern: re.Pattern[str], output: str, what: str) -> re.Match[str]:
+    found = list(pattern.finditer(output))
+    if not found:
+        raise Failed(f"the output does not say {what}")
+    return found[-1]
 
 
 def end(child: subprocess.Popen[bytes]) -> None:
@@ -96,11 +102,12 @@ def end(child: subprocess.Popen[bytes]) -> None:
 
 
 def signal_all(session: int, number: signal.Signals) -> None:
-    for stat in Path("/proc").glob("[0-9]*/stat"):
-        with contextlib.suppress(OSError):
+    for pid in filter(str.isdigit, os.listdir("/proc")):
+        # Any process may exit meanwhile.
+        with contextlib.suppress(OSError, IndexError):
             # The name, in parentheses, may hold spaces.
-            if int(stat.read_text().rpartition(")")[2].split()[3]) == session:
-                os.kill(int(stat.parent.name), number)
+            if int(Path(f"/proc/{pid}/stat").read_bytes().rpartition(b")")[2].split()[3]) == session:
+                os.kill(int(pid), number)
 
 
 def end_all() -> None:

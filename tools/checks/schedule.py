@@ -1,80 +1,101 @@
 """Rows of tools/test, and the order in which they run.
 
-There are three lanes. Clusters wait for disks and timers most of the time, and some of them for minutes;
-builds, tests and simulations take whatever that leaves of the processors. Each lane runs one row at a time,
-the first whose needs are met. When all clusters are done, their lane helps the last one: a build seldom keeps
-two processors busy.
+Each lane runs a few rows at a time, the first ones whose needs are met. Builds and simulations take what
+the clusters leave of the processors.
 """
 
 import enum
+import os
 import threading
 import time
+import traceback
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
+from fnmatch import fnmatchcase
 
+from checks.cache import Cache
 from checks.log import SHOWN_LINES, Failed, Log
+from checks.report import Report
+from checks.results import Result, failed
+
+CORES = len(os.sched_getaffinity(0))
 
 
 class Lane(enum.Enum):
+    # Real processes, which work and wait in turn.
     CLUSTERS = enum.auto()
-    PATIENCE = enum.auto()
-    PROCESSORS = enum.auto()
+    # Clusters that mostly wait for timers.
+    WAITING = enum.auto()
+    # Compilers and simulations, at the lowest priority.
+    BACKGROUND = enum.auto()
+    # Rows that assert on time: one by one, when all other lanes are done.
+    ALONE = enum.auto()
+
+
+WORKERS = {Lane.CLUSTERS: min(CORES + 1, 8), Lane.WAITING: 4, Lane.BACKGROUND: 2}
 
 
 @dataclass(frozen=True)
 class Row:
-    """One line of the report. `check` returns how many checks passed, or raises `Failed`."""
+    """One line of the report. `check` may raise `Failed`."""
 
     name: str
-    check: Callable[[Log], int]
+    check: Callable[[Log], Result]
     # Names of rows that must have passed before.
     needs: tuple[str, ...] = ()
     lane: Lane = Lane.CLUSTERS
+    # The files that decide its result (inputs.py); without any it always runs.
+    inputs: tuple[str, ...] = ()
 
 
-def with_needs(rows: list[Row], names: set[str]) -> list[Row]:
-    """These rows, and those that must have passed before."""
+def select(rows: list[Row], patterns: Iterable[str]) -> list[Row]:
+    """The rows whose names match, and those that they need."""
+    names: set[str] = set()
+    for pattern in patterns:
+        found = {row.name for row in rows if fnmatchcase(row.name, pattern)}
+        if not found:
+            raise ValueError(f"no row matches {pattern}; --list shows them")
+        names |= found
     while more := {need for row in rows if row.name in names for need in row.needs} - names:
-        names = names | more
+        names |= more
     return [row for row in rows if row.name in names]
 
 
 @dataclass
 class Schedule:
-    """Runs rows, prints a line for each as it ends, and counts."""
+    """Runs rows, and prints a line for each as it ends."""
 
     waiting: list[Row]
-    passed: int = 0
-    failed: int = 0
-    broken: list[str] = field(default_factory=list)
+    report: Report
+    cache: Cache | None = None
+    # Whether a result in the cache replaces a run.
+    reuses: bool = True
+    broken: set[str] = field(default_factory=set)
     running: set[str] = field(default_factory=set)
     changed: threading.Condition = field(default_factory=threading.Condition)
 
     def run(self) -> None:
-        threads = [threading.Thread(target=self.work, args=(lane,), daemon=True) for lane in Lane]
+        lanes = [lane for lane, count in WORKERS.items() for _ in range(count)]
+        threads = [threading.Thread(target=self.work, args=(lane,), daemon=True) for lane in lanes]
         for thread in threads:
             thread.start()
         for thread in threads:
             thread.join()
+        self.work(Lane.ALONE)
 
     def work(self, lane: Lane) -> None:
         while row := self.take(lane):
-            blocker = next((name for name in row.needs if name in self.broken), None)
-            if blocker:
-                self.report(row, 0.0, Failed(f"needs {blocker}"), [])
-            else:
+            start = time.monotonic()
+            try:
                 self.check(row)
-
-    def left(self, lane: Lane) -> list[Row]:
-        own = [row for row in self.waiting if row.lane == lane]
-        if own or lane != Lane.CLUSTERS:
-            return own
-        return [row for row in self.waiting if row.lane == Lane.PROCESSORS]
+            except Exception as error:  # noqa: BLE001 - Other rows wait for this one to end.
+                lines = traceback.format_exc().splitlines()
+                self.finish(row, failed(f"{type(error).__name__}: {error}"), time.monotonic() - start, lines)
 
     def take(self, lane: Lane) -> Row | None:
         """The next row for the lane; None when there are no more."""
         with self.changed:
-            while rows := self.left(lane):
+            while rows := [row for row in self.waiting if row.lane == lane]:
                 unfinished = self.running | {row.name for row in self.waiting}
                 for row in rows:
                     if unfinished.isdisjoint(row.needs):
@@ -85,36 +106,26 @@ class Schedule:
             return None
 
     def check(self, row: Row) -> None:
-        # Alone, the idle class has both processors.
-        log = Log(row.name, idle=row.lane == Lane.PROCESSORS)
-        if row.lane == Lane.PATIENCE:
-            # Scripts share ports with each other.
-            ports = int(log.environment.get("DAYBOOK_TEST_PORTS", "7600"))
-            log.environment["DAYBOOK_TEST_PORTS"] = str(ports + 2_000)
+        if blocker := next((name for name in row.needs if name in self.broken), None):
+            return self.finish(row, failed(f"not run, because {blocker} failed"), 0.0)
+        cache = self.cache if row.inputs else None
+        if cache and self.reuses and (result := cache.load(row.name, row.inputs)):
+            return self.finish(row, result, None)
+        log = Log(row.name, idle=row.lane == Lane.BACKGROUND)
         start = time.monotonic()
-        result: int | Failed
         try:
             result = row.check(log)
         except Failed as failure:
-            result = failure
-        except (OSError, ValueError, KeyError) as error:
-            result = Failed(f"{type(error).__name__}: {error}")
-        tail = log.text().splitlines()[-SHOWN_LINES:] if isinstance(result, Failed) else []
-        self.report(row, time.monotonic() - start, result, log.notes + tail)
+            result = failed(str(failure))
+        if cache:
+            cache.store(row.name, row.inputs, result)
+        tail = log.text().splitlines()[-SHOWN_LINES:] if result.failures else []
+        return self.finish(row, result, time.monotonic() - start, log.notes + tail)
 
-    def report(self, row: Row, seconds: float, result: int | Failed, lines: Iterable[str]) -> None:
+    def finish(self, row: Row, result: Result, seconds: float | None, lines: Iterable[str] = ()) -> None:
         with self.changed:
-            if isinstance(result, Failed):
-                self.passed += result.passed
-                self.failed += result.failed
-                self.broken.append(row.name)
-                passed, verdict = result.passed, f"FAILED: {result}"
-            else:
-                self.passed += result
-                passed, verdict = result, "ok"
-            print(f"{row.name:<24}{seconds:>8.1f} s  {passed:>6}  {verdict}")
-            for line in lines:
-                print(f"    | {line}")
-            print(end="", flush=True)
+            if result.failures:
+                self.broken.add(row.name)
+            print(self.report.add(row.name, result, seconds, lines), flush=True)
             self.running.discard(row.name)
             self.changed.notify_all()
