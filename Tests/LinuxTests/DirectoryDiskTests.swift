@@ -119,16 +119,23 @@ struct DirectoryDiskTests {
         // Long enough to read that its end is another one before the reader is there.
         let byteCount = 4_000_000
         let (isOver, found) = (Locked(false), Locked<Set<UInt8>>([]))
+        let hasRead = Locked(false)
         let reader = try Thread.start(name: "reader") {
+            defer { isOver.withLock { $0 = true } }
             guard let disk = try? DirectoryDisk(path: path) else { return }
             while !isOver.withLock({ $0 }) {
                 // It fails while nothing has the name.
                 let bytes = try? disk.read("old", at: 0, count: byteCount)
-                if let last = bytes?.last { found.withLock { _ = $0.insert(last) } }
+                guard let last = bytes?.last else { continue }
+                found.withLock { _ = $0.insert(last) }
+                hasRead.withLock { $0 = true }
             }
         }
         for round in 0..<8 {
+            hasRead.withLock { $0 = false }
             try writer.create("old", byteCount: byteCount)
+            // The reader has found the file, and is about to read it again.
+            while !hasRead.withLock({ $0 }), !isOver.withLock({ $0 }) {}
             try writer.reuseUnsynced("old", as: "new \(round)")
             try writer.writeUnsynced([[1]], to: "new \(round)", at: byteCount - 1)
         }

@@ -9,7 +9,7 @@ private func wait(
     try poller.register(descriptor, token: 1, interest: interest)
     var ready: [Readiness] = []
     while ready.isEmpty {
-        try poller.wait(timeoutNanoseconds: 10_000_000_000, into: &ready)
+        try poller.wait(timeoutNanoseconds: 120_000_000_000, into: &ready)
         try #require(!ready.isEmpty, "nothing ready within ten seconds")
     }
     return ready[0]

@@ -74,7 +74,7 @@ final class EmbeddedService {
         var answer: [UInt8] = []
         var ready: [Readiness] = []
         while answer.isEmpty {
-            try poller.wait(timeoutNanoseconds: 20_000_000_000, into: &ready)
+            try poller.wait(timeoutNanoseconds: 120_000_000_000, into: &ready)
             guard let event = ready.first else { return }
             if event.isWritable, sent < output.count,
                 case .count(let count) = try socket.write(output, from: sent)
@@ -133,7 +133,7 @@ func answer(to output: [UInt8], at port: UInt16) throws -> [UInt8] {
     var answer: [UInt8] = []
     var ready: [Readiness] = []
     while true {
-        try poller.wait(timeoutNanoseconds: 20_000_000_000, into: &ready)
+        try poller.wait(timeoutNanoseconds: 120_000_000_000, into: &ready)
         guard let event = ready.first else { return Array("no answer in time".utf8) }
         if event.isWritable, sent < output.count {
             if case .count(let count) = try socket.write(output, from: sent) { sent += count }
@@ -164,7 +164,7 @@ final class KeptConnection {
 
     private func wait() throws {
         var ready: [Readiness] = []
-        try poller.wait(timeoutNanoseconds: 20_000_000_000, into: &ready)
+        try poller.wait(timeoutNanoseconds: 120_000_000_000, into: &ready)
         guard !ready.isEmpty else { throw SystemError(call: "nothing in time", code: 0) }
     }
 

@@ -3,6 +3,7 @@
 
 import json
 import os
+import statistics
 import struct
 import subprocess
 import sys
@@ -15,9 +16,8 @@ from support.wire import JSON_TYPE, Connection, bearer, equal, event, holds
 PORT = allocate(10)
 OTHER = PORT + 9
 EVENTS = 500
-# Of one event in a request of its own, the frames to and from the cluster included. It is 8 to 9 on a quiet
-# machine; on a busy one more reports of the nodes fall to each event.
-MOST = 15
+# Of one event in a request of its own, the frames to and from the cluster included, in a release build.
+MOST = 9
 
 
 def counter(directory):
@@ -41,15 +41,14 @@ def allocations(cluster, environment):
     headers = [*bearer(cluster.token), *JSON_TYPE]
     found = []
     with Connection(OTHER) as connection:
-        for first in range(0, 3 * EVENTS, EVENTS):
+        for number in range(EVENTS):
             before = count(environment)
-            for number in range(first, first + EVENTS):
-                body = json.dumps(event(f"allocated-{number}")).encode()
-                answer = connection.ask("POST", "/api/v1/audit_events_fmp/create", body, headers)
-                equal(answer.status, 200, "the status")
-            found.append((count(environment) - before) / EVENTS)
-    # The first ones make room that later ones use again.
-    return min(found)
+            body = json.dumps(event(f"allocated-{number}")).encode()
+            answer = connection.ask("POST", "/api/v1/audit_events_fmp/create", body, headers)
+            equal(answer.status, 200, "the status")
+            found.append(count(environment) - before)
+    # Not the mean: the nodes' reports fall to a few events, and to more of them on a busy machine.
+    return statistics.median(found)
 
 
 def main():
@@ -62,7 +61,7 @@ def main():
         genesis = os.path.join(cluster.directory, "genesis")
         arguments = ["gateway", "--genesis", genesis, "--listen", f"127.0.0.1:{OTHER}"]
         with Daybook(*arguments, environment=environment):
-            until(lambda: is_ready(OTHER), 15, "the gateway is ready")
+            until(lambda: is_ready(OTHER), 60, "the gateway is ready")
             with suite.check("a gateway allocates little for an event"):
                 found = allocations(cluster, environment)
                 suite.note(f"{found:.1f} allocations for an event")

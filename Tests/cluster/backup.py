@@ -41,7 +41,7 @@ def events(port, token):
 def served(data, port):
     """`daybook serve` on a restored directory; yields its administrator's token."""
     with Daybook("serve", "--data", data, "--listen", f"127.0.0.1:{port}") as process:
-        until(lambda: is_ready(port), 20, f"the restored node serves: {process.said()}")
+        until(lambda: is_ready(port), 60, f"the restored node serves: {process.said()}")
         with open(os.path.join(data, "admin-token"), encoding="utf-8") as file:
             yield file.read().strip()
 
@@ -108,7 +108,7 @@ def killed(suite, cluster, place, directory):
         with Daybook("backup", copy, "--to", f"http://127.0.0.1:{cluster.base}",
                      environment={"DAYBOOK_TOKEN": cluster.admin_token}) as process:
             until(lambda: any(name.endswith(".fetched") for name in os.listdir(copy))
-                  or process.process.poll() is not None, 20, "it copies", 0.001)
+                  or process.process.poll() is not None, 60, "it copies", 0.001)
             process.end(signal.SIGKILL)
         daybook("verify", copy)
         rows, problems = read_log(copy)
@@ -176,12 +176,12 @@ def three_members(suite, cluster, directory, place):
             stack.enter_context(Daybook("gateway", "--genesis", genesis,
                                         "--listen", f"127.0.0.1:{base}"))
 
-            until(lambda: is_ready(base), 20, "the new cluster serves")
+            until(lambda: is_ready(base), 60, "the new cluster serves")
             with open(token, encoding="utf-8") as file:
                 admin = file.read().strip()
             equal(events(base, admin)[:-1], rows, "the events")
             nodes[0].end(signal.SIGKILL)
-            until(lambda: is_ready(base), 20, "two of three serve")
+            until(lambda: is_ready(base), 60, "two of three serve")
             equal(len(events(base, admin)), len(rows) + 1, "the events")
 
 
@@ -284,7 +284,7 @@ def refused(suite, cluster, directory, place):
 def full_disks(suite, cluster, directory, place):
     with small_disk() as disk:
         if disk is None:
-            suite.note("no full disk: this user may not mount a file system")
+            suite.skip("backup and restore on full disks", "this user may not mount file systems")
             return
         with suite.check("on full disks backup and restore say so and leave nothing that lies"):
             with open(os.path.join(disk, "filler"), "wb") as file:

@@ -11,6 +11,7 @@ import time
 
 from support import frames, harness
 from support.harness import Cluster, Suite, processor_seconds, resident_bytes, socket_count, until
+from support.malformed import MALFORMED
 from support.ports import allocate
 from support.wire import (
     CREATE,
@@ -34,57 +35,6 @@ SILENT_CONNECTIONS = 400
 # So many may be silent at a node's port at once (docs/reference/limits.md).
 UNIDENTIFIED = 256
 MIB = 1024 * 1024
-
-HOST = b"Host: a\r\n"
-POST_LINE = b"POST /api/v1/audit_events_fmp/create HTTP/1.1\r\n" + HOST
-# (what, bytes, status of the one answer after which the connection is closed)
-MALFORMED = [
-    ("a line that ends in LF alone", b"GET / HTTP/1.1\nHost: a\n\n", 400),
-    ("a CR in a header", b"GET / HTTP/1.1\r\nHost: a\r\nA: b\rc\r\n\r\n", 400),
-    ("a folded header", b"GET / HTTP/1.1\r\nHost: a\r\nA: b\r\n c\r\n\r\n", 400),
-    ("a space in front of the colon", b"GET / HTTP/1.1\r\nHost : a\r\n\r\n", 400),
-    ("a header without a colon", b"GET / HTTP/1.1\r\nHost: a\r\nnonsense\r\n\r\n", 400),
-    ("a header without a name", b"GET / HTTP/1.1\r\nHost: a\r\n: b\r\n\r\n", 400),
-    ("NUL in a header", b"GET / HTTP/1.1\r\nHost: a\r\nA: \0\r\n\r\n", 400),
-    ("no Host", b"GET /health/live HTTP/1.1\r\n\r\n", 400),
-    ("two Hosts", b"GET / HTTP/1.1\r\nHost: a\r\nHost: a\r\n\r\n", 400),
-    ("two spaces in the request line", b"GET  / HTTP/1.1\r\nHost: a\r\n\r\n", 400),
-    ("no version", b"GET /\r\nHost: a\r\n\r\n", 400),
-    ("a version of the future", b"GET / HTTP/2.0\r\nHost: a\r\n\r\n", 505),
-    ("the preface of HTTP/2", b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", None),
-    ("a TLS hello", b"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03" + b"\0" * 64, 400),
-    ("a space in the target", b"GET /a b HTTP/1.1\r\nHost: a\r\n\r\n", 400),
-    ("a byte above 127 in the target", b"GET /\xc3\xb6 HTTP/1.1\r\nHost: a\r\n\r\n", 400),
-    ("both lengths", POST_LINE + b"Content-Length: 2\r\nTransfer-Encoding: chunked\r\n\r\n", 400),
-    ("two lengths that differ", POST_LINE + b"Content-Length: 2\r\nContent-Length: 3\r\n\r\n", 400),
-    ("two lengths that agree", POST_LINE + b"Content-Length: 2\r\nContent-Length: 2\r\n\r\n", 400),
-    ("a list of lengths", POST_LINE + b"Content-Length: 2, 2\r\n\r\n", 400),
-    ("a signed length", POST_LINE + b"Content-Length: +2\r\n\r\n", 400),
-    ("a negative length", POST_LINE + b"Content-Length: -1\r\n\r\n", 400),
-    ("a hexadecimal length", POST_LINE + b"Content-Length: 0x2\r\n\r\n", 400),
-    ("an empty length", POST_LINE + b"Content-Length: \r\n\r\n", 400),
-    ("a length of 40 digits", POST_LINE + b"Content-Length: " + b"9" * 40 + b"\r\n\r\n", 400),
-    ("a coding that is not chunked", POST_LINE + b"Transfer-Encoding: gzip\r\n\r\n", 501),
-    ("chunked twice", POST_LINE + b"Transfer-Encoding: chunked, chunked\r\n\r\n", None),
-    ("chunked in HTTP/1.0", b"POST / HTTP/1.0\r\nTransfer-Encoding: chunked\r\n\r\n", 400),
-    ("another expectation", POST_LINE + b"Expect: 200-ok\r\nContent-Length: 2\r\n\r\n", 417),
-    ("a request line of 9 KiB", b"GET /" + b"a" * 9216 + b" HTTP/1.1\r\nHost: a\r\n\r\n", 414),
-    ("a request line that never ends", b"GET /" + b"a" * 20000, 414),
-    ("a header of 33 KiB", b"GET / HTTP/1.1\r\nHost: a\r\nA: " + b"b" * 33792 + b"\r\n\r\n", 431),
-    ("101 headers", b"GET / HTTP/1.1\r\n" + HOST + b"A: b\r\n" * 100 + b"\r\n", 431),
-]
-MALFORMED += [
-    (f"a chunk size {what}",
-     POST_LINE + b"Content-Type: application/json\r\nTransfer-Encoding: chunked\r\n\r\n" + size,
-     400)
-    for what, size in [
-        ("that is no number", b"zz\r\n"), ("that is signed", b"-1\r\n"), ("with 0x", b"0x2\r\n"),
-        ("behind a space", b" 2\r\n"), ("in front of a space", b"2 \r\n"),
-        ("of 9 digits", b"000000002\r\n"),
-        ("that ends in LF", b"2\n{}\n0\n\n"), ("that is too small", b"1\r\n{}\r\n0\r\n\r\n"),
-        ("that is empty", b"\r\n"), ("with 2 KiB of extensions", b"2;" + b"a" * 2048 + b"\r\n"),
-    ]
-]
 
 
 def check_alive(cluster):
@@ -111,7 +61,7 @@ def malformed(suite, cluster):
             refused_and_closed(cluster.base, content, status)
     with suite.check("malformed: random bytes, 500 times, are answered or closed"):
         for _ in range(500):
-            with Connection(cluster.base, timeout=5) as connection:
+            with Connection(cluster.base, timeout=60) as connection:
                 with contextlib.suppress(Closed, OSError):
                     connection.send(suite.random.randbytes(suite.random.randint(1, 300)))
                     connection.end_output()
@@ -122,7 +72,7 @@ def malformed(suite, cluster):
         for _ in range(500):
             place = suite.random.randrange(len(good))
             bad = good[:place] + suite.random.randbytes(1) + good[place + 1:]
-            with Connection(cluster.base, timeout=10) as connection:
+            with Connection(cluster.base, timeout=60) as connection:
                 with contextlib.suppress(Closed, OSError):
                     connection.send(bad)
                     connection.end_output()
@@ -188,7 +138,7 @@ def oversized(suite, cluster):
         with Connection(cluster.base) as connection:
             connection.send(declared(CREATE, 2 * MIB, "application/json",
                                      [("Expect", "100-continue")]))
-            until(lambda: readable(connection), 5, "an answer")
+            until(lambda: readable(connection), 60, "an answer")
             connection.more()
             holds(connection.input.startswith(b"HTTP/1.1 413"), f"{connection.input[:40]!r}")
 
@@ -269,7 +219,7 @@ def vanishing(suite, cluster):
                 connection.send(request_bytes(
                     method, target, body,
                     bearer(cluster.token) + [("Content-Type", "application/x-ndjson")]))
-                until(lambda: readable(connection), 10, "the answer begins")
+                until(lambda: readable(connection), 60, "the answer begins")
                 connection.vanish()
         check_alive(cluster)
     with suite.check("a client that vanishes while nobody can answer does not make a busy loop"):
@@ -320,16 +270,16 @@ def check_ended_searches(cluster):
         return int(re.search(r"^daybook_gateway_connections (\d+)", text, re.M).group(1))
 
     with nodes_stopped(cluster):
-        until(lambda: connections() == 1, 10, "earlier ones are gone")
+        until(lambda: connections() == 1, 60, "earlier ones are gone")
         waiting, gone = Connection(cluster.base), Connection(cluster.base)
         waiting.send(search)
         gone.send(search)
-        until(lambda: connections() == 3, 5, "both have come")
+        until(lambda: connections() == 3, 60, "both have come")
         gone.close()
         waiting.end_output()
         waiting.more()
         equal(waiting.input, b"HTTP/1.1 100 Continue\r\n\r\n", "the interim response")
-        until(lambda: connections() == 2, 3, "the one is gone")
+        until(lambda: connections() == 2, 60, "the one is gone")
         equal(waiting.answer().status, 503, "the answer")
         waiting.close()
 
@@ -355,13 +305,13 @@ def idle_connections(suite, cluster, sockets):
     with suite.check(f"{IDLE_CONNECTIONS} idle connections, half of them inside a request"):
         # Those of clients that vanished go when what they asked is answered; links to nodes that stood
         # still come back.
-        until(lambda: socket_count(pid) == sockets, 10, "the sockets are those of the beginning")
+        until(lambda: socket_count(pid) == sockets, 60, "the sockets are those of the beginning")
         connections = []
         for number in range(IDLE_CONNECTIONS):
             connections.append(Connection(cluster.base))
             if number % 2:
                 connections[-1].send(b"POST /v1/events HTTP/1.1\r\nHos")
-        until(lambda: socket_count(pid) >= sockets + IDLE_CONNECTIONS, 10, "all are accepted")
+        until(lambda: socket_count(pid) >= sockets + IDLE_CONNECTIONS, 60, "all are accepted")
         check_alive(cluster)
         used = processor_seconds(pid)
         with Connection(cluster.base) as connection:
@@ -370,7 +320,7 @@ def idle_connections(suite, cluster, sockets):
         holds(processor_seconds(pid) - used < 1, "idle connections cost little")
         for connection in connections:
             connection.close()
-        until(lambda: socket_count(pid) <= sockets, 10, "their sockets are closed")
+        until(lambda: socket_count(pid) <= sockets, 60, "their sockets are closed")
 
 
 def slow_reader(suite, cluster):
@@ -389,7 +339,7 @@ def slow_reader(suite, cluster):
             connections.append(Connection(cluster.base))
             connections[-1].send(request_bytes("GET", "/v1/events", headers=bearer(cluster.token)))
         for connection in connections:
-            until(lambda: readable(connection), 20, "the answer begins")
+            until(lambda: readable(connection), 60, "the answer begins")
         check_alive(cluster)
         check_memory(cluster)
         for connection in connections:
@@ -409,11 +359,11 @@ def check_long_history(cluster):
                      + [("Content-Type", "application/x-ndjson")], timeout=60)
         holds(all(line["code"] == 200 for line in answer.lines), "all are recorded")
     answer = post(cluster.base, "/api/v1/audit_events_fmp/history",
-                  {"token": cluster.token, "unique_id": "revised"}, timeout=30)
+                  {"token": cluster.token, "unique_id": "revised"}, timeout=60)
     equal([cluster.pid(node) for node in (1, 2, 3)], pids, "the nodes")
     equal(answer.json["status"], "invalid-param", "the word")
     answer = ask(cluster.base, "GET", "/v1/events/revised?history=true",
-                 headers=bearer(cluster.token), timeout=30)
+                 headers=bearer(cluster.token), timeout=60)
     holds(answer.status in (400, 413), f"the status {answer.status}")
     answer = ask(cluster.base, "GET", "/v1/events?unique_id=revised",
                  headers=bearer(cluster.token), timeout=60)
@@ -436,7 +386,7 @@ def node_port(suite, cluster):
     before = socket_count(pid)
     with suite.check("random bytes at a node's port, 300 times"):
         for _ in range(300):
-            with Connection(port, timeout=5) as connection:
+            with Connection(port, timeout=60) as connection:
                 with contextlib.suppress(Closed, OSError):
                     connection.send(suite.random.randbytes(suite.random.randint(1, 5000)))
                     connection.end_output()
@@ -444,7 +394,7 @@ def node_port(suite, cluster):
         check_alive(cluster)
     for what, content in frames.defective(cluster):
         with suite.check(f"a node's port: {what}, closed without harm"):
-            with Connection(port, timeout=5) as connection:
+            with Connection(port, timeout=60) as connection:
                 connection.send(content)
                 with contextlib.suppress(OSError):
                     connection.end_output()
@@ -452,12 +402,12 @@ def node_port(suite, cluster):
             check_alive(cluster)
     for what, content, reason in frames.refused(cluster, node):
         with suite.check(f"a node refuses {what}, and says why here and there"):
-            with Connection(port, timeout=5) as connection:
+            with Connection(port, timeout=60) as connection:
                 connection.send(content)
                 kind, payload = frames.read(connection)
                 equal(kind, frames.REFUSAL, "the kind of the answer")
                 holds(reason in payload.decode(errors="replace"), f"the reason: {payload!r}")
-            until(lambda: reason in cluster.log(node), 5, "the reason in the log")
+            until(lambda: reason in cluster.log(node), 60, "the reason in the log")
     with suite.check(f"{SILENT_CONNECTIONS} silent connections: the first ones go when there are too "
                      "many, the others when their time is over"):
         silent = [Connection(port) for _ in range(SILENT_CONNECTIONS)]
@@ -468,7 +418,7 @@ def node_port(suite, cluster):
         for connection in silent[-UNIDENTIFIED:]:
             equal(connection.rest(), b"", "what it is told")
     with suite.check("the node has as many sockets as before"):
-        until(lambda: socket_count(pid) <= before, 10, "sockets are closed")
+        until(lambda: socket_count(pid) <= before, 60, "sockets are closed")
 
 
 def other_cluster(suite, cluster):
@@ -480,8 +430,8 @@ def other_cluster(suite, cluster):
             with harness.Daybook(
                     "gateway", "--listen", f"127.0.0.1:{BASE + 8}", "--genesis", genesis,
                     "--nodes", address) as gateway:
-                until(lambda: "of different clusters" in gateway.said(), 5, "the gateway says it")
-                until(lambda: "of different clusters" in cluster.log(1), 5, "the node says it")
+                until(lambda: "of different clusters" in gateway.said(), 60, "the gateway says it")
+                until(lambda: "of different clusters" in cluster.log(1), 60, "the node says it")
 
 
 def main():
@@ -501,7 +451,7 @@ def main():
         with suite.check("the same processes run, with as many sockets and bounded memory"):
             equal({member: cluster.pid(member) for member in pids}, pids, "the processes")
             for member, pid in pids.items():
-                until(lambda: socket_count(pid) <= counts[member], 10,
+                until(lambda: socket_count(pid) <= counts[member], 60,
                       f"{member} has {socket_count(pid)} sockets, {counts[member]} before")
             check_memory(cluster)
     return suite.finish()

@@ -5,6 +5,7 @@ Chromium. What is not installed is skipped, said by name, and counted."""
 import base64
 import contextlib
 import http.client
+import importlib.util
 import json
 import os
 import shutil
@@ -14,14 +15,13 @@ import tempfile
 import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
-from support.harness import Daybook, Suite, is_ready, until
+from support.harness import Daybook, Skip, Suite, is_ready, require, until
 from support.ports import allocate
 from support.wire import CREATE, ask, bearer, equal, event, holds, json_lines, post
 
 PORT = allocate(10)
 PROXY_PORT = PORT + 1
 PAGE_PORT = PORT + 2
-PATH = os.environ["PATH"] + ":/usr/sbin:/sbin"
 
 NGINX = """
 daemon off; worker_processes 1; pid {directory}/nginx.pid; error_log {directory}/error.log;
@@ -130,22 +130,10 @@ class Clients:
     def __init__(self, suite, directory):
         self.suite = suite
         self.directory = directory
-        self.skipped = 0
-
-    def has(self, program):
-        """Whether it is installed; one that is not is said to be skipped."""
-        if shutil.which(program, path=PATH):
-            return True
-        self.skip(program)
-        return False
-
-    def skip(self, what):
-        self.skipped += 1
-        print(f"skipped              {what} is not installed", flush=True)
 
     def run(self, *arguments, stdin=""):
         done = subprocess.run(arguments, input=stdin, capture_output=True, text=True, timeout=60,
-                              check=False, env={**os.environ, "PATH": PATH})
+                              check=False)
         equal(done.returncode, 0, f"{arguments[0]}: {done.stdout[-500:]}{done.stderr[-500:]}")
         return done.stdout
 
@@ -172,20 +160,16 @@ def check_each(clients, port, token, where):
                            base + "/v1/events")
         holds(f"curl-{port}" in rows, "the event is replayed")
         check_stream(clients, base, token)
-    if clients.has("node"):
-        with clients.suite.check(f"node's fetch, as a browser has it; {where}"):
-            clients.run("node", clients.script("fetch.mjs", FETCH), base, token)
-    if subprocess.run([sys.executable, "-c", "import requests"], capture_output=True,
-                      check=False).returncode:
-        clients.skip("requests")
-    else:
-        with clients.suite.check(f"Python's requests; {where}"):
-            clients.run(sys.executable, clients.script("client.py", REQUESTS), base, token)
-    if clients.has("wrk"):
-        with clients.suite.check(f"wrk: no error in a second of load; {where}"):
-            said = clients.run("wrk", "-t1", "-c8", "-d1s", base + "/health/live")
-            holds("Requests/sec" in said and "Non-2xx" not in said and "Socket errors" not in said,
-                  said)
+    with clients.suite.check(f"node's fetch, as a browser has it; {where}"):
+        clients.run(require("node"), clients.script("fetch.mjs", FETCH), base, token)
+    with clients.suite.check(f"Python's requests; {where}"):
+        if importlib.util.find_spec("requests") is None:
+            raise Skip("the Python package requests is not installed")
+        clients.run(sys.executable, clients.script("client.py", REQUESTS), base, token)
+    with clients.suite.check(f"wrk: no error in a second of load; {where}"):
+        said = clients.run(require("wrk"), "-t1", "-c8", "-d1s", "--timeout", "60s", base + "/health/live")
+        holds("Requests/sec" in said and "Non-2xx" not in said and "Socket errors" not in said,
+              said)
 
 
 def check_stream(clients, base, token):
@@ -298,7 +282,7 @@ def accepted():
 def check_proxy(clients, token):
     suite = clients.suite
     with suite.check("nginx keeps its connections to the gateway"):
-        connection = http.client.HTTPConnection("127.0.0.1", PROXY_PORT, timeout=15)
+        connection = http.client.HTTPConnection("127.0.0.1", PROXY_PORT, timeout=60)
         before = accepted()
         for number in range(50):
             connection.request("POST", CREATE, json.dumps(event(f"kept-{number}", token=token)),
@@ -327,10 +311,10 @@ def check_proxy(clients, token):
 def nginx(clients):
     path = clients.script("nginx.conf", NGINX.format(
         directory=clients.directory, port=PORT, proxy=PROXY_PORT))
-    with subprocess.Popen([shutil.which("nginx", path=PATH), "-c", path, "-p", clients.directory],
+    with subprocess.Popen([shutil.which("nginx"), "-c", path, "-p", clients.directory],
                           stderr=subprocess.DEVNULL) as process:
         try:
-            until(lambda: is_ready(PROXY_PORT), 20, "nginx answers")
+            until(lambda: is_ready(PROXY_PORT), 60, "nginx answers")
             yield
         finally:
             process.terminate()
@@ -344,7 +328,7 @@ def main():
         with Daybook("serve", "--data", data, "--listen", f"127.0.0.1:{PORT}", "--trusted-proxy",
                      "127.0.0.1", "--requests-per-second-per-address", "off",
                      "--allowed-origin", f"http://127.0.0.1:{PAGE_PORT}"):
-            until(lambda: is_ready(PORT), 30, "the gateway is ready")
+            until(lambda: is_ready(PORT), 60, "the gateway is ready")
             with open(os.path.join(data, "admin-token"), encoding="utf-8") as file:
                 admin = file.read().strip()
             token = post(PORT, "/api/v1/tokens/create",
@@ -352,17 +336,20 @@ def main():
                           "permissions": ["*"]}).json["data"]["token"]
             check_each(clients, PORT, token, "directly")
             check_lone_replay(clients, token)
-            if clients.has("chromium"):
+            if not shutil.which("chromium"):
+                suite.skip("a page in Chromium", "chromium is not installed")
+            else:
                 equal(post(PORT, "/api/v1/users/create",
                            {"token": admin, "email": "page@example.com",
                             "password": "correct horse", "records": ["employee"]}).status, 200,
                       "a user for the page")
                 check_browser(clients, token)
-            if clients.has("nginx"):
+            if not shutil.which("nginx"):
+                suite.skip("all clients behind nginx", "nginx is not installed")
+            else:
                 with nginx(clients):
                     check_proxy(clients, token)
                     check_each(clients, PROXY_PORT, token, "behind nginx")
-    print(f"{clients.skipped} skipped")
     return suite.finish()
 
 

@@ -56,7 +56,7 @@ def check_status(cluster, status):
 def pasted(output):
     """Runs the curl line that start printed, in a shell, as a newcomer does."""
     line = next(line for line in output.splitlines() if line.startswith("curl "))
-    done = subprocess.run(line, shell=True, capture_output=True, text=True, timeout=20,
+    done = subprocess.run(line, shell=True, capture_output=True, text=True, timeout=60,
                           check=False)
     equal(done.returncode, 0, f"the exit code of curl ({done.stderr})")
     return json.loads(done.stdout)
@@ -205,9 +205,9 @@ def interrupted_start(suite):
             [RUN, "start", "--no-build", "--ports", str(base)], stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         cluster = Cluster(base)
-        until(lambda: cluster.pid(1) is not None, 20, "node 1 is started", 0.001)
+        until(lambda: cluster.pid(1) is not None, 60, "node 1 is started", 0.001)
         child.send_signal(signal.SIGTERM)
-        child.communicate(timeout=30)
+        child.communicate(timeout=60)
         equal(pids_of(cluster), {1: None, 2: None, 3: None, "gateway": None}, "the processes")
     run("wipe", "--ports", str(base))
 
@@ -220,7 +220,7 @@ def embedded(suite):
 
     def ready(server):
         until(lambda: "serves" in server.said() and
-              ask(port, "GET", "/health/ready").status == 200, 10, f"ready: {server.said()}")
+              ask(port, "GET", "/health/ready").status == 200, 60, f"ready: {server.said()}")
 
     try:
         with suite.check("serve: a first start makes the store, SIGTERM ends it with 0"):
@@ -229,7 +229,7 @@ def embedded(suite):
                 token = harness.read_text(os.path.join(directory, "admin-token")).strip()
                 equal(post(port, CREATE, event("kept", token=token)).status, 200, "the status")
                 server.process.send_signal(signal.SIGTERM)
-                equal(server.wait(10), 0, "the exit code")
+                equal(server.wait(60), 0, "the exit code")
         with suite.check("serve: killed, it starts again with its data and its token"):
             with Daybook(*arguments) as server:
                 ready(server)
@@ -253,7 +253,7 @@ def preloaded(suite):
         subprocess.run([compiler, "-shared", "-fPIC", "-x", "c", "-", "-o", library],
                        input=source, text=True, timeout=60, check=True)
         with Daybook("version", environment={"LD_PRELOAD": library}) as version:
-            equal(version.wait(10), 0, f"the exit code: {version.said()}")
+            equal(version.wait(60), 0, f"the exit code: {version.said()}")
             holds("protocol" in version.said(), version.said())
 
 
@@ -263,7 +263,7 @@ def check_second_process(arguments, directory):
         taken_port = ["serve", "--data", empty, *arguments[3:]]
         for words in (other_port, taken_port):
             with Daybook(*words) as second:
-                holds(second.wait(10) > 0, f"the exit code: {second.said()}")
+                holds(second.wait(60) > 0, f"the exit code: {second.said()}")
                 holds(re.search("in use", second.said()), f"the reason: {second.said()}")
 
 

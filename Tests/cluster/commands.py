@@ -20,6 +20,7 @@ from support.wire import ask, bearer, equal, event, holds, json_lines, replay
 BASE = allocate(10)
 OTHER = BASE + 8
 DEAD = f"http://127.0.0.1:{BASE + 9}"
+ALSO_DEAD = f"http://127.0.0.1:{BASE + 7}"
 EVENTS = 3_000
 
 
@@ -38,13 +39,13 @@ def gateways(suite: Suite, cluster: Cluster, place: Path) -> None:
     def other() -> Daybook:
         gateway = Daybook("gateway", "--genesis", str(genesis), "--listen", f"127.0.0.1:{OTHER}")
 
-        until(lambda: is_ready(OTHER), 15, "the other gateway is ready")
+        until(lambda: is_ready(OTHER), 60, "the other gateway is ready")
         return gateway
 
     with suite.check("a gateway that does not answer is passed over; if none does, all are named"):
         daybook("status", "--to", f"{DEAD},{first}", environment=environment)
-        _, said = daybook("status", "--to", f"{DEAD},http://127.0.0.1:1", expected=3, environment=environment)
-        holds(str(BASE + 9) in said and "127.0.0.1:1:" in said, said)
+        _, said = daybook("status", "--to", f"{DEAD},{ALSO_DEAD}", expected=3, environment=environment)
+        holds(str(BASE + 9) in said and str(BASE + 7) in said, said)
         _, said = daybook("status", "--to", f"{first},gateway", expected=2, environment=environment)
         holds("is no URL" in said, said)
     with suite.check("an append goes on at the next gateway, and each event is recorded once"):
@@ -61,7 +62,7 @@ def gateways(suite: Suite, cluster: Cluster, place: Path) -> None:
                 command.stdin.write(json_lines([event(f"many-{number}")]))
                 if number == EVENTS // 2:
                     command.stdin.flush()
-                    until(lambda: replay(cluster.base, cluster.token, "newest=1"), 10, "some are there")
+                    until(lambda: replay(cluster.base, cluster.token, "newest=1"), 60, "some are there")
                     gateway.end(signal.SIGKILL)
             command.stdin.close()
             result = json.loads(command.stdout.read())
@@ -72,11 +73,11 @@ def gateways(suite: Suite, cluster: Cluster, place: Path) -> None:
         lonely = place / "lonely"
         daybook(
             *("init", "cluster", "--genesis", str(lonely), "--admin-token-file", f"{lonely}-token"),
-            *("--members", "1=127.0.0.1:1"),
+            *("--members", f"1=127.0.0.1:{BASE + 7}"),
         )
         flags = ("--listen", f"127.0.0.1:{OTHER}", "--request-deadline-ms", "500")
         with Daybook("gateway", "--genesis", str(lonely), *flags) as gateway:
-            until(lambda: "listen" in gateway.said(), 10, f"it listens: {gateway.said()}")
+            until(lambda: "listen" in gateway.said(), 60, f"it listens: {gateway.said()}")
             daybook("search", "many-7", "--to", f"{second},{first}", environment=environment)
 
 

@@ -157,7 +157,7 @@ def erasing(suite, cluster):
         equal((told["recorded"], told["erased"]), (2, 1), f"{told}")
     with suite.check("and leaves no byte in any file of any node"):
         daybook(cluster, "erase", secret, "--reason", "request 12", "--wait")
-        until(lambda: not files_with(cluster, note), 5, "no file holds the note")
+        until(lambda: not files_with(cluster, note), 60, "no file holds the note")
         equal(files_with(cluster, note), [], "files with the note")
         equal(files_with(cluster, secret), [], "files with the unique_id")
         same_digests(cluster, seconds=10)
@@ -169,7 +169,7 @@ def erasing(suite, cluster):
         equal(post(cluster.base, path, {**request, "token": cluster.token}).status, 403, "status")
         answer = post(cluster.base, path, {**request, "token": cluster.admin_token})
         equal((answer.status, answer.json["data"]), (200, {"erased": True, "events": 1}), "answer")
-        until(lambda: not files_with(cluster, note), 30, "no file holds the note")
+        until(lambda: not files_with(cluster, note), 60, "no file holds the note")
 
 
 def forgetting(suite, cluster):
@@ -189,7 +189,7 @@ def forgetting(suite, cluster):
             holds(files_with(cluster, text), f"{text} is in files")
         told = daybook(cluster, "user", "delete", user, "--wait")
         holds("no file of a node that answers" in told, told)
-        until(lambda: not files_with(cluster, name), 5, "no file holds the name")
+        until(lambda: not files_with(cluster, name), 60, "no file holds the name")
         for text in (old, new, name):
             equal(files_with(cluster, text), [], f"files with {text}")
         holds(files_with(cluster, "witch@example.com"), "the other one is there")
@@ -205,12 +205,12 @@ def killed(suite, cluster):
             daybook(cluster, "compact")
             pid = cluster.pid(victim)
             os.kill(pid, signal.SIGKILL)
-            until(lambda pid=pid: not is_running(pid), 10, "it is gone")
+            until(lambda pid=pid: not is_running(pid), 60, "it is gone")
             cluster.restart(victim)
             cluster.until_ready()
             until(lambda: not any(
                 node["compaction"]["run"] == 0 for node in cluster.view().values()
-                if node["reachable"]), 30, "all know the run")
+                if node["reachable"]), 60, "all know the run")
             until(lambda: json.loads(daybook(cluster, "status", "--json"))["compaction"]["run"][
                 "state"] != "under-way", 60, "the run is over")
             result = compact(cluster)
@@ -234,10 +234,10 @@ def damaged(suite, cluster):
         fill(cluster, range(150, 162))
         cluster.until_equal()
         # Damage to a segment that is not archived yet would be repaired by the start.
-        names = until(lambda: unchanged_segments(cluster, node), 15, "a segment is archived")
+        names = until(lambda: unchanged_segments(cluster, node), 60, "a segment is archived")
         pid = cluster.pid(node)
         os.kill(pid, signal.SIGKILL)
-        until(lambda: not is_running(pid), 10, "it is gone")
+        until(lambda: not is_running(pid), 60, "it is gone")
         directory = cluster.data(node)
         # Of those that were never compacted, the one that holds most: much of it will go.
         name = max(names,
@@ -260,7 +260,7 @@ def away(suite, cluster):
     with suite.check(f"node {node} was down during a run: it catches up to the same files"):
         pid = cluster.pid(node)
         os.kill(pid, signal.SIGKILL)
-        until(lambda: not is_running(pid), 10, "it is gone")
+        until(lambda: not is_running(pid), 60, "it is gone")
         for turn in range(3):
             fill(cluster, range(200 + 8 * turn, 208 + 8 * turn))
             compact(cluster)

@@ -33,7 +33,7 @@ def forge(cluster: Cluster, node: int, salt: bytes) -> None:
     """Changes the event in the files of a node, which then makes its tree from them."""
     forged = bytes(one ^ other for one, other in zip(salt, POLYNOMIAL.ljust(16, b"\0"), strict=True))
     folder = Path(cluster.data(node))
-    until(lambda: any(salt in path.read_bytes() for path in folder.glob("0*.segment")), 15, "it is stored")
+    until(lambda: any(salt in path.read_bytes() for path in folder.glob("0*.segment")), 60, "it is stored")
     cluster.kill(node)
     for path in folder.glob("*.segment"):
         path.write_bytes(path.read_bytes().replace(salt, forged))
@@ -54,7 +54,7 @@ def main() -> int:
     suite = Suite()
     with tempfile.TemporaryDirectory() as folder, Cluster(PORT, suite=suite) as cluster:
         log = Log(cluster, Path(folder))
-        until(log.size, 30, "the first checkpoint")
+        until(log.size, 60, "the first checkpoint")
         with suite.check("an event at the end of the log, while nothing is posted"):
             sequence, salt = target(cluster, "recent")
             forge(cluster, 3, salt)

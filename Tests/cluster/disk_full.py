@@ -17,6 +17,7 @@ from support.ports import allocate
 from support.wire import CREATE, ask, bearer, equal, event, holds, json_lines, post, replay
 
 BASE = allocate(10)
+NO_MOUNTS = "this user may not mount file systems"
 DISK_BYTES = 64 * 1024 * 1024
 BALLAST_BYTES = 8 * 1024 * 1024
 # Events of one request, of about 15 KB each.
@@ -130,7 +131,7 @@ def until_told(cluster, is_full):
             env={**os.environ, "DAYBOOK_TOKEN": cluster.token}, capture_output=True, check=False)
         return {health.status == 503, b"the disks are full" in health.body, view.get("disks_full"),
                 b"\ndaybook_cluster_disks_full 1" in metrics, b"too little room" in status.stdout}
-    until(lambda: told() == {is_full}, 15, f"health, status and metrics say {is_full}", 0.1)
+    until(lambda: told() == {is_full}, 60, f"health, status and metrics say {is_full}", 0.1)
 
 
 def all_nodes(suite):
@@ -138,7 +139,7 @@ def all_nodes(suite):
     cluster = Cluster(BASE, suite=suite)
     with Disks(cluster, (1, 2, 3)) as disks:
         if disks is None:
-            suite.note("skipped 1 group: this user may not mount file systems")
+            suite.skip("three full disks", NO_MOUNTS)
             return
         acknowledged = []
         with suite.check("three full disks: events get 503 not-ready, and nothing stops"):
@@ -169,7 +170,7 @@ def all_nodes(suite):
             for node in (1, 2, 3):
                 disks.make_room(node)
             until(lambda: post(cluster.base, CREATE,
-                               event("again", token=cluster.token)).status == 200, 30,
+                               event("again", token=cluster.token)).status == 200, 60,
                   "an event is taken")
             more, _ = fill(cluster, "more", 3)
             all_there(cluster, acknowledged + more)
@@ -180,20 +181,21 @@ def one_node(suite):
     cluster = Cluster(BASE, suite=suite)
     with Disks(cluster, (3,)) as disks:
         if disks is None:
+            suite.skip("one full disk of three", NO_MOUNTS)
             return
         acknowledged = []
         with suite.check("one full disk: two go on, it does not lead, and it does not stop"):
             acknowledged, is_full = fill(cluster, "one", 31)
             holds(not is_full, "all events are taken")
-            until(lambda: status_of(cluster, 3)["disk_low"], 10, "it says that it is short of disk")
-            until(lambda: cluster.leader() != 3, 10, "another node leads")
+            until(lambda: status_of(cluster, 3)["disk_low"], 60, "it says that it is short of disk")
+            until(lambda: cluster.leader() != 3, 60, "another node leads")
             until_told(cluster, is_full=False)
             holds(is_running(cluster.pid(3)), "it runs on")
             all_there(cluster, acknowledged)
         with suite.check("one full disk: it starts again as it is"):
             cluster.kill(3)
             cluster.run("restart", "3", expected=None)
-            until(lambda: status_of(cluster, 3)["reachable"], 20, "it is back")
+            until(lambda: status_of(cluster, 3)["reachable"], 60, "it is back")
             holds(is_running(cluster.pid(3)), "it runs")
         with suite.check("one full disk: room is made, and it has everything"):
             disks.make_room(3)
@@ -206,6 +208,7 @@ def compacted(suite):
     cluster = Cluster(BASE, topology="one", suite=suite)
     with Disks(cluster, (1,)) as disks:
         if disks is None:
+            suite.skip("a compaction on a full disk", NO_MOUNTS)
             return
         with suite.check("a full disk: a compaction makes room, and events are taken again"):
             for turn in range(60):
@@ -223,7 +226,7 @@ def compacted(suite):
                 capture_output=True, text=True, timeout=120, check=False)
             equal(done.returncode, 0, f"compact: {done.stdout}{done.stderr}")
             until(lambda: post(cluster.base, CREATE,
-                               event("again", token=cluster.token)).status == 200, 30,
+                               event("again", token=cluster.token)).status == 200, 60,
                   "an event is taken")
             equal(len(replay(cluster.base, cluster.token)), BATCH + 1, "the events")
 

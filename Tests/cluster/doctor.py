@@ -12,7 +12,7 @@ from pathlib import Path
 
 from support import harness
 from support.files import fill, flip, node_arguments, segments, small_disk, stop
-from support.harness import BINARY, Cluster, Daybook, Suite, is_ready, until
+from support.harness import BINARY, Cluster, Daybook, Skip, Suite, is_ready, until
 from support.offline import daybook, snapshot
 from support.ports import allocate
 from support.wire import Closed, ask, bearer, equal, event, holds, json_lines
@@ -75,7 +75,7 @@ def well(suite: Suite, place: Place) -> None:
 def deliveries(suite: Suite, place: Place) -> None:
     with suite.check("a sink that is paused and behind is found, and the command resumes it"):
         place.run(
-            *("sink", "create", "siem", "http://127.0.0.1:9", "--kind", "webhook", "--from", "0"),
+            *("sink", "create", "siem", f"http://127.0.0.1:{BASE + 7}", "--kind", "webhook", "--from", "0"),
             *("--to", place.to),
         )
         holds("sink-waiting" in place.found(expected=1), "no gateway delivers to it")
@@ -84,7 +84,7 @@ def deliveries(suite: Suite, place: Place) -> None:
         holds("sink-paused" in found, f"{found}")
         place.run(*found["sink-paused"]["command"].split()[1:])
         place.run("sink", "delete", "siem", "--to", place.to)
-        until(lambda: not place.found(), 10, "it is well")
+        until(lambda: not place.found(), 60, "it is well")
 
 
 def directories(suite: Suite, place: Place) -> None:
@@ -113,19 +113,21 @@ def directories(suite: Suite, place: Place) -> None:
         copy.chmod(0o755)
         equal(list(place.found(str(copy), expected=1, to="")), ["mode-open"], "a directory for everybody")
         copy.chmod(0o700)
-        if os.geteuid() == 0:
-            os.chown(first, 65_534, 65_534)
-            found = place.found(str(copy), expected=1, to="")
-            equal(list(found), ["owner-wrong"], "a file of another user")
-            os.chown(first, 0, 0)
         (copy / "identity").rename(copy / "elsewhere")
         equal(list(place.found(str(copy), expected=1, to="")), ["identity-missing"], "no identity")
         (copy / "elsewhere").rename(copy / "identity")
         equal(place.found(str(copy), expected=0, to=""), {}, "all is back")
+    with suite.check("a file of another user is found"):
+        if os.geteuid() != 0:
+            raise Skip("only root can give a file to another user")
+        os.chown(first, 65_534, 65_534)
+        found = place.found(str(copy), expected=1, to="")
+        os.chown(first, 0, 0)
+        equal(list(found), ["owner-wrong"], "the findings")
     with suite.check("a directory of another cluster is found, and other directories are refused"):
         foreign = str(place.directory / "foreign")
         with Daybook("serve", "--data", foreign, "--listen", f"127.0.0.1:{cluster.base + 9}") as server:
-            until(lambda: is_ready(cluster.base + 9), 15, f"it starts: {server.said()}")
+            until(lambda: is_ready(cluster.base + 9), 60, f"it starts: {server.said()}")
         holds("cluster-foreign" in place.found(foreign, expected=1), "it is of another cluster")
         said = place.run("doctor", str(place.directory), expected=4)
         holds("neither a node's directory nor a backup" in said, said)
@@ -143,14 +145,14 @@ def clocks(suite: Suite, place: Place) -> None:
                 stop(cluster, node)
                 environment = faults.environment(library)
                 stack.enter_context(Daybook(*node_arguments(cluster, node), environment=environment))
-            until(lambda: "clock-apart" in place.found(), 15, "doctor finds the clocks")
+            until(lambda: "clock-apart" in place.found(), 60, "doctor finds the clocks")
             place.run("compact", "--policy", "newer-than:1", "--wait", "--to", place.to, expected=1)
             found = place.found(expected=1)
             holds("newer-than" in found["compaction-failed"]["command"], f"{found}")
         for node in (2, 3):
             cluster.restart(node)
         place.run("compact", "--wait", "--to", place.to)
-        until(lambda: "clock-apart" not in place.found(), 15, "the clocks are right")
+        until(lambda: "clock-apart" not in place.found(), 60, "the clocks are right")
 
 
 def damage(suite: Suite, place: Place) -> None:
@@ -164,8 +166,8 @@ def damage(suite: Suite, place: Place) -> None:
         cluster.start()
         cluster.until_ready()
         with contextlib.suppress(Closed):
-            ask(cluster.base, "GET", "/v1/events", headers=bearer(cluster.token), timeout=30)
-        found = until(lambda: place.found().get("damage-unmended"), 20, "doctor finds it")
+            ask(cluster.base, "GET", "/v1/events", headers=bearer(cluster.token), timeout=60)
+        found = until(lambda: place.found().get("damage-unmended"), 60, "doctor finds it")
         holds("No other node has them whole" in found["meaning"], f"{found}")
         stop(cluster, 1)
         flip(paths[0], 4 << 20)
@@ -191,17 +193,17 @@ def old_disk(suite: Suite, place: Place) -> None:
         shutil.rmtree(cluster.data(3))
         shutil.copytree(copy, cluster.data(3))
         with Daybook(*node_arguments(cluster, 3)):
-            until(lambda: "disk-went-back" in place.found(), 15, "doctor finds it")
+            until(lambda: "disk-went-back" in place.found(), 60, "doctor finds it")
 
 
 def losses(suite: Suite, place: Place) -> None:
     cluster = place.cluster
     with suite.check("a node that is down is found, and that no other may be lost"):
-        found = until(lambda: place.found().get("node-silent"), 10, "doctor finds it")
+        found = until(lambda: place.found().get("node-silent"), 60, "doctor finds it")
         holds("If one more is lost" in found["meaning"], f"{found}")
     with suite.check("without a majority it ends with 3, and says how many to start"):
         cluster.kill(2)
-        until(lambda: not cluster.view()[2]["reachable"], 10, "the gateway knows")
+        until(lambda: not cluster.view()[2]["reachable"], 60, "the gateway knows")
         found = place.found(expected=3)
         holds("1 of 3 nodes answers, and 2 are needed" in found["no-majority"]["problem"], f"{found}")
     with suite.check("without a gateway it ends with 3; of two, the one that answers is asked"):
@@ -216,23 +218,22 @@ def losses(suite: Suite, place: Place) -> None:
 def full_disk(suite: Suite, place: Place) -> None:
     with suite.check("a disk without room is found, from the directory too"), small_disk() as disk:
         if not disk:
-            Suite.note("this user may not mount")
-            return
+            raise Skip("this user may not mount file systems")
         data, port = f"{disk}/data", place.cluster.base + 9
         # Segments that leave the disk its room until it is filled here.
         small = {"DAYBOOK_SEGMENT_BYTES": str(1_048_576)}
         with Daybook("serve", "--data", data, "--listen", f"127.0.0.1:{port}", environment=small) as server:
-            until(lambda: is_ready(port), 15, f"it starts: {server.said()}")
+            until(lambda: is_ready(port), 60, f"it starts: {server.said()}")
             Path(disk, "filler").write_bytes(bytes(shutil.disk_usage(disk).free - 4 * 1_048_576))
             token = Path(data, "admin-token").read_text().strip()
             other = Place(place.cluster, place.directory)
             other.environment, other.to = {"DAYBOOK_TOKEN": token}, f"http://127.0.0.1:{port}"
 
-            until(lambda: b"disks are full" in ask(port, "GET", "/health/ready").body, 15, "it says so")
+            until(lambda: b"disks are full" in ask(port, "GET", "/health/ready").body, 60, "it says so")
             holds("disk-full" in other.found(expected=3), "by the gateway")
             holds("disk-full" in other.found(data, to=""), "by the directory")
             Path(disk, "filler").unlink()
-            until(lambda: is_ready(port), 15, "it is ready again")
+            until(lambda: is_ready(port), 60, "it is ready again")
 
 
 def main() -> int:

@@ -9,7 +9,6 @@ from __future__ import annotations
 import argparse
 import contextlib
 import json
-import os
 import shutil
 import subprocess
 import sys
@@ -79,18 +78,18 @@ class Poster(threading.Thread):
 
 
 @contextlib.contextmanager
-def proxied(directory: Path) -> Iterator[int]:
+def proxied(suite: Suite, directory: Path) -> Iterator[int]:
     """The port of nginx in front of the gateway, or the gateway's own where there is no nginx."""
-    nginx = shutil.which("nginx", path=os.environ["PATH"] + ":/usr/sbin")
+    nginx = shutil.which("nginx")
     if not nginx:
-        print("without a proxy: no nginx here")
+        suite.skip("the stream goes through nginx", "nginx is not installed")
         yield PORT
         return
     settings = directory / "nginx.conf"
     settings.write_text(NGINX.format(directory=directory, port=PORT, proxy=PROXY_PORT), encoding="utf-8")
     with subprocess.Popen([nginx, "-c", settings, "-p", directory], stderr=subprocess.DEVNULL) as proxy:
         try:
-            until(lambda: (directory / "nginx.pid").exists(), 20, "nginx runs")
+            until(lambda: (directory / "nginx.pid").exists(), 60, "nginx runs")
             yield PROXY_PORT
         finally:
             proxy.terminate()
@@ -109,7 +108,7 @@ def kill_leaders(cluster: Cluster, poster: Poster, seconds: float) -> int:
         leader = cluster.leader(30)
         cluster.kill(leader)
         count += 1
-        until(lambda leader=leader: cluster.leader(30) != leader, 30, "another node leads")
+        until(lambda leader=leader: cluster.leader(30) != leader, 60, "another node leads")
         cluster.restart(leader)
         until(lambda: is_whole(cluster), 60, "the node is back")
         goal = len(poster.names) + 100
@@ -124,7 +123,7 @@ def main() -> int:
     suite = Suite()
     with (
         Cluster(PORT, suite=suite) as cluster, tempfile.TemporaryDirectory() as name,
-        proxied(Path(name)) as port,
+        proxied(suite, Path(name)) as port,
     ):
         poster = Poster(cluster.token)
         rows = Path(name, "rows")
@@ -138,7 +137,7 @@ def main() -> int:
                 poster.stopping.set()
                 poster.join(60)
                 last = f'"{poster.names[-1]}"'.encode()
-                until(lambda: last in rows.read_bytes()[-2_000:], 30, "the last event came")
+                until(lambda: last in rows.read_bytes()[-2_000:], 60, "the last event came")
                 holds(reader.poll() is None, "the reader's connection ended")
             finally:
                 reader.terminate()

@@ -103,7 +103,7 @@ def main() -> int:
                 holds(all(row.get("erased") for row in history(cluster, secret)), secret)
             until(
                 lambda: len({node["archived_through"] for node in cluster.view().values()}) == 1,
-                20,
+                60,
                 "all nodes have archived the same",
             )
     return suite.finish()

@@ -7,20 +7,18 @@ import csv
 import json
 import os
 import re
-import shutil
 import subprocess
 import sys
 import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
-from support.harness import BINARY, Cluster, Suite, until
+from support.harness import BINARY, Cluster, Suite, require, until
 from support.ports import allocate
 from support.wire import ask, bearer, equal, event, holds, json_lines, post, replay
 
 PORT = allocate(10)
 Row = dict[str, object]
-OFFICE = shutil.which("soffice")
 # What spreadsheets calculate, cut or read otherwise, and what they must leave alone.
 TEXTS = [
     "Übergröße 🙂", "=1+1", "+49 40", "-1", "@SUM(A1)", "a\nb", 'say "x"', "a,b;c\td", "00123", "1/2",
@@ -57,7 +55,7 @@ def cluster_command(cluster: Cluster, *arguments: str) -> None:
     subprocess.run(
         [BINARY, *arguments, "--to", f"http://127.0.0.1:{PORT}", "--token-file",
          os.path.join(cluster.directory, "admin-token")],
-        capture_output=True, timeout=30, check=True)
+        capture_output=True, timeout=60, check=True)
 
 
 def table(path: Path) -> tuple[list[dict[str, str]], str]:
@@ -178,10 +176,10 @@ def interrupt(suite: Suite, cluster: Cluster, directory: Path) -> None:
             [BINARY, "export", "--to", f"http://127.0.0.1:{PORT}", "--token-file",
              os.path.join(cluster.directory, "token"), "--filter", "host_name:fms-03", "-o", str(path)],
             stderr=subprocess.PIPE, text=True)
-        until(lambda: path.exists() or part.exists() and part.stat().st_size > 0, 30, "the export runs")
+        until(lambda: path.exists() or part.exists() and part.stat().st_size > 0, 60, "the export runs")
         cluster.kill("gateway")
         if path.exists():
-            equal(running.wait(30), 0, "the end of an export whose file has its name")
+            equal(running.wait(60), 0, "the end of an export whose file has its name")
         cluster.restart("gateway")
         _, said = running.communicate(timeout=120)
         equal(running.returncode, 0, said)
@@ -195,14 +193,11 @@ def interrupt(suite: Suite, cluster: Cluster, directory: Path) -> None:
 
 def office(suite: Suite, directory: Path) -> None:
     """What LibreOffice reads and writes again."""
-    if not OFFICE:
-        print("skipped: no LibreOffice here")
-        return
     with suite.check("LibreOffice gives back the same 100,000 events"):
         source, out = directory / "long.csv", directory / "office"
         # Commas, quotes, UTF-8, quoted cells as texts, other ones as what they look like.
         subprocess.run(
-            [OFFICE, f"-env:UserInstallation=file://{directory}/profile", "--headless",
+            [require("soffice"), f"-env:UserInstallation=file://{directory}/profile", "--headless",
              "--infilter=Text - txt - csv (StarCalc):44,34,76,1,,1033,true,true",
              "--convert-to", "csv:Text - txt - csv (StarCalc):44,34,76,1,,1033,true,true",
              "--outdir", str(out), str(source)],

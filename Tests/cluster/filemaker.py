@@ -141,7 +141,7 @@ def prepare(admin: str) -> str:
     )
     token = make("tokens/create", application="planox2", name="fm1")["token"]
     body = {"token": token, "unique_id": "none"}
-    until(lambda: post(PORT, "/api/v1/audit_events_fmp/read", body).status == 400, 5, "the token is known")
+    until(lambda: post(PORT, "/api/v1/audit_events_fmp/read", body).status == 400, 60, "the token is known")
     return token
 
 
@@ -151,8 +151,8 @@ def main() -> int:
         tempfile.TemporaryDirectory(prefix="daybook-") as directory,
         Daybook("serve", "--data", directory, "--listen", f"127.0.0.1:{PORT}") as server,
     ):
-        until(lambda: "serves" in server.said(), 30, "it serves")
-        until(lambda: ask(PORT, "GET", "/health/ready").status == 200, 30, "it is ready")
+        until(lambda: "serves" in server.said(), 60, "it serves")
+        until(lambda: ask(PORT, "GET", "/health/ready").status == 200, 60, "it is ready")
         token = prepare(harness.read_text(os.path.join(directory, "admin-token")).strip())
         for region, name in REGIONS:
             with suite.check(f"{region.name}: a script's start and stop are recorded"):

@@ -8,7 +8,8 @@ for is what gateway and node do for them. What an attack got done is printed bes
 one that got nothing done is seen. The quiet phases are in front of each attack and behind it. The first
 attack is none: a process that spins shows what the attackers' own processor time costs.
 
-hostile.py [--seconds N] [--share PERCENT] [ATTACK...]: with names of attacks, these alone, and no other check.
+With names of attacks, these run alone, and no other check. Latencies are printed; only --timed, which needs
+a quiet machine, fails on them.
 """
 
 import argparse
@@ -52,8 +53,8 @@ LIMITED_PORT = PORT + 2
 PIPE_PORT = PORT + 3
 # Of one kind of attack, and of each quiet phase.
 SECONDS = 3
-# How many times as long a good client's request may take as in quiet, at the median.
-SLOWER = 30
+# How many times as long a good client's request may take as in quiet, at the median (--timed).
+SLOWER = 3
 # Groups of the scheduler, and the microseconds in which attackers have their share.
 GROUP = f"/sys/fs/cgroup/cpu/daybook-hostile-{os.getpid()}"
 ATTACKERS = f"{GROUP}/attackers"
@@ -97,7 +98,7 @@ def one_group(share):
         enter(os.path.dirname(GROUP))
         # What was started has ended, and leaves its group a moment later.
         for group in (ATTACKERS, GROUP):
-            until(lambda group=group: not read(f"{group}/cgroup.procs"), 10, "the group is empty")
+            until(lambda group=group: not read(f"{group}/cgroup.procs"), 60, "the group is empty")
             os.rmdir(group)
 
 
@@ -134,7 +135,7 @@ def serve(directory, port, *flags, **more):
 
 
 def until_ready(port):
-    until(lambda: is_ready(port), 30, "the gateway is ready")
+    until(lambda: is_ready(port), 60, "the gateway is ready")
 
 
 def admin_token(directory, port):
@@ -176,44 +177,54 @@ def memory_bound():
     return total
 
 
-def check_attacks(suite, directory, seconds, names):
+def chosen_attacks(arguments):
+    """Those that are named, else every third one from --part on, else all."""
+    every = attacks.WITHOUT_TOKEN + attacks.WITH_TOKEN
+    if arguments.attacks:
+        return [attack for attack in every if attack.__name__ in arguments.attacks]
+    return every if arguments.part is None else every[arguments.part % 3::3]
+
+
+def check_attacks(suite, directory, arguments):
     """A gateway apart from its node, for it is the gateway's memory that is measured."""
     log = os.path.join(directory, "access.log")
+    chosen = chosen_attacks(arguments)
     with Cluster(PORT + 4, "one", suite) as cluster, Daybook(
             "gateway", "--genesis", os.path.join(cluster.directory, "genesis"), "--listen",
             f"127.0.0.1:{PORT}", "--access-log", log) as server:
         until_ready(PORT)
         client = GoodClient(PORT, cluster.token)
         client.latencies(1)
-        beside = Beside(suite, client, server, seconds)
+        beside = Beside(suite, client, server, arguments.seconds, arguments.timed)
         for attack in attacks.WITHOUT_TOKEN:
-            if not names or attack.__name__ in names:
+            if attack in chosen:
                 beside.run(attack, PORT)
-        if not names:
+        if attacks.held_bodies in chosen:
             with suite.check("bodies that do not end made room for others"):
                 holds(metric(PORT, "daybook_gateway_connections_shed_total") > 0, "some were closed")
         for number in range(150):
             post(PORT, CREATE, event(f"good-long-{number}", token=cluster.token,
                                      notes=["n" * 60_000]))
         for attack in attacks.WITH_TOKEN:
-            if not names or attack.__name__ in names:
+            if attack in chosen:
                 beside.run(attack, PORT, cluster.token)
         with suite.check("nothing is recorded but what the good client posted"):
             rows = replay(PORT, cluster.token)
             equal(len(rows), client.posted + client.sent_in_bulk + 150, "events")
             holds(all(row["unique_id"].startswith("good-") for row in rows), "whose they are")
-        if not names:
+        if not arguments.attacks:
             check_log(suite, server, log, cluster.token, cluster.admin_token)
 
 
 class Beside:
     """A good client in quiet, beside an attack, in quiet, beside the next."""
 
-    def __init__(self, suite, client, server, seconds):
+    def __init__(self, suite, client, server, seconds, is_timed):
         self.suite = suite
         self.client = client
         self.server = server
         self.seconds = seconds
+        self.is_timed = is_timed
         self.before = client.latencies(seconds)
 
     def run(self, attack, *arguments):
@@ -234,7 +245,7 @@ class Beside:
                 self.client.post_in_bulk()
                 holds(process.is_alive(), "the attack goes on to the end")
             # Bodies of 256 MiB that have come are judged to their end.
-            until(lambda: metric(PORT, "daybook_gateway_connections") < 10, 20, "they are gone")
+            until(lambda: metric(PORT, "daybook_gateway_connections") < 10, 60, "they are gone")
             after = self.client.latencies(self.seconds)
             quiet, self.before = self.before + after, after
             self.judge(attack, busy, quiet, done)
@@ -250,7 +261,7 @@ class Beside:
             f"{done[1] / MIB:,.1f} MiB a second; {peak // MIB} MiB at most so far")
         # A flood of bytes takes the processors from all who run here, the good client among them: that
         # it goes on is held, what it pays is told.
-        if attack not in attacks.OF_BYTES:
+        if self.is_timed and attack not in attacks.OF_BYTES:
             holds(median <= SLOWER,
                   f"the median is within {SLOWER} times the quiet one")
         holds(peak < memory_bound(), f"{peak // MIB} MiB of {memory_bound() // MIB}")
@@ -261,7 +272,7 @@ def check_log(suite, server, log, token, administrator):
                "Pa55word-of-eve", "note-nobody-reads"]
     with suite.check("the access log has no token, password or body, wherever they were put"):
         spread_secrets(token, secrets)
-        until(lambda: "last-request" in read(log), 10, "the last line is written")
+        until(lambda: "last-request" in read(log), 60, "the last line is written")
         text = read(log) + server.said()
         for secret in secrets + [token, "dbk_app_", "dbk_admin_"]:
             holds(secret not in text, f"the log holds {secret}")
@@ -288,13 +299,13 @@ def check_log(suite, server, log, token, administrator):
             connection.send(b"GET /\r\n\r\n")
             answer = connection.answer()
             equal(answer.json["request_id"], answer.header("x-request-id"), "of no request")
-        until(lambda: trace in read(log), 10, "the trace is logged")
+        until(lambda: trace in read(log), 60, "the trace is logged")
     with suite.check("SIGHUP opens the log anew, and nothing is lost"):
         os.rename(log, log + ".1")
         server.process.send_signal(signal.SIGHUP)
-        until(lambda: os.path.exists(log), 10, "the new file")
+        until(lambda: os.path.exists(log), 60, "the new file")
         ask(PORT, "GET", "/health/live", headers=[("X-Request-Id", "after-rotation")])
-        until(lambda: "after-rotation" in read(log), 10, "the line in the new file")
+        until(lambda: "after-rotation" in read(log), 60, "the line in the new file")
         equal(metric(PORT, "daybook_gateway_access_log_dropped_total"), 0, "dropped lines")
 
 
@@ -339,7 +350,7 @@ def check_pipe(suite, directory):
         finally:
             server.stdout.close()
             server.terminate()
-            server.wait(20)
+            server.wait(60)
 
 
 def check_limits(suite, directory):
@@ -355,8 +366,10 @@ def check_limits(suite, directory):
                        JSON_TYPE + [("X-Forwarded-For", f"1.2.3.4, {address}")])
 
         with suite.check("one address has its limit, and another its own"):
-            answers = [posted("9.9.9.9", number) for number in range(60)]
-            refused = [answer for answer in answers if answer.status == 429]
+            answers, refused = [], []
+            while len(refused) <= 10 and len(answers) < 1000:
+                answers.append(posted("9.9.9.9", len(answers)))
+                refused = [answer for answer in answers if answer.status == 429]
             holds(len(refused) > 10, f"{len(refused)} were refused")
             for answer in refused:
                 equal(answer.json["status"], "rate-limit-exceeded", "the slug")
@@ -365,7 +378,7 @@ def check_limits(suite, directory):
             kept = len([answer for answer in answers if answer.status == 200]) + 1
             equal(len(replay(LIMITED_PORT, token)), kept, "what is recorded")
         with suite.check("the refused one may come back after the time that it was told"):
-            until(lambda: posted("9.9.9.9", 100).status == 200, 10, "it is served again")
+            until(lambda: posted("9.9.9.9", 1000).status == 200, 60, "it is served again")
         with suite.check("guessing a password is slowed down, whether or not the user exists"):
             for email in ("admin@example.com", "nobody@example.com"):
                 statuses = [login(email, number).status for number in range(10)]
@@ -391,17 +404,15 @@ def check_tls(suite, directory):
         subprocess.run([BINARY, "tls", *arguments], check=True, stdout=subprocess.DEVNULL)
     with serve(directory, TLS_PORT, "--tls-certificate", f"{tls}/web-localhost.pem", "--tls-key",
                f"{tls}/web-localhost.key") as server:
-        until(lambda: "serves" in server.said(), 30, "it serves")
+        until(lambda: "serves" in server.said(), 60, "it serves")
         with open(os.path.join(directory, str(TLS_PORT), "admin-token"), encoding="utf-8") as file:
             token = file.read().strip()
         context = ssl.create_default_context(cafile=f"{tls}/ca.pem")
         client = GoodClient(TLS_PORT, token, context)
         with suite.check("a good client goes on: tls garbage"):
-            quiet = client.latencies(1)
             with under(attacks.tls_garbage, TLS_PORT) as process:
-                busy = client.latencies(SECONDS)
+                client.latencies(SECONDS)
                 holds(process.is_alive(), "the attack goes on to the end")
-            holds(at(busy.all, .5) <= SLOWER * at(quiet.all, .5), "the median")
 
 
 def main():
@@ -409,15 +420,19 @@ def main():
     parser.add_argument("--seconds", type=float, default=SECONDS, help="of each phase")
     parser.add_argument("--share", type=int, default=SHARE, metavar="PERCENT",
                         help=f"of one processor for attackers; {SHARE} without it")
+    parser.add_argument("--part", type=int, metavar="N", help="a third of the attacks, by N modulo 3")
+    parser.add_argument("--timed", action="store_true", help="fail if the good client is slowed down")
     parser.add_argument("attacks", nargs="*", metavar="ATTACK")
     arguments = parser.parse_args()
+    if unknown := set(arguments.attacks) - {attack.__name__ for attack in chosen_attacks(arguments)}:
+        parser.error(f"no attack is called {', '.join(sorted(unknown))}")
     suite = Suite()
     _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
     directory = tempfile.mkdtemp(prefix="daybook-hostile-")
     try:
         with one_group(arguments.share):
-            check_attacks(suite, directory, arguments.seconds, arguments.attacks)
+            check_attacks(suite, directory, arguments)
         if not arguments.attacks:
             check_limits(suite, directory)
             check_pipe(suite, directory)

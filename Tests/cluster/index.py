@@ -405,7 +405,7 @@ def embedded(suite):
     port = BASE + 8
     try:
         with Daybook("serve", "--data", directory, "--listen", f"127.0.0.1:{port}") as serve:
-            until(lambda: is_ready(port), 10, f"it is ready; it said {serve.said()}")
+            until(lambda: is_ready(port), 60, f"it is ready; it said {serve.said()}")
             admin = harness.read_text(os.path.join(directory, "admin-token")).strip()
             made = post(port, "/api/v1/tokens/create", {"token": admin, "application": "planox2"})
             index = Index(port, made.json["data"]["token"], admin, suite.random)

@@ -222,9 +222,9 @@ def pipes(suite, store):
                 before = len(store.rows())
                 writer.stdin.write(json_lines([event(f"pipe-{number}")]))
                 writer.stdin.flush()
-                until(lambda count=before: len(store.rows()) > count, 10, "the event is recorded")
+                until(lambda count=before: len(store.rows()) > count, 60, "the event is recorded")
             writer.stdin.close()
-            equal(writer.wait(10), 0, "the exit code")
+            equal(writer.wait(60), 0, "the exit code")
 
 
 def main():
@@ -234,7 +234,7 @@ def main():
     data = os.path.join(directory, "data")
     try:
         with Daybook("serve", "--data", data, "--listen", f"127.0.0.1:{port}") as serve:
-            until(lambda: is_ready(port), 10, f"it is ready; it said {serve.said()}")
+            until(lambda: is_ready(port), 60, f"it is ready; it said {serve.said()}")
             admin = harness.read_text(os.path.join(data, "admin-token")).strip()
             store = Store(port, admin, directory)
             for row in ROWS:

@@ -36,7 +36,7 @@ def grow(suite, nodes, load):
     with suite.check("adding and promoting again change nothing; another address is refused"):
         nodes.member("add", 2, "--address", nodes.address(2))
         nodes.member("promote", 2)
-        text = nodes.member("add", 2, "--address", "127.0.0.1:1", expected=1)
+        text = nodes.member("add", 2, "--address", nodes.address(9), expected=1)
         holds("member already" in text, text)
         text = nodes.member("promote", 9, expected=1)
         holds("no member 9" in text, text)
@@ -46,13 +46,13 @@ def grow(suite, nodes, load):
         load.until_more(100)
     with suite.check("a learner that lags is refused, and the refusal says by how much"):
         nodes.add(4)
-        until(lambda: nodes.members()[4]["lag_entries"] < 1000, 20, "4 catches up")
+        until(lambda: nodes.members()[4]["lag_entries"] < 1000, 60, "4 catches up")
         process = nodes.running[4].pid
         os.kill(process, signal.SIGSTOP)
         try:
             load.until_more(300)
             # One that answered a moment ago and lacks little would be promoted, and rightly.
-            until(lambda: not nodes.members()[4]["reachable"], 20, "4 counts as silent")
+            until(lambda: not nodes.members()[4]["reachable"], 60, "4 counts as silent")
             text = nodes.member("promote", 4, expected=1)
             holds(re.search(r"Node 4 lacks \d+ entries", text), text)
             equal(nodes.roles()[4], "learner", "the role of 4")
@@ -93,7 +93,7 @@ def far_behind(suite, nodes, load):
             seen.extend(row["takeover"] for row in nodes.view()["nodes"]
                         if row["id"] == 7 and "takeover" in row)
             return any(0 < row["fetched_bytes"] < row["total_bytes"] for row in seen)
-        until(is_under_way, 30, "its takeover is seen")
+        until(is_under_way, 60, "its takeover is seen")
         status = nodes.cli("status").stdout
         holds("node 7 is far behind and takes over" in status, status)
         load.until_more(100)
@@ -119,7 +119,7 @@ def wiped_disk(suite, nodes, load, node, whose):
         nodes.said(node, "has another disk")
         load.until_more(100)
         # The leader may have heard the old one a moment ago.
-        until(lambda: not nodes.members()[node]["reachable"], 5, "the wiped disk does not count")
+        until(lambda: not nodes.members()[node]["reachable"], 60, "the wiped disk does not count")
     with suite.check("removed, added and promoted it is a voter again"):
         nodes.member("remove", node)
         nodes.member("add", node, "--address", nodes.address(node))
@@ -135,9 +135,9 @@ def rolled_back_disk(suite, nodes, load):
         nodes.kill(node)
         shutil.copytree(nodes.data(node), copy)
         nodes.start(node)
-        until(lambda: nodes.members()[node]["reachable"], 20, "it is back")
+        until(lambda: nodes.members()[node]["reachable"], 60, "it is back")
         load.until_more(300)
-        until(lambda: nodes.members()[node]["lag_entries"] < 100, 20, "it has caught up")
+        until(lambda: nodes.members()[node]["lag_entries"] < 100, 60, "it has caught up")
         nodes.kill(node)
         shutil.rmtree(nodes.data(node))
         os.rename(copy, nodes.data(node))
@@ -161,7 +161,7 @@ def foreign_node(suite, nodes):
                    "--members", f"{known}={nodes.address(known)},8={nodes.address(8)}")
         nodes.init("node", "--genesis", genesis, "--node", "8", "--data", data)
         with Daybook("node", "--data", data) as process:
-            until(lambda: "of different clusters" in process.said(), 15, "the foreigner says so")
+            until(lambda: "of different clusters" in process.said(), 60, "the foreigner says so")
         nodes.said(known, "of different clusters")
 
 
@@ -177,7 +177,7 @@ def removed_leader(suite, nodes, load):
         nodes.said(leader, "stands for no election")
         term = nodes.term()
         deadline = time.monotonic() + 4 * ELECTION_MS / 1000
-        until(lambda: time.monotonic() > deadline, 10, "four election timeouts have passed")
+        until(lambda: time.monotonic() > deadline, 60, "four election timeouts have passed")
         equal(nodes.term(), term, "the term")
         nodes.kill(leader)
         nodes.start(leader)
@@ -204,7 +204,7 @@ def shrink(suite, nodes, load):
         node = next(iter(nodes.roles()))
         with Daybook("gateway", "--listen", f"127.0.0.1:{nodes.base + 10}", "--genesis",
                      nodes.genesis, "--nodes", f"{node}={nodes.address(node)}"):
-            until(lambda: is_ready(nodes.base + 10), 15, "the second gateway is ready")
+            until(lambda: is_ready(nodes.base + 10), 60, "the second gateway is ready")
 
 
 def moved_together(suite):
@@ -242,12 +242,12 @@ def moved_together(suite):
                 restart(nodes, "--nodes", places)
                 nodes.gateway.end()
                 nodes.start_gateway("--nodes", places)
-                until(nodes.is_ready, 20, "the gateway is ready")
+                until(nodes.is_ready, 60, "the gateway is ready")
                 equal(nodes.post("move-1"), 200, "the status")
                 check_events(nodes, 2)
                 nodes.said(1, "reaches a node elsewhere than the log says")
                 todo = f"daybook member move 2 --address 127.0.0.1:{new[2]}\n"
-                until(lambda: todo in nodes.cli("status").stdout, 20, f"the status says: {todo}")
+                until(lambda: todo in nodes.cli("status").stdout, 60, f"the status says: {todo}")
             with suite.check("member move makes the addresses permanent"):
                 for node, port in new.items():
                     nodes.member("move", node, "--address", f"127.0.0.1:{port}")
@@ -256,7 +256,7 @@ def moved_together(suite):
                 text = nodes.member("move", 1, "--address", f"127.0.0.1:{new[2]}", expected=1)
                 holds("is the address of node 2" in text, text)
                 restart(nodes)
-                until(nodes.is_ready, 20, "the gateway is ready")
+                until(nodes.is_ready, 60, "the gateway is ready")
                 holds("member move" not in nodes.cli("status").stdout, "something is left to do")
                 equal(nodes.post("move-2"), 200, "the status")
                 check_events(nodes, 3)

@@ -95,29 +95,29 @@ def dashboard(suite: Suite) -> None:
         for panel in panels:
             for target in panel["targets"]:
                 query = target["expr"].replace("$__rate_interval", "10s")
-                until(lambda query=query: has_value(query), 20, f"{panel['title']}: {query}", 0.1)
+                until(lambda query=query: has_value(query), 60, f"{panel['title']}: {query}", 0.1)
 
 
 def alert(suite: Suite, cluster: Cluster) -> None:
     with suite.check("an alert names the sink that no gateway delivers to"):
-        until(lambda: summaries("DaybookSinkStuck"), 15, "the alert fires", 0.1)
+        until(lambda: summaries("DaybookSinkStuck"), 60, "the alert fires", 0.1)
         equal(summaries("DaybookSinkStuck"), ["Sink siem gets no events."], "summaries")
     # Not the leader: an election may take longer than alerts wait here.
     node = next(node for node in (1, 2) if node != cluster.leader())
     with suite.check("a node is killed: one alert names it, though two gateways report it"):
         equal(summaries("DaybookNodeDown"), [], "alerts before")
         cluster.kill(node)
-        until(lambda: summaries("DaybookNodeDown"), 15, "the alert fires", 0.1)
+        until(lambda: summaries("DaybookNodeDown"), 60, "the alert fires", 0.1)
         equal(summaries("DaybookNodeDown"), [f"Node {node} does not answer."], "summaries")
         equal(summaries("DaybookTakesNoEvents"), [], "alerts about the whole cluster")
     with suite.check("it is back: the alert is over"):
         cluster.restart(node)
-        until(lambda: not summaries("DaybookNodeDown"), 15, "no alert fires", 0.1)
+        until(lambda: not summaries("DaybookNodeDown"), 60, "no alert fires", 0.1)
 
 
 def add_sink(cluster: Cluster) -> None:
     """A sink to which no gateway delivers."""
-    sink = {"name": "siem", "kind": "splunk", "address": "https://siem.example.com:8088"}
+    sink = {"name": "siem", "kind": "splunk", "address": f"https://127.0.0.1:{PORT + 8}"}
     headers = [*bearer(cluster.admin_token), ("Content-Type", "application/json")]
     answer = ask(PORT, "POST", "/v1/sinks", json.dumps(sink).encode(), headers)
     holds(answer.status in (200, 201), f"the sink: {answer.status} {answer.body!r}")
@@ -135,16 +135,16 @@ def scraped(suite: Suite) -> None:
             Daybook(f"--config.file={configuration}", *flags, binary="prometheus"),
             Load(PORT, cluster.token, "watched", clients=2),
         ):
-            until(is_ready, 15, "Prometheus scrapes both gateways", 0.1)
+            until(is_ready, 60, "Prometheus scrapes both gateways", 0.1)
             dashboard(suite)
             alert(suite, cluster)
 
 
 def main() -> int:
-    if not (shutil.which("prometheus") and shutil.which("promtool")):
-        print("skipped: no Prometheus here\n1 passed, 0 failed")
-        return 0
     suite = Suite()
+    if not (shutil.which("prometheus") and shutil.which("promtool")):
+        suite.skip("alerts and the dashboard", "Prometheus is not installed")
+        return int(suite.finish())
     tests = sorted(path.name for path in MONITORING.glob("*_test.yml"))
     # They take as long as the cluster, and run beside it.
     with promtool("test", "rules", *tests) as running:

@@ -4,7 +4,6 @@
 from __future__ import annotations
 
 import contextlib
-import shutil
 import socket
 import ssl
 import subprocess
@@ -12,7 +11,7 @@ import sys
 import tempfile
 from http.client import HTTPSConnection
 
-from support.harness import BINARY, Cluster, Daybook, Suite, socket_count, until
+from support.harness import BINARY, Cluster, Daybook, Suite, require, socket_count, until
 from support.ports import allocate
 from support.wire import ask, equal, holds
 
@@ -28,7 +27,7 @@ def health() -> tuple[int, bytes] | None:
 
 
 def exchange(request: bytes) -> bytes:
-    with socket.create_connection(("127.0.0.1", OWN), timeout=15) as connection:
+    with socket.create_connection(("127.0.0.1", OWN), timeout=60) as connection:
         connection.sendall(request)
         connection.shutdown(socket.SHUT_WR)
         return connection.makefile("rb").read()
@@ -36,11 +35,12 @@ def exchange(request: bytes) -> bytes:
 
 def check_plain(suite: Suite, cluster: Cluster, node: Daybook) -> None:
     with suite.check("a node that hears a leader is healthy, and has the metrics that gateways tell of it"):
-        until(lambda: health() == (200, b"ready\n"), 15, "the node is healthy")
+        until(lambda: health() == (200, b"ready\n"), 60, "the node is healthy")
         metrics = ask(OWN, "GET", "/metrics").body
         holds(b'daybook_node_commit_index{node="3"}' in metrics and b"healthy 1\n" in metrics, metrics)
-        if shutil.which("promtool"):
-            subprocess.run(["promtool", "check", "metrics"], input=metrics, check=True)
+    with suite.check("promtool accepts the node's metrics"):
+        metrics = ask(OWN, "GET", "/metrics").body
+        subprocess.run([require("promtool"), "check", "metrics"], input=metrics, check=True)
     with suite.check("other requests are refused, and many in a row are answered"):
         equal(ask(OWN, "GET", "/v1/events").status, 404, "another path")
         equal(ask(OWN, "POST", "/metrics", b"{}").status, 405, "another method")
@@ -54,14 +54,14 @@ def check_plain(suite: Suite, cluster: Cluster, node: Daybook) -> None:
     with suite.check("without a majority it says why it is not ready"):
         for member in (1, 2):
             cluster.kill(member)
-        until(lambda: health() == (503, b"not ready\n- no leader is heard\n"), 20, "it is not ready", 0.2)
+        until(lambda: health() == (503, b"not ready\n- no leader is heard\n"), 60, "it is not ready", 0.2)
         holds(b"healthy 0\n" in ask(OWN, "GET", "/metrics").body, "the metric")
 
 
 def check_tls(suite: Suite, words: tuple[str, ...], folder: str) -> None:
     for address, reason in ((f"0.0.0.0:{OWN}", "--http-certificate"), (f"127.0.0.1:{PORT}", "in use")):
         with suite.check(f"{address} is refused: {reason}"), Daybook(*words, address) as node:
-            holds(node.wait(15) != 0 and reason in node.said(), node.said())
+            holds(node.wait(60) != 0 and reason in node.said(), node.said())
     for command in (["make-ca"], ["issue", "--web", "--host", "127.0.0.1"]):
         subprocess.run([BINARY, "tls", *command, "--dir", folder], check=True, capture_output=True)
     web = f"{folder}/web-127.0.0.1"
@@ -71,9 +71,9 @@ def check_tls(suite: Suite, words: tuple[str, ...], folder: str) -> None:
             *words, f"127.0.0.1:{OWN}", "--http-certificate", f"{web}.pem", "--http-key", f"{web}.key"
         ) as node,
     ):
-        until(lambda: "listens" in node.said(), 15, "the node listens")
+        until(lambda: "listens" in node.said(), 60, "the node listens")
         context = ssl.create_default_context(cafile=f"{folder}/ca.pem")
-        connection = HTTPSConnection("127.0.0.1", OWN, context=context, timeout=15)
+        connection = HTTPSConnection("127.0.0.1", OWN, context=context, timeout=60)
         for _ in range(2):
             connection.request("GET", "/metrics", headers={"X-Long": "x" * 6000})
             holds(

@@ -25,13 +25,13 @@ PORT = allocate(10)
 
 def posted(cluster: Cluster, name: str, prefer: str, **members: object) -> dict[str, Any]:
     headers = [*bearer(cluster.token), ("Content-Type", "application/json"), ("Prefer", prefer)]
-    answer = ask(PORT, "POST", CREATE, json.dumps(event(name, **members)).encode(), headers, timeout=40)
+    answer = ask(PORT, "POST", CREATE, json.dumps(event(name, **members)).encode(), headers, timeout=60)
     equal(answer.status, 200, f"the status ({answer.body!r})")
     return dict(answer.json["data"])
 
 
 def said_by(*command: str | Path) -> str:
-    return subprocess.run(command, capture_output=True, text=True, timeout=30, check=True).stdout
+    return subprocess.run(command, capture_output=True, text=True, timeout=60, check=True).stdout
 
 
 def expect_proof(log: Log, proof: str, receipt: dict[str, Any]) -> None:
@@ -121,7 +121,7 @@ def check_periods(suite: Suite, cluster: Cluster, log: Log) -> None:
         before, end = exports(), posted(cluster, "later", "wait=0")["sequence"] + 3
         with ThreadPoolExecutor() as pool:
             waiting = pool.submit(export, f"until={end}", 60, bearer(made["token"]))
-            until(lambda: exports() > before, 15, "the export waits")
+            until(lambda: exports() > before, 60, "the export waits")
             daybook(cluster, "token", "revoke", made["id"])
             equal(waiting.result(), 401, "the status")
 
@@ -144,7 +144,7 @@ def check_breaking(suite: Suite, path: Path) -> None:
         threading.Thread(target=server.serve_forever, daemon=True).start()
         words = ["export", "-o", str(path), "--wait", "1", "--to", f"http://127.0.0.1:{server.server_port}"]
         with Daybook(*words, environment={"DAYBOOK_TOKEN": "any"}) as export:
-            equal(export.wait(15), 3, f"the exit code ({export.said()})")
+            equal(export.wait(60), 3, f"the exit code ({export.said()})")
         server.shutdown()
         holds(not path.exists(), "half a file is left")
 
@@ -160,7 +160,7 @@ def check_unsigned(suite: Suite, cluster: Cluster) -> None:
             waiting = pool.submit(posted, cluster, "five", "wait=300")
             until(
                 lambda: ask(PORT, "GET", "/v1/events/five", headers=bearer(cluster.token)).status == 200,
-                15,
+                60,
                 "it is recorded",
             )
             cluster.run("stop")

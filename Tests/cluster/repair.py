@@ -36,12 +36,12 @@ def everything(cluster):
         answer = ask(cluster.base, "GET", "/v1/events", headers=bearer(cluster.token), timeout=60)
         holds(answer.status in (200, 500, 503), f"the status {answer.status}")
         return answer.lines if answer.status == 200 else None
-    return until(whole, 30, "all can be read")
+    return until(whole, 60, "all can be read")
 
 
 def read_from(cluster, node, before):
     """Makes the node lead, and reads everything from it."""
-    until(lambda: cluster.view()[node]["reachable"], 20, f"node {node} is back")
+    until(lambda: cluster.view()[node]["reachable"], 60, f"node {node} is back")
     cluster.until_equal()
     done = transfer(cluster, node)
     equal(done.returncode, 0, f"the exit code of transfer, {done.stdout}{done.stderr}")
@@ -197,16 +197,16 @@ def all_copies(suite, cluster, before):
         cluster.start()
         cluster.until_ready()
         answer = ask(cluster.base, "GET", "/v1/events?limit=1", headers=bearer(cluster.token),
-                     timeout=30)
+                     timeout=60)
         equal(answer.status, 500, f"the status ({answer.body[:200]!r})")
         holds(b"entries 1 to" in answer.body, f"it names the entries: {answer.body[:200]!r}")
         answer = ask(cluster.base, "GET", "/v1/events?resource=administration&from=60",
-                     headers=bearer(cluster.admin_token), timeout=30)
+                     headers=bearer(cluster.admin_token), timeout=60)
         equal(answer.status, 500, "the status when pages without rows stand before the damage")
         holds(b"is damaged at offset" in answer.body, f"in words: {answer.body[:400]!r}")
         last = before[-1]
         answer = ask(cluster.base, "GET", f"/v1/events?from={last['sequence']}",
-                     headers=bearer(cluster.token), timeout=30)
+                     headers=bearer(cluster.token), timeout=60)
         equal(answer.lines[-1:], [last], "the newest event")
         equal(post(cluster.base, CREATE, event("beside", token=cluster.token)).status, 200,
               "the status of a create")
@@ -234,7 +234,7 @@ def alone(suite):
             offset = length(path) // 2
             flip(path, offset)
             with Daybook(*node_arguments(cluster, 1)) as process:
-                code = process.wait(20)
+                code = process.wait(60)
                 said = process.said()
             holds(code > 0, f"it ends by itself, not by a trap ({code}): {said}")
             holds(os.path.basename(path) in said, f"it names the file: {said}")
@@ -257,10 +257,10 @@ def main():
                       200, "the status of a create")
             cluster.until_equal()
             before = replay(cluster.base, cluster.token)
-            until(lambda: all(len(segments(cluster.data(node))) >= 3 for node in (1, 2, 3)), 20,
+            until(lambda: all(len(segments(cluster.data(node))) >= 3 for node in (1, 2, 3)), 60,
                   "three segments")
             until(lambda: len({view["archived_through"] for view in cluster.view().values()}) == 1,
-                  20, "all have archived as much")
+                  60, "all have archived as much")
         for part in (mend_tail, two_tails, mend_archive, lost_file, needed_for_start):
             with contextlib.suppress(subprocess.SubprocessError):
                 part(suite, cluster, before)

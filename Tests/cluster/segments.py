@@ -37,7 +37,7 @@ def until_archived(cluster, count=1):
     def archived():
         return all(sum(row["region"] == "archive" for row in listed(cluster.data(node))) >= count
                    for node in (1, 2, 3))
-    until(archived, 30, f"{count} archived segments on every node", 0.2)
+    until(archived, 60, f"{count} archived segments on every node", 0.2)
 
 
 def check_list(cluster):
@@ -124,7 +124,7 @@ def compacted(cluster):
     def archives():
         return [[row for row in listed(cluster.data(node)) if row["region"] == "archive"]
                 for node in (1, 2, 3)]
-    until(lambda: archives()[0] == archives()[1] == archives()[2], 30, "equal archives", 0.2)
+    until(lambda: archives()[0] == archives()[1] == archives()[2], 60, "equal archives", 0.2)
     rows = archives()[0]
     holds(rows[0]["generation"] > 0, f"the first segment was compacted: {rows[0]}")
     holds(all(row["superseded_bytes"] == 0 for row in rows if row["generation"]), f"{rows}")
@@ -188,7 +188,7 @@ def after_a_kill(cluster, node):
         load.until_more(100)
         pid = cluster.pid(node)
         os.kill(pid, signal.SIGKILL)
-        until(lambda: not is_running(pid), 10, "it is gone")
+        until(lambda: not is_running(pid), 60, "it is gone")
         daybook("segment", "verify", "--data", cluster.data(node))
         listed(cluster.data(node))
     _, problems = read_log(cluster.data(node))

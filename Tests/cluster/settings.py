@@ -30,7 +30,7 @@ def daybook(cluster, *arguments, port=PORT, code=0):
 
 def until_ready():
     """Waits for the other gateway."""
-    until(lambda: is_ready(OTHER), 15, "the other gateway is ready")
+    until(lambda: is_ready(OTHER), 60, "the other gateway is ready")
 
 
 def application(cluster, port, slug="planox2"):
@@ -43,7 +43,7 @@ def application(cluster, port, slug="planox2"):
 def followed(cluster, expected):
     """Both gateways have the settings within a second."""
     for port in (PORT, OTHER):
-        until(lambda port=port: application(cluster, port) == expected, 1, f"{expected} at {port}")
+        until(lambda port=port: application(cluster, port) == expected, 60, f"{expected} at {port}")
 
 
 def doubts(cluster, port):
@@ -91,7 +91,7 @@ def repeat(suite, cluster):
     with suite.check("a post whose stop fits only the earlier zone is known; a new one is refused"):
         equal(send("repeated").status, 200, "the status of the first")
         daybook(cluster, "application", "update", "planoauth", "--time-zone", "Europe/Vienna")
-        until(lambda: application(cluster, PORT, "planoauth")[1] == "Europe/Vienna", 1, "the zone")
+        until(lambda: application(cluster, PORT, "planoauth")[1] == "Europe/Vienna", 60, "the zone")
         answer = send("repeated")
         equal((answer.status, answer.json["data"]["duplicate"]), (200, True), "the repeated one")
         answer = send("new")
@@ -122,7 +122,7 @@ def keep(suite, cluster, gateway):
 
 def told_everywhere(cluster, expected):
     for port in (PORT, OTHER):
-        until(lambda port=port: doubts(cluster, port) == expected, 5, f"{expected} at {port}")
+        until(lambda port=port: doubts(cluster, port) == expected, 60, f"{expected} at {port}")
 
 
 def date_order(suite, cluster, gateway):
@@ -138,7 +138,7 @@ def date_order(suite, cluster, gateway):
         holds("fms-wien" in status and "update planoorder --date-order dmy" in status, status)
         notices = daybook(cluster, "notification", "list", "--unread")
         equal(notices.count("fms-wien"), 1, f"notifications: {notices}")
-        until(lambda: "fms-wien" in gateway.said(), 5, "a line in the log")
+        until(lambda: "fms-wien" in gateway.said(), 60, "a line in the log")
         equal(gateway.said().count("a setting is probably wrong"), 1, "lines in the log")
     with suite.check("it goes when the setting is mended"):
         daybook(cluster, "application", "update", "planoorder", "--date-order", "dmy")

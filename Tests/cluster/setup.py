@@ -101,7 +101,7 @@ class Service:
 
     def ask(self, method, target, body=None):
         context = ssl.create_default_context(cafile=f"{self.setup}/ca.pem")
-        connection = http.client.HTTPSConnection(HOSTS[0], PORT, timeout=15, context=context)
+        connection = http.client.HTTPSConnection(HOSTS[0], PORT, timeout=60, context=context)
         token = read_text(f"{self.setup}/admin-token").strip()
         headers = {"Authorization": f"Bearer {token}", "Content-Type": "application/json"}
         connection.request(method, target, body, headers)
@@ -163,26 +163,26 @@ def first_start(suite, service, hosts, nodes, gateways):
         nodes += [host.node() for host in hosts]
         manager = ServiceManager(f"{hosts[0].data}/notify")
         gateways.append((hosts[0].gateway(manager), manager))
-        until(service.is_ready, 15, "the gateway is ready")
+        until(service.is_ready, 60, "the gateway is ready")
         service.post("setup-1")
         for host in hosts:
             holds(not os.path.exists(f"{host.data}/founding"), "the founding is allowed again")
     with suite.check("the service manager hears who serves"):
         for known in (manager, *(host.manager for host in hosts)):
-            until(lambda known=known: "READY=1" in known.said(), 5, "READY=1")
+            until(lambda known=known: "READY=1" in known.said(), 60, "READY=1")
     with suite.check("a directory that is lost is not founded again, and the others go on"):
         nodes[2].end()
         holds("STOPPING=1" in hosts[2].manager.said(), hosts[2].manager.heard)
         os.rename(f"{hosts[2].data}/node", f"{hosts[2].data}/kept")
         with hosts[2].node() as empty:
-            equal(empty.wait(10), 4, "the exit code")
+            equal(empty.wait(60), 4, "the exit code")
             holds("is gone" in empty.said() and "daybook member remove" in empty.said(), empty.said())
         holds(not os.path.exists(f"{hosts[2].data}/node"), "a directory was made")
         service.post("setup-2")
     with suite.check("it starts again when it is back"):
         os.rename(f"{hosts[2].data}/kept", f"{hosts[2].data}/node")
         nodes[2] = hosts[2].node()
-        until(lambda: "linked" in nodes[2].said(), 15, "a link")
+        until(lambda: "linked" in nodes[2].said(), 60, "a link")
 
 
 def certificates(suite, service, hosts, nodes, gateway, manager):
@@ -191,11 +191,11 @@ def certificates(suite, service, hosts, nodes, gateway, manager):
 
     with suite.check("status, metrics and logs tell of certificates that run out"):
         # Web, gateway, authority, and those of three nodes.
-        until(lambda: expiries() == 6, 15, "six certificates")
+        until(lambda: expiries() == 6, 60, "six certificates")
         said = daybook("status", *service.flags)
         equal(said.count("runs out on"), 5, f"certificates in {said}")
         for process in (gateway, nodes[0]):
-            until(lambda process=process: "a certificate runs out soon" in process.said(), 5, "a warning")
+            until(lambda process=process: "a certificate runs out soon" in process.said(), 60, "a warning")
     with suite.check("they are renewed, and a reload takes them"):
         said = daybook("tls", "renew", "--dir", service.setup)
         equal(said.count("valid until"), 9, said)
@@ -208,14 +208,14 @@ def certificates(suite, service, hosts, nodes, gateway, manager):
             holds(not os.path.exists(f"{host.data}/founding"), "a renewal allows a founding")
         for process in (gateway, *nodes):
             process.process.send_signal(signal.SIGHUP)
-        until(lambda: any(line.startswith("MONOTONIC_USEC=") for line in manager.said()), 5, "a reload")
+        until(lambda: any(line.startswith("MONOTONIC_USEC=") for line in manager.said()), 60, "a reload")
         for process in nodes:
-            until(lambda process=process: "inside the cluster anew" in process.said(), 5, "a reload")
+            until(lambda process=process: "inside the cluster anew" in process.said(), 60, "a reload")
         nodes[0].end()
         nodes[0] = hosts[0].node()
-        until(lambda: "linked" in nodes[0].said(), 15, "a link with new certificates")
+        until(lambda: "linked" in nodes[0].said(), 60, "a link with new certificates")
         service.post("setup-3")
-        until(lambda: "runs out" not in daybook("status", *service.flags), 15, "no old certificate", 0.2)
+        until(lambda: "runs out" not in daybook("status", *service.flags), 60, "no old certificate", 0.2)
 
 
 def settings(suite, directory):

@@ -51,7 +51,7 @@ def judge(_server: SMTP, _session: Session, _envelope: Envelope, _mechanism: str
 
 
 def daybook(*words: str) -> None:
-    subprocess.run([BINARY, *words], check=True, capture_output=True, timeout=30)
+    subprocess.run([BINARY, *words], check=True, capture_output=True, timeout=60)
 
 
 def notifications(cluster: Cluster) -> list[tuple[str, str, str]]:
@@ -81,12 +81,12 @@ def check(suite: Suite, cluster: Cluster, directory: Path, relay: Relay) -> None
     with suite.check("a login that is refused keeps the mail, and its words are not told"):
         with gateway(f"smtp://127.0.0.1:{RELAY}", "--smtp-login-file", str(directory / "wrong"), *authority):
             answer = post(
-                PORT, CREATE, event("one", token=cluster.token, notes=["an error: Übung"]), timeout=30
+                PORT, CREATE, event("one", token=cluster.token, notes=["an error: Übung"]), timeout=60
             )
             equal(
                 answer.json["status"], "mandrill-email-failed", "the status of the event, which is recorded"
             )
-            until(lambda: any("AUTH" in row[2] for row in notifications(cluster)), 30, "the reason")
+            until(lambda: any("AUTH" in row[2] for row in notifications(cluster)), 60, "the reason")
         equal(relay.mails, [], "mail")
     login = ["--smtp-login-file", str(directory / "login"), *authority]
     with (
@@ -101,10 +101,10 @@ def check(suite: Suite, cluster: Cluster, directory: Path, relay: Relay) -> None
         until(lambda: given in notifications(cluster), 60, f"a notification: {notifications(cluster)}")
     with suite.check("by TLS from the beginning, and never to a server that another authority certifies"):
         with gateway(f"smtps://127.0.0.1:{SECURE}", *authority):
-            post(PORT, CREATE, event("two", token=cluster.token, notes=["an error"]), timeout=30)
+            post(PORT, CREATE, event("two", token=cluster.token, notes=["an error"]), timeout=60)
             until(lambda: len(relay.mails) == 2, 60, "the mail")
         with gateway(f"smtps://127.0.0.1:{SECURE}") as stranger:
-            post(PORT, CREATE, event("three", token=cluster.token, notes=["an error"]), timeout=30)
+            post(PORT, CREATE, event("three", token=cluster.token, notes=["an error"]), timeout=60)
             until(lambda: "TLS: " in stranger.said(), 60, "a refused attempt")
         equal(len(relay.mails), 2, "mail")
 

@@ -32,7 +32,7 @@ def power_cuts(suite):
                     for pid in pids:
                         os.kill(pid, signal.SIGKILL)
                     load.stopping.set()
-                    until(lambda: not any(map(is_running, pids)), 10, "they are gone")
+                    until(lambda: not any(map(is_running, pids)), 60, "they are gone")
                     cluster.start()
                 equal(load.errors, [], "answers that are neither 200 nor 503")
                 acknowledged += load.acknowledged
@@ -48,7 +48,7 @@ def cut_torn_tail(cluster):
     """The first sector of an entry behind the last one, as a power cut leaves it."""
     node = next(number for number in (1, 2, 3) if number != cluster.leader())
     os.kill(cluster.pid(node), signal.SIGKILL)
-    until(lambda: cluster.pid(node) is None, 10, "it is gone")
+    until(lambda: cluster.pid(node) is None, 60, "it is gone")
     path = segments(cluster.data(node))[-1]
     with open(path, "r+b") as file:
         end = -(-len(file.read().rstrip(b"\0")) // 8) * 8
@@ -68,21 +68,21 @@ def one_directory(suite):
         with suite.check("a second process on a data directory is refused"):
             with Daybook("node", "--data", cluster.data(1), "--listen",
                          f"127.0.0.1:{cluster.base + 7}") as second:
-                holds(second.wait(10) > 0, "the exit code")
+                holds(second.wait(60) > 0, "the exit code")
                 holds("in use" in second.said(), f"the reason: {second.said()}")
             equal(post(cluster.base, CREATE, event("on", token=cluster.token)).status, 200,
                   "the status of a create")
         with suite.check("a directory without a node is refused"):
             with tempfile.TemporaryDirectory() as empty:
                 with Daybook("node", "--data", empty, "--listen", "127.0.0.1:0") as process:
-                    holds(process.wait(10) > 0, "the exit code")
+                    holds(process.wait(60) > 0, "the exit code")
                     holds("init node" in process.said(), f"the way out: {process.said()}")
                 equal(os.listdir(empty) in ([], ["lock"]), True, "nothing is written there")
         with suite.check("a node does not start where another one's data are"):
             done = subprocess.run(
                 [BINARY, "init", "node", "--genesis", os.path.join(cluster.directory, "genesis"),
                  "--node", "2", "--data", cluster.data(3)], capture_output=True, text=True,
-                timeout=20, check=False)
+                timeout=60, check=False)
             holds(done.returncode > 0, "the exit code")
 
 

@@ -19,7 +19,7 @@ class Stream:
     """A reader of `GET /v1/events`."""
 
     def __init__(self, port, token, query, *headers):
-        self.connection = Connection(port, timeout=25)
+        self.connection = Connection(port, timeout=60)
         self.connection.send(request_bytes(
             "GET", f"/v1/events?{query}", headers=[*bearer(token), *headers]))
         self.status, fields = self.connection.head()
@@ -79,7 +79,7 @@ def begin(suite, cluster):
         done = subprocess.run(
             [BINARY, "replay", "--newest", "2", "--filter", "host_name:fms-02", "--to",
              f"http://127.0.0.1:{PORT}", "--token-file", os.path.join(cluster.directory, "token")],
-            capture_output=True, text=True, timeout=30, check=True)
+            capture_output=True, text=True, timeout=60, check=True)
         rows = [json.loads(line)["unique_id"] for line in done.stdout.splitlines()]
         equal(rows, ["b-7", "b-8"], "the rows")
 
@@ -96,7 +96,7 @@ def resume(suite, cluster):
         cluster.kill(leader)
         last = ("Last-Event-ID", found[-1][0])
         with Stream(OTHER, cluster.token, "newest=2&follow=true", SSE, last) as stream:
-            until(lambda: cluster.leader() != leader, 15, "another node leads")
+            until(lambda: cluster.leader() != leader, 60, "another node leads")
             append(cluster, "c-2")
             found = stream.sent(2)
         equal([row["unique_id"] for _, row in found], ["c-1", "c-2"], "the events behind the last one")

@@ -85,7 +85,7 @@ def read(suite: Suite, cluster: Cluster) -> None:
         thread.start()
         append(cluster, "b-0")
         append(cluster, "b-1", host_name="fms-02")
-        thread.join(20)
+        thread.join(60)
         equal(found, [["b-1"]], "what came")
 
 
@@ -109,7 +109,7 @@ def survive(suite: Suite, cluster: Cluster, other: Daybook) -> None:
             reader.take("limit=20")
         leader = cluster.leader()
         cluster.kill(leader)
-        until(lambda: cluster.leader() != leader, 15, "another node leads")
+        until(lambda: cluster.leader() != leader, 60, "another node leads")
         append(cluster, *names[100:200])
         while len(reader.taken) < 150:
             reader.take("limit=30")

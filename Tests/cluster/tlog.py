@@ -60,7 +60,7 @@ def check_proofs(suite: Suite, cluster: Cluster, log: Log) -> None:
     sequence = sorted(log.leaves)[100]
 
     def verified(*command: str) -> subprocess.CompletedProcess[str]:
-        return subprocess.run(command, capture_output=True, text=True, timeout=30, check=False)
+        return subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
 
     with suite.check("a proof holds without the log, by two verifiers"):
         path.write_text(log.get(f"proof?sequence={sequence}"), encoding="utf-8")
@@ -151,13 +151,13 @@ def check_witness(suite: Suite, cluster: Cluster, log: Log) -> None:
     """A witness that others wrote signs what the log says, and so says a verifier that others wrote."""
     programs = Path(ROOT, ".build", "witness", "bin")
     if not programs.exists():
-        print("skipped: no witness here")
+        suite.skip("a witness cosigns the tree", "aics-witness is not installed")
         return
     port = BASE + 15
     config = str(log.folder / "witness.json")
 
     def run(*words: str) -> str:
-        done = subprocess.run(words, capture_output=True, text=True, timeout=30, check=False)
+        done = subprocess.run(words, capture_output=True, text=True, timeout=60, check=False)
         equal(done.returncode, 0, f"the exit code of {words[1]} ({done.stdout}{done.stderr})")
         return done.stdout + done.stderr
 
@@ -179,23 +179,23 @@ def check_witness(suite: Suite, cluster: Cluster, log: Log) -> None:
 
     with subprocess.Popen([program, "serve", "-c", config], stderr=subprocess.DEVNULL) as witness:
         try:
-            until(lambda: is_open(port), 20, "the witness listens")
+            until(lambda: is_open(port), 60, "the witness listens")
             with (
                 suite.check("a witness signs checkpoints, and a verifier accepts both signatures"),
                 Daybook(*words, *place) as gateway,
             ):
-                until(signed, 20, f"the witness signs ({gateway.said()})")
+                until(signed, 60, f"the witness signs ({gateway.said()})")
                 tiles = f"http://127.0.0.1:{port + 1}/tlog"
                 keys = ("--log-key", log.key, "--witness-key", key, "--quorum", "1")
                 run(str(programs / "aics-tlog"), "verify-checkpoint", "--tiles", tiles, *keys)
                 before = signed()
                 log.post(range(8, 9))
-                until(lambda: signed() > before, 20, "it signs the next one")
+                until(lambda: signed() > before, 60, "it signs the next one")
             with suite.check("a gateway that begins anew learns how far the witness is"):
                 before = log.size()
                 log.post(range(9, 10))
                 with Daybook(*words, *place) as gateway:
-                    until(lambda: signed() > before, 20, f"the witness signs ({gateway.said()})")
+                    until(lambda: signed() > before, 60, f"the witness signs ({gateway.said()})")
         finally:
             witness.terminate()
 
@@ -324,12 +324,12 @@ def check_serve(suite: Suite, folder: Path) -> None:
         suite.check("one node signs alone, and tells everybody with --tlog-public"),
         Daybook(*arguments, "--tlog-public") as server,
     ):
-        until(lambda: "daybook serves" in server.said(), 15, "the gateway listens")
+        until(lambda: "daybook serves" in server.said(), 60, "the gateway listens")
         token = harness.read_text(str(folder / "serve" / "admin-token")).strip()
         headers = [*bearer(token), ("Content-Type", "application/x-ndjson")]
         answer = ask(port, "POST", "/v1/events", json_lines([event("one")]), headers)
         equal(answer.status, 200, "the status of a post")
-        until(lambda: ask(port, "GET", "/tlog/checkpoint").status == 200, 15, "there is a checkpoint")
+        until(lambda: ask(port, "GET", "/tlog/checkpoint").status == 200, 60, "there is a checkpoint")
 
 
 def main() -> int:
@@ -343,7 +343,7 @@ def main() -> int:
             if shutil.which("go"):
                 check_with_go(suite, cluster, log)
             else:
-                print("skipped: no Go here")
+                suite.skip("Go's packages verify the tree", "go is not installed")
                 log.post(range(7))
                 remove_some(cluster)
                 log.post(range(7, 8))

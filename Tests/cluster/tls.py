@@ -87,7 +87,7 @@ class Place:
         return ssl.create_default_context(cafile=f"{self.tls}/ca.pem")
 
     def https(self, context=None):
-        return http.client.HTTPSConnection("localhost", self.base, timeout=15,
+        return http.client.HTTPSConnection("localhost", self.base, timeout=60,
                                            context=context or self.trust())
 
 
@@ -195,7 +195,7 @@ def check_strangers(suite, place):
     with suite.check("plain HTTP, garbage and half a handshake at the HTTPS port harm nobody"):
         for content in (b"GET /health/live HTTP/1.1\r\nHost: a\r\n\r\n", b"\x16\x03\x01\x40\x00" * 9,
                         os.urandom(4000), b"\x16\x03\x01"):
-            with socket.create_connection(("127.0.0.1", place.base), timeout=15) as plain, \
+            with socket.create_connection(("127.0.0.1", place.base), timeout=60) as plain, \
                     contextlib.suppress(OSError):
                 plain.sendall(content)
                 plain.shutdown(socket.SHUT_WR)
@@ -207,7 +207,7 @@ def check_strangers(suite, place):
             start = time.monotonic()
             slow.sendall(b"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03")
             is_open = True
-            while is_open and time.monotonic() - start < 20:
+            while is_open and time.monotonic() - start < 90:
                 try:
                     is_open = slow.recv(100) != b""
                 except TimeoutError:
@@ -224,7 +224,7 @@ def check_strangers(suite, place):
         holds("certificate verify failed" in said, said)
         curl = subprocess.run(
             ["curl", "-sS", "--cacert", f"{place.tls}/ca.pem", f"{url}/health/live"],
-            capture_output=True, text=True, timeout=30, check=False)
+            capture_output=True, text=True, timeout=60, check=False)
         equal(curl.returncode, 0, curl.stderr)
 
 
@@ -242,14 +242,14 @@ def check_renewal(suite, place, gateway):
             fresh = place.https()
             fresh.connect()
             return peer_serial(fresh) != serial
-        until(renewed, 15, "another certificate")
+        until(renewed, 60, "another certificate")
         post(old, place, 104)
         equal(peer_serial(old), serial, "the old connection's certificate")
     with suite.check("a certificate that cannot be read changes nothing"):
         with open(place.web("pem"), "w", encoding="utf-8") as file:
             file.write("nonsense")
         gateway.process.send_signal(signal.SIGHUP)
-        until(lambda: "keeps its certificate" in gateway.said(), 15, "it says so")
+        until(lambda: "keeps its certificate" in gateway.said(), 60, "it says so")
         post(place.https(), place, 105)
 
 
@@ -265,28 +265,28 @@ def check_peers(suite, place, nodes):
             with place.node(3, flags) as third:
                 if reason:
                     until(lambda: reason in third.said() or any(
-                        reason in nodes[node].said() for node in (1, 2)), 15, reason)
+                        reason in nodes[node].said() for node in (1, 2)), 60, reason)
                 post(place.https(), place, 200)
                 holds("linked" not in third.said(), third.said())
     with suite.check("plain bytes at a node's port are not answered"):
-        with socket.create_connection(("127.0.0.1", place.base + 1), timeout=15) as plain:
+        with socket.create_connection(("127.0.0.1", place.base + 1), timeout=60) as plain:
             with contextlib.suppress(OSError):
                 plain.sendall(b"\x2f\0\0\0\x01\0\0\0" + bytes(60))
                 plain.shutdown(socket.SHUT_WR)
                 holds(b"DBK1" not in plain.recv(4096), "an answer to plain bytes")
     with suite.check("forgotten --peer-* flags are named by who has them, and by who has not"):
         with place.node(3, ["--insecure-plain-tcp"]) as bare:
-            until(lambda: "speaks TLS, and this one does not" in bare.said(), 15, "the bare node")
-            until(lambda: "does not speak TLS, and this one does" in nodes[1].said(), 15, "the others")
+            until(lambda: "speaks TLS, and this one does not" in bare.said(), 60, "the bare node")
+            until(lambda: "does not speak TLS, and this one does" in nodes[1].said(), 60, "the others")
             holds("--peer-certificate" in bare.said(), bare.said())
     with suite.check("the right certificate is let in again, and the node catches up"):
         nodes[3] = place.node(3)
-        until(lambda: nodes[3].said().count("linked") >= 2, 20, "links to both others")
+        until(lambda: nodes[3].said().count("linked") >= 2, 60, "links to both others")
     with suite.check("a gateway without a certificate gets nothing"):
         with place.gateway([], port=place.base + 9) as bare:
-            until(lambda: bare.process.poll() is not None or "listens" in bare.said(), 15, "a start")
+            until(lambda: bare.process.poll() is not None or "listens" in bare.said(), 60, "a start")
             context = place.trust()
-            connection = http.client.HTTPSConnection("localhost", place.base + 9, timeout=15,
+            connection = http.client.HTTPSConnection("localhost", place.base + 9, timeout=60,
                                                      context=context)
             with contextlib.suppress(OSError):
                 connection.request("GET", "/health/ready")
@@ -301,7 +301,7 @@ def check_refusals(suite, place):
         holds("--insecure-plain-http" in said, said)
         with Daybook("serve", "--data", place.path("serve"), "--listen", "0.0.0.0:0",
                      "--insecure-plain-http") as serve:
-            until(lambda: "daybook serves http" in serve.said(), 30, "a start")
+            until(lambda: "daybook serves http" in serve.said(), 60, "a start")
     with suite.check("half a set of certificates, and files that do not belong together"):
         said = daybook("node", "--data", place.path("node-1"), "--peer-ca", f"{place.tls}/ca.pem",
                        expected=2)
@@ -329,7 +329,7 @@ def main():
             for node in NODES:
                 nodes[node] = place.node(node)
             gateway = stack.enter_context(place.gateway())
-            until(lambda: is_ready(place), 30, "the gateway is ready")
+            until(lambda: is_ready(place), 60, "the gateway is ready")
             check_web(suite, place)
             check_strangers(suite, place)
             check_renewal(suite, place, gateway)

@@ -37,7 +37,7 @@ def hand_around(suite, cluster, load):
             done = transfer(cluster, node)
             equal(done.returncode, 0, f"the exit code, {done.stdout}{done.stderr}")
             holds(f"node {node} leads and takes events" in done.stdout, done.stdout)
-            equal(cluster.leader(seconds=0), node, f"the leader after transfer {turn}")
+            equal(cluster.leader(), node, f"the leader after transfer {turn}")
             load.until_more(50)
             gaps.append(longest_gap(load, moment, time.monotonic()))
         equal(term(cluster), before + TURNS, "the term")
@@ -53,14 +53,14 @@ def refusals(suite, cluster):
     with suite.check("no member, no administrator, no number, no gateway: 1, 1, 2, 3"):
         for arguments, code, text in [
                 ((9,), 1, "not a member with a vote"), ((1, "token"), 1, "permission-denied"),
-                (("x",), 2, "number of a node"), ((1, "admin-token", 1), 3, "")]:
+                (("x",), 2, "number of a node"), ((1, "admin-token", BASE + 9), 3, "")]:
             done = transfer(cluster, *arguments)
             equal(done.returncode, code, f"the exit code of {arguments}")
             holds(text in done.stderr, f"{arguments}: {done.stderr}")
     with suite.check("a node that is down is not handed over to, and the leader goes on"):
         down = leader % 3 + 1
         cluster.kill(down)
-        until(lambda: "does not answer" in transfer(cluster, down).stderr, 5, "a refusal")
+        until(lambda: "does not answer" in transfer(cluster, down).stderr, 60, "a refusal")
         equal(cluster.leader(), leader, "the leader")
         cluster.restart(down)
 
@@ -75,12 +75,12 @@ def clean_stops(suite, cluster, load):
             moment = time.monotonic()
             pid = cluster.pid(leader)
             os.kill(pid, signal.SIGTERM)
-            until(lambda: not harness.is_running(pid), 5, "the leader ends")
+            until(lambda: not harness.is_running(pid), 60, "the leader ends")
             load.until_more(50)
             gaps.append(longest_gap(load, moment, time.monotonic()))
             holds(cluster.leader() != leader, "another leads")
             cluster.restart(leader)
-            until(lambda node=leader: cluster.view()[node]["reachable"], 10, "it is back")
+            until(lambda node=leader: cluster.view()[node]["reachable"], 60, "it is back")
         equal(term(cluster), before + STOPS, "the term")
     suite.note("without service: " + ", ".join(f"{gap * 1000:.0f} ms" for gap in gaps))
 

@@ -50,7 +50,8 @@ def javascript(log: Log) -> Result:
     result = passes(log, ".venv/bin/oxlint", CONSOLE, "--deny", "correctness")
     result += passes(log, "tsc", "--project", "tools/checks/tsconfig.json")
     # ESLint runs on the node that was installed with it.
-    log.environment["PATH"] = f"{ROOT}/.build/eslint/bin:{log.environment['PATH']}"
+    prefix = ROOT / ".build" / "eslint"
+    log.environment |= {"CONDA_PREFIX": str(prefix), "PATH": f"{prefix}/bin:{log.environment['PATH']}"}
     rules = "tools/checks/eslint.config.mjs"
     return result + passes(log, ".build/eslint/bin/eslint", CONSOLE, "--config", rules)
 

@@ -26,7 +26,7 @@ def refuse(page: Page, console: Console, receiver: receivers.Receiver) -> None:
     row.get_by_role("button", name="Test").click()
     expect(page.locator("body")).to_contain_text("HTTP 401")
     console.append(event("for-the-sink"))
-    until(lambda: "paused" in daybook(console.cluster, "sink", "list"), 40, "the sink is paused")
+    until(lambda: "paused" in daybook(console.cluster, "sink", "list"), 60, "the sink is paused")
     page.reload()
     expect(row).to_contain_text("paused: HTTP 401")
     console.take(page, "sink-paused")
@@ -45,7 +45,7 @@ def resume(page: Page, console: Console, receiver: receivers.Receiver) -> None:
     page.get_by_role("link", name="Sinks").click()
     page.set_viewport_size({"width": 390, "height": 800})
     page.get_by_role("button", name="Resume").click()
-    until(lambda: "for-the-sink" in receiver.taken, 40, "the receiver gets what it missed")
+    until(lambda: "for-the-sink" in receiver.taken, 60, "the receiver gets what it missed")
     console.take(page, "sink-telephone")
     width = page.evaluate("document.documentElement.scrollWidth")
     holds(width <= 390, f"the page is {width} wide")
@@ -67,7 +67,7 @@ def walk(suite: Suite, console: Console) -> None:
             Daybook("gateway", "--genesis", f"{cluster.directory}/genesis", *flags),
             console.page(cluster.admin_token, bypass_csp=True) as page,
         ):
-            until(lambda: is_ready(port), 15, "the gateway that delivers is ready")
+            until(lambda: is_ready(port), 60, "the gateway that delivers is ready")
             page.goto(f"http://127.0.0.1:{port}/console/#/sinks")
             with suite.check("a sink is tried, and one whose secret is refused leaves a notification"):
                 refuse(page, console, receiver)

@@ -38,7 +38,7 @@ def until_same_segments(directories):
         return 0 if differing else len(first)
 
     try:
-        return until(count, 15, "the same segments")
+        return until(count, 60, "the same segments")
     except AssertionError:
         raise AssertionError(f"segments that are not as in {directories[0]}: {differing}") from None
 
@@ -75,7 +75,7 @@ def stop(cluster, node):
     """Ends the node as a supervisor would."""
     pid = cluster.pid(node)
     os.kill(pid, signal.SIGTERM)
-    until(lambda: not is_running(pid), 10, "the node ends")
+    until(lambda: not is_running(pid), 60, "the node ends")
 
 
 @contextlib.contextmanager

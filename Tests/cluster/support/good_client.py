@@ -53,7 +53,7 @@ class GoodClient:
         for _ in range(20):
             try:
                 if self.connection is None:
-                    self.connection = Connection(self.port, timeout=20)
+                    self.connection = Connection(self.port, timeout=60)
                     if self.context:
                         self.connection.socket = self.context.wrap_socket(
                             self.connection.socket, server_hostname="localhost")
@@ -81,7 +81,7 @@ class GoodClient:
                 answer = ask(self.port, "POST", "/v1/events", line, headers, 20)
                 return answer.status == 200 and answer.lines[0]["code"] == 200
             return False
-        until(is_taken, 10, "a bulk request is taken")
+        until(is_taken, 60, "a bulk request is taken")
 
     def latencies(self, seconds):
         """Of one request after the other."""

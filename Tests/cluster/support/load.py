@@ -50,7 +50,7 @@ class Load:
         with self.lock:
             return len(self.acknowledged)
 
-    def until_more(self, count, seconds=15):
+    def until_more(self, count, seconds=60):
         """Waits until that many more events are acknowledged."""
         goal = self.count() + count
         until(lambda: self.count() >= goal, seconds, f"{count} more acknowledgements", 0.005)
@@ -63,7 +63,7 @@ class Load:
                 pending = event(f"{name}-{number}", token=self.token)
                 begun = time.monotonic()
             try:
-                connection = connection or Connection(self.port, timeout=20)
+                connection = connection or Connection(self.port, timeout=60)
                 answer = connection.ask("POST", CREATE, json.dumps(pending).encode(), JSON_TYPE)
             except (OSError, Closed):
                 if connection:

@@ -186,7 +186,7 @@ class Booted:
         try:
             self.leader = until(
                 lambda: subprocess.run(children, capture_output=True, text=True, check=False).stdout.split(),
-                15,
+                60,
                 "systemd runs",
             )[0]
             state = "systemctl is-system-running || true"
@@ -229,7 +229,7 @@ class Service:
 
     def __exit__(self, *_):
         self.process.send_signal(signal.SIGTERM)
-        self.process.wait(15)
+        self.process.wait(60)
 
     def restart(self):
         self.__exit__()

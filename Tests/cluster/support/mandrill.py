@@ -19,6 +19,7 @@ class Mandrill:
         self.posts = []
         # What came while the mode was `hold`, until it is let go.
         self.released = threading.Event()
+        self.slow_released = threading.Event()
         self.lock = threading.Lock()
         self.server = None
 
@@ -80,7 +81,7 @@ class Mandrill:
         recipient = message["message"]["to"][0]["email"]
         row = {"email": recipient, "status": mode, "_id": "abc123", "reject_reason": None}
         if mode == "slow":
-            time.sleep(3)
+            self.slow_released.wait(60)
             row["status"] = "sent"
         elif mode == "hold":
             self.released.wait(60)

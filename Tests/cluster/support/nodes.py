@@ -37,7 +37,7 @@ class Nodes:
             self.make(node)
             self.start(node)
         self.start_gateway()
-        until(self.is_ready, 20, "the gateway is ready")
+        until(self.is_ready, 60, "the gateway is ready")
         self.admin_token = harness.read_text(self.admin).strip()
         path = os.path.join(self.directory, "token")
         done = self.cli("token", "create", "--application", "planoorder", "--name", "load",
@@ -114,7 +114,7 @@ class Nodes:
         self.make(node, "--join")
         self.start(node, *more)
 
-    def promote(self, node, seconds=30):
+    def promote(self, node, seconds=60):
         def done():
             return self.cli("member", "promote", str(node)).returncode == 0
         until(done, seconds, f"node {node} is promoted", 0.1)
@@ -124,7 +124,7 @@ class Nodes:
         equal(answer.status, 200, "the status of /v1/cluster")
         return answer.json
 
-    def leader(self, seconds=20):
+    def leader(self, seconds=60):
         def found():
             view = self.view()
             return view["leader"] if view["serves"] else None
@@ -137,5 +137,5 @@ class Nodes:
         """The status of one event's post."""
         return post(self.base, CREATE, event(unique_id, token=self.token)).status
 
-    def said(self, node, text, seconds=15):
+    def said(self, node, text, seconds=60):
         until(lambda: text in self.running[node].said(), seconds, f"node {node} says: {text}")

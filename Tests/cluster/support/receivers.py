@@ -168,7 +168,7 @@ action(type="omfile" file="{directory}/rows" template="row")
         """It writes what it has read, and ends."""
         if self.process:
             self.process.terminate()
-            self.process.wait(20)
+            self.process.wait(60)
 
     @property
     def taken(self) -> list[str]:

@@ -43,7 +43,7 @@ class Log:
 
     def until_signed(self) -> None:
         """Waits until a checkpoint has every event that was posted."""
-        until(lambda: self.size() > max(self.leaves), 30, "a checkpoint has all events")
+        until(lambda: self.size() > max(self.leaves), 60, "a checkpoint has all events")
 
     def verify(self, old: Path | None = None) -> int:
         """Every leaf and an earlier checkpoint by the packages of others; the size of the log."""

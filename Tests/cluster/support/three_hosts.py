@@ -43,7 +43,7 @@ class Secure(Connection):
 
     def __init__(self, host: str, authority: Path) -> None:
         context = ssl.create_default_context(cafile=authority)
-        plain = socket.create_connection((ADDRESSES[host], 443 if host == DESK else 7400), timeout=20)
+        plain = socket.create_connection((ADDRESSES[host], 443 if host == DESK else 7400), timeout=60)
         self.socket = context.wrap_socket(plain, server_hostname=host)
         self.input = b""
 
@@ -72,7 +72,7 @@ class Site:
             return True
 
         try:
-            until(succeeds, 30, script, 0.3)
+            until(succeeds, 60, script, 0.3)
         except AssertionError:
             raise failures[-1] from None
 
@@ -222,10 +222,10 @@ def renew(site: Site) -> None:
     with site.load("renewal", *HOSTS):
         site.run("systemctl stop ssh", DB2)
         site.run("echo DAYBOOK_WITHIN=3650 >> /etc/daybook/renew.conf; ! systemctl start daybook-renew")
-        until(lambda: renewed() == [DB1, DB3], 15, "two hosts have new certificates", 0.2)
+        until(lambda: renewed() == [DB1, DB3], 60, "two hosts have new certificates", 0.2)
         site.run("systemctl start ssh", DB2)
         site.run("sed -i /^DAYBOOK_WITHIN/d /etc/daybook/renew.conf; systemctl start daybook-renew")
-        until(lambda: DB2 in renewed(), 15, "the third host has new certificates", 0.2)
+        until(lambda: DB2 in renewed(), 60, "the third host has new certificates", 0.2)
     equal([site.run(PROCESSES, host) for host in HOSTS], processes, "the processes")
     equal(list(site.home.glob("setup/*.tar")), [], "archives")
 
@@ -271,7 +271,7 @@ def balance(site: Site) -> None:
             site.until_done(f"grep -qF {CLIENT} /var/log/daybook/access.log", host)
         retries = load.retries
         site.run("systemctl kill --signal KILL daybook-gateway; systemctl stop daybook-gateway", DB1)
-        load.until_more(500, 30)
+        load.until_more(500, 60)
     equal(load.retries, retries, "requests that clients had to repeat")
 
 

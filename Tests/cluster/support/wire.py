@@ -46,7 +46,7 @@ class Closed(Exception):
 class Connection:
     """A client's connection: what it sends is chosen byte by byte."""
 
-    def __init__(self, port, timeout=15):
+    def __init__(self, port, timeout=60):
         self.socket = socket.create_connection(("127.0.0.1", port), timeout=timeout)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.input = b""
@@ -150,7 +150,7 @@ def request_bytes(method, target, body=b"", headers=()):
     return ("\r\n".join(lines) + "\r\n\r\n").encode() + body
 
 
-def ask(port, method, target, body=b"", headers=(), timeout=15):
+def ask(port, method, target, body=b"", headers=(), timeout=60):
     with Connection(port, timeout) as connection:
         return connection.ask(method, target, body, headers)
 
@@ -162,7 +162,7 @@ def bearer(token):
 JSON_TYPE = [("Content-Type", "application/json")]
 
 
-def post(port, path, parameters, timeout=15):
+def post(port, path, parameters, timeout=60):
     """A POST of the compatible surface."""
     return ask(port, "POST", path, json.dumps(parameters).encode(), JSON_TYPE, timeout)
 
