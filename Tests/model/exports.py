@@ -1,0 +1,106 @@
+"""Exports in every format."""
+
+import csv
+import io
+import json
+import tarfile
+
+import proofs
+from conditions import Query
+from replays import resource_is_denied
+from rows import compare_rows, compare_sequences, select
+from violations import expect, expect_status
+
+TABLE_COLUMNS = ("unique_id", "script_name", "host_name", "file_name", "start_time", "stop_time", "leaf_hash")
+
+
+def check_export(world, read):
+    given, model = read.given, world.model
+    query = Query.of_replay(given)
+    form, resource = given.get("format", "csv"), given.get("resource", "audit_events_fmp")
+    only_newest = given.get("revisions") == "newest"
+    invalid = (
+        not query.is_valid
+        or len(given.get("unique_id", "").encode()) > 255
+        or (resource == "all" and form in ("csv", "tar"))
+        or (only_newest and form == "tar")
+    )
+    end_before = model.end
+    # The period of a tar may never be signed; `proofs.export_period` waits for one that will be.
+    response = read.send(world, accept=lambda _: form == "tar")
+    world.sync()
+    if form == "tar" and response.status in (404, 503):
+        expect(
+            response.status == 404 and world.checkpoint_size > 0 and not world.node_restarted,
+            False,
+            "a tar finds no checkpoint",
+        )
+        return
+    if refusals := read.refusals(invalid=invalid, denied=resource_is_denied(read)):
+        expect_status(response, *refusals)
+        return
+    if form == "tar" and response.status == 400 and b"has to end after it begins" in response.body:
+        required, _ = select(
+            model.log[given.get("from", 0) : given.get("until")], read.reader, query, resource
+        )
+        expect(required, [], "a period with events is refused as empty")
+        return
+    expect_status(response, 200)
+    if form == "tar":
+        check_tar(world, response.body, read.reader, given)
+        return
+    # An export may or may not include the administrative event that records it.
+    until = min(given.get("until", model.end), model.end)
+    entries = model.log[given.get("from", 0) : until]
+    if only_newest:
+        newest = {entry.sequence for entry in model.newest(until)}
+        entries = [entry for entry in entries if entry.sequence in newest or not entry.content]
+    required, optional = select(entries, read.reader, query, resource)
+    optional += [sequence for sequence in required if sequence >= end_before]
+    required = [sequence for sequence in required if sequence < end_before]
+    if form == "csv":
+        check_table(model, response.body, required, optional)
+        return
+    *rows, totals = response.lines if form == "ndjson" else (*response.json["events"], response.json)
+    compare_rows(model, rows, required, optional)
+    expect(totals["export"]["rows"], len(rows), "an export has wrong totals")
+
+
+def check_table(model, body, required, optional):
+    *rows, last = csv.DictReader(io.StringIO(body.decode("utf-8-sig"), newline=""))
+    compare_sequences([int(row["sequence"]) for row in rows], required, optional)
+    expect(
+        last["sequence"].split(" ")[:5], ["End", "of", "the", "export:", str(len(rows))], "a wrong last line"
+    )
+    for row in rows:
+        entry = model.log[int(row["sequence"])]
+        for name in TABLE_COLUMNS:
+            expect(row.get(name, ""), entry.visible_row().get(name, ""), f"a table has a wrong `{name}`")
+        expect(row.get("removed") or "live", entry.state, "a table has a wrong `removed`")
+
+
+def check_tar(world, body, reader, given):
+    proofs.verify(world, "export.tar", body)
+    with tarfile.open(fileobj=io.BytesIO(body)) as archive:
+        parts = [archive.extractfile(member).read() for member in archive if member.name.endswith(".ndjson")]
+    lines = [json.loads(line) for part in parts for line in part.splitlines()]
+    until = given.get("until")
+    if until is None and "recorded_until" not in given:
+        # Without an end it goes as far as the newest checkpoint.
+        until = lines[-1]["sequence"] + 1 if lines else 0
+    entries = [entry for entry in world.model.log[given.get("from", 0) : until] if entry.state == "live"]
+    required, optional = select(
+        entries, reader, Query.of_replay(given), given.get("resource", "audit_events_fmp")
+    )
+    compare_rows(world.model, [line for line in lines if "left_out" not in line], required, optional)
+
+
+def export_period(world):
+    """Exports a range of the log with its proof, and waits for the signature."""
+    start = world.random.randrange(world.model.end)
+    given = {"from": start, "until": world.random.randint(start + 1, world.model.end)}
+    reader, path = world.any_credential(), "/v1/export?format=tar&from={from}&until={until}".format(**given)
+    world.note(f"{reader.name}: GET {path}")
+    response = proofs.when_signed(world, reader, path)
+    world.sync()
+    check_tar(world, response.body, reader, given)

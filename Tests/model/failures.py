@@ -1,0 +1,73 @@
+"""Processes that die and come back, and a clock that is wrong for a moment."""
+
+import signal
+import threading
+
+import times
+import writes
+
+
+def leader(world):
+    return "serve" if world.cluster.gateway == "serve" else f"node-{world.status()['leader']}"
+
+
+def stop(world, name, number=signal.SIGKILL):
+    world.note(f"{number.name} to {name}")
+    world.node_restarted |= name in world.cluster.nodes
+    world.cluster.stop(name, number)
+
+
+def restart(world):
+    """Restarts one process or all; a node that was down comes back too."""
+    running = list(world.cluster.running)
+    names = world.random.choice(([leader(world)], [world.random.choice(running)], running))
+    number = world.random.choice((signal.SIGKILL, signal.SIGTERM))
+    for name in names:
+        if name in world.cluster.running:
+            stop(world, name, number)
+    world.start_processes()
+
+
+def lose_node(world):
+    """Leaves one of three nodes down for the next steps, or brings it back."""
+    cluster = world.cluster
+    if len(cluster.nodes) == 1:
+        return False
+    if cluster.stopped():
+        world.note(f"start {cluster.stopped()[0]}")
+        world.start_processes()
+    else:
+        stop(world, world.random.choice((leader(world), *cluster.nodes)))
+    return True
+
+
+def kill_during_post(world):
+    """The leader dies while a bulk post is under way, and the client sends it again."""
+    cluster = world.cluster
+    world.start_processes()
+    name = leader(world)
+    world.note(f"SIGKILL to {name} during the next post")
+
+    def kill_and_start():
+        with cluster.lock:
+            cluster.stop(name)
+            cluster.start()
+
+    killer = threading.Timer(world.random.choice((0, 0.001, 0.002, 0.005)), kill_and_start)
+    try:
+        writes.bulk_post(world, meanwhile=killer)
+    finally:
+        if killer.ident:
+            killer.join()
+    world.node_restarted = True
+    world.clock.expire_leases()
+    world.start_processes()
+
+
+def clock_error(world):
+    """The leader's clock is an hour ahead for a few posts, and is then corrected."""
+    name = leader(world)
+    world.note(f"the clock of {name} is an hour ahead for the next posts")
+    world.clock.set_error(name, times.HOUR)
+    writes.post(world)
+    world.clock.set_error(name, 0)

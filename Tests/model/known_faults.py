@@ -1,0 +1,92 @@
+"""The expected failures: faults of the product that are known and not fixed yet.
+
+Each matches one problem, and only under the facts that explain it. Delete the entry with the fix.
+"""
+
+from collections.abc import Callable
+from typing import NamedTuple
+
+
+class KnownFault(NamedTuple):
+    name: str
+    description: str
+    problems: tuple[str, ...]
+    applies: Callable[[dict], bool]
+
+
+KNOWN_FAULTS = (
+    KnownFault(
+        "preview-omits-open-segment",
+        "`compact --dry-run` does not count the open segment, and the run then compacts it.",
+        ("a compaction differs from its dry run",),
+        lambda facts: 0 < facts["removed"] - facts["announced"] <= facts["removed_unsealed"],
+    ),
+    KnownFault(
+        "schedule-spares-newest-segments",
+        "A scheduled compaction spares the open and the newest sealed segment, however old they are.",
+        ("revisions outlive the scheduled policy",),
+        lambda facts: facts["only_in_newest_segments"],
+    ),
+    KnownFault(
+        "node-restore-undoes-erasures",
+        "A restore from a node's directory loses pending erasures, or makes a store that crashes.",
+        ("an erased event is readable after a restore", "a restored node exits"),
+        lambda facts: facts["from_node"] and facts["only_pending_erasures"],
+    ),
+    KnownFault(
+        "restore-keeps-positions-beyond-end",
+        "After `restore --until`, sinks and subscriptions keep later positions and skip new events.",
+        ("a sink passed an event without delivering it", "a subscription skips an event"),
+        lambda facts: facts["cut_off_by_restore"],
+    ),
+    KnownFault(
+        "position-beyond-end-accepted",
+        "An acknowledgement or a `from` beyond the end of the log is accepted, and skips new events.",
+        ("a position beyond the end of the log is accepted",),
+        lambda facts: True,
+    ),
+    KnownFault(
+        "recreated-reader-inherits-position",
+        "A sink or subscription that is deleted and created again can get the old position and lease.",
+        ("a sink passed an event without delivering it", "a subscription skips an event"),
+        lambda facts: facts["passed_by_predecessor"],
+    ),
+    KnownFault(
+        "leases-stall-after-clock-error",
+        "While the log's time is ahead of the clocks, leases are neither renewed nor do they expire.",
+        ("a sink does not deliver", "a subscription stays in use"),
+        lambda facts: facts["log_ahead"],
+    ),
+    KnownFault(
+        "sink-sends-buffered-erased-event",
+        "A sink keeps the events that it has read, and sends them after their erasure.",
+        ("a sink sent an event after its erasure",),
+        lambda facts: facts["could_be_buffered"],
+    ),
+    KnownFault(
+        "only-last-skip-is-named",
+        "Of several events that a receiver refused, the notification names only the last.",
+        ("a skipped event is not reported",),
+        lambda facts: facts["later_skip_reported"],
+    ),
+    KnownFault(
+        "search-term-survives-erasure",
+        "Terms and filters of exports, sinks and subscriptions stay in the log after an erasure.",
+        ("erased content is still in a file",),
+        lambda facts: facts["quoted_by_request"],
+    ),
+    KnownFault(
+        "checkpoint-shrinks-after-restart",
+        "After a node stops or starts, /tlog/checkpoint can return an older checkpoint for a moment.",
+        ("the checkpoint shrinks",),
+        lambda facts: facts["node_restarted"],
+    ),
+)
+
+
+def match(violation):
+    """The known fault that explains the violation, or None."""
+    for fault in KNOWN_FAULTS:
+        if violation.problem in fault.problems and fault.applies(violation.facts):
+            return fault
+    return None

@@ -1,0 +1,49 @@
+"""Reads of one event, and the list of holds."""
+
+from replays import consistency_is_invalid
+from rows import compare_rows
+from violations import expect, expect_status
+
+
+def visible_revisions(world, read, whole_history):
+    revisions = world.model.events.get(read.drawn["unique_id"], [])
+    revisions = [entry for entry in revisions if entry.is_visible_to(read.reader)]
+    if whole_history:
+        return revisions
+    number = read.given.get("revision", len(revisions))
+    return revisions[number - 1 : number]
+
+
+def compare_lookup(world, read, whole_history, unknown_status, rows_of, invalid=False):
+    response = read.send(world)
+    if refusals := read.refusals(invalid=invalid):
+        expect_status(response, *refusals, *([400] if read.drawn["unique_id"] == "" else []))
+    elif revisions := visible_revisions(world, read, whole_history):
+        rows = rows_of(expect_status(response, 200))
+        compare_rows(world.model, rows, [entry.sequence for entry in revisions])
+    else:
+        expect_status(response, unknown_status)
+
+
+def check_event(world, read):
+    invalid = consistency_is_invalid(world, read.given)
+    compare_lookup(world, read, read.given.get("history"), 404, lambda response: response.lines, invalid)
+
+
+def check_read(world, read):
+    compare_lookup(world, read, False, 400, lambda response: [response.json["data"]])
+
+
+def check_history(world, read):
+    compare_lookup(world, read, True, 400, lambda response: response.json["data"]["results"])
+
+
+def check_holds(world, read):
+    response = read.send(world)
+    after = read.given.get("after", "").encode()
+    if refusals := read.refusals(invalid=len(after) > 255, denied=read.reader.application is not None):
+        expect_status(response, *refusals)
+        return
+    listed = [hold["unique_id"] for hold in expect_status(response, 200).json["holds"]]
+    expected = sorted(unique_id for unique_id in world.model.holds if unique_id.encode() > after)
+    expect(listed, expected, "a wrong list of holds")

@@ -1,0 +1,177 @@
+"""The state machine: Hypothesis chooses the operations, and the invariants follow each of them.
+
+Each step gets a seed, from which it draws its values. Strategies cannot draw them: they come from the
+model, which follows real processes, and Hypothesis demands that a replay offers the same choices.
+"""
+
+import random
+import sys
+import traceback
+
+import backups
+import erasure
+import exports
+import failures
+import parameters
+import proofs
+import reads
+import replays
+import retention
+import searches
+import sinks
+import status
+import subscriptions
+import writes
+from hypothesis import assume
+from hypothesis import strategies as st
+from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, rule
+from processes import Settings
+from violations import Violation
+from world import World
+
+# Each operation with its weight. One that returns False found nothing to work on.
+OPERATIONS = {
+    writes.post: 6,
+    writes.revise: 6,
+    writes.repeat: 3,
+    writes.bulk_post: 6,
+    writes.preview_post: 2,
+    replays.follow: 2,
+    searches.continue_search: 2,
+    reads.abandon_reads: 1,
+    retention.seal: 4,
+    retention.compact: 4,
+    retention.hold: 3,
+    retention.release_hold: 2,
+    retention.pass_days: 3,
+    erasure.erase: 2,
+    erasure.erase_and_wait: 2,
+    erasure.erase_by_search: 1,
+    erasure.create_user: 1,
+    erasure.delete_user: 1,
+    backups.back_up: 2,
+    backups.restore_backup: 1,
+    backups.restore_until: 2,
+    backups.restore_last_node: 2,
+    failures.restart: 2,
+    failures.lose_node: 2,
+    failures.kill_during_post: 2,
+    failures.clock_error: 1,
+    sinks.create_sink: 3,
+    sinks.delete_sink: 1,
+    sinks.pause_or_resume_sink: 2,
+    sinks.fail_receiver: 2,
+    sinks.drain_sinks: 3,
+    subscriptions.create_subscription: 2,
+    subscriptions.delete_subscription: 1,
+    subscriptions.consume: 4,
+    exports.export_period: 1,
+    proofs.prove_event: 1,
+    status.check_reports: 2,
+}
+AFTER_EACH_STEP = (
+    retention.compare_log,
+    proofs.check_checkpoint,
+    sinks.check_received,
+    reads.check_drawn_reads,
+)
+# The last post shows whether readers still get new events.
+AT_THE_END = (
+    writes.bulk_post,
+    sinks.drain_sinks,
+    subscriptions.check_subscriptions,
+    status.check_reports,
+    erasure.check_nodes,
+)
+SEEDS = st.binary(min_size=8, max_size=8)
+
+
+def set_up(world, topology):
+    draw = world.random.choice
+    schedule = draw((None, None, None, *retention.POLICIES))
+    world.launch(Settings(topology, draw((None, 65_536, 65_536, 262_144)), schedule))
+    world.routes = parameters.read_routes(world.request(None, "GET", "/openapi.json").json)
+    world.create_credentials()
+    writes.post(world)
+    writes.bulk_post(world)
+
+
+class Machine(RuleBasedStateMachine):
+    def __init__(self, record, port, options):
+        super().__init__()
+        self.record, self.port, self.options = record, port, options
+        self.world = None
+
+    def attempt(self, function, *arguments):
+        """Runs a part of a step, unless the run is over. Hypothesis sees a failure only to shrink it."""
+        if self.record.is_over:
+            return False
+        try:
+            result = function(self.world, *arguments)
+            self.world.cluster.check_alive()
+        except Exception as error:  # noqa: BLE001 - reported with its steps
+            violation = self.cause_of(error)
+            self.record.end_with(violation)
+            if self.options.shrink and self.record.failures:
+                raise violation from None
+            return False
+        return result is not False
+
+    def cause_of(self, error):
+        """A dead process explains whatever else went wrong."""
+        violation = error
+        if not isinstance(error, Violation):
+            violation = Violation("equal", "the model cannot read a response", traceback.format_exc(-4))
+            violation.subject = repr(error)[:60]
+        try:
+            if violation.invariant != "alive":
+                self.world.cluster.check_alive()
+        except Violation as crash:
+            return crash
+        return violation
+
+    @initialize(seed=SEEDS)
+    def start(self, seed):
+        # Hypothesis begins with its simplest example, which repeats one step.
+        assume(any(seed))
+        self.record.begin()
+        self.world = World(self.record, self.port, self.options.timeout)
+        self.world.random = random.Random(seed)
+        self.attempt(set_up, self.record.topology)
+
+    def step(self, operation, seed):
+        if self.record.is_over:
+            return
+        self.world.random = random.Random(seed)
+        self.record.steps.append(operation.__name__)
+        self.record.operations[operation.__name__] += self.attempt(operation)
+
+    @invariant()
+    def agrees_with_the_model(self):
+        for check in AFTER_EACH_STEP:
+            self.attempt(check)
+
+    def teardown(self):
+        if self.world is None:
+            return
+        try:
+            if not self.record.is_over and sys.exception() is None:
+                self.record.steps.append("at the end")
+                for check in AT_THE_END:
+                    self.attempt(check)
+        finally:
+            self.world.close()
+
+
+def add_rule(name, operation):
+    def step(self, seed):
+        self.step(operation, seed)
+
+    step.__name__ = name
+    setattr(Machine, name, rule(seed=SEEDS)(step))
+
+
+# Rules have no weights, so an operation gets as many rules as it weighs.
+for weighted, weight in OPERATIONS.items():
+    for copy in range(weight):
+        add_rule(f"{weighted.__name__}_{copy}", weighted)

@@ -1,0 +1,198 @@
+"""The parameters of reads: /openapi.json says which a route has, and this file how to draw each."""
+
+from collections.abc import Callable
+from typing import NamedTuple
+
+import conditions
+import values
+from model import APPLICATIONS
+from violations import Violation
+from world import EVENTS
+
+LAST_SEQUENCE = 2**62 - 1
+GROUPS = ("script_name", "host_name", "file_name", "application", "updated_in")
+ZONES = ("UTC", "Europe/Vienna", "Asia/Kolkata", "Pacific/Kiritimati", "America/New_York")
+# These are read by POST.
+POSTED_READS = tuple(f"{EVENTS}/{action}" for action in ("read", "history", "index", "counts"))
+# Reading a subscription takes its lease, so that is an operation of its own.
+NOT_DRAWN = ("/v1/subscriptions/{name}/events",)
+
+
+class Parameter(NamedTuple):
+    draw: Callable
+    # Whether the product has to accept a value. Query checks conditions and search terms.
+    accepts: Callable = lambda value: True
+    choices: tuple = ()
+
+
+def one_of(*choices):
+    return Parameter(lambda world: values.choice(world, choices), choices.__contains__, choices)
+
+
+def any_of(*examples):
+    return Parameter(lambda world: world.random.choice(examples))
+
+
+def number(usual, lowest, highest):
+    return Parameter(lambda world: values.integer(world, usual, highest), lambda n: lowest <= n <= highest)
+
+
+def at_least(lowest, usual):
+    return Parameter(lambda world: values.integer(world, usual, 2**32 - 1), lambda n: n >= lowest)
+
+
+def condition(name):
+    return Parameter(lambda world: values.condition(world, name))
+
+
+FLAG = any_of(True, True, False)
+SEQUENCE = Parameter(lambda world: values.sequence(world, LAST_SEQUENCE), lambda n: 0 <= n <= LAST_SEQUENCE)
+REVISION = at_least(1, (1, 2, 3))
+VIEW = one_of("none", "summary", "full")
+UNIQUE_ID = condition("unique_id")
+REPLAY = {name: condition(name) for name in conditions.CONDITIONS} | {
+    "from": SEQUENCE,
+    "until": SEQUENCE,
+    "search.term": Parameter(values.term),
+    "search.attributes": one_of(*conditions.SEARCHED),
+    "resource": one_of("audit_events_fmp", "administration", "all"),
+}
+CONSISTENCY = {"after": SEQUENCE, "stale": FLAG}
+COMMON = {
+    # The token in the header comes first, so this one has no effect.
+    "token": any_of("", "unknown"),
+    "application": any_of(*APPLICATIONS, *APPLICATIONS, "", "unknown"),
+    "application_view": VIEW,
+    "session_view": VIEW,
+}
+SEARCH = COMMON | {
+    "filters": Parameter(values.filters),
+    "search.term": Parameter(values.term),
+    "search.attributes": Parameter(lambda world: values.some(world, conditions.SEARCHED)),
+    "page.size": number((1, 2, 3, 10, 100), 1, 1000),
+    "page.seconds": number((1, 30), 1, 60),
+}
+PARAMETERS = {
+    "/v1/events": REPLAY
+    | CONSISTENCY
+    | {
+        "newest": at_least(0, (1, 2, 5, 50)),
+        "follow": FLAG,
+        "keep_alive": FLAG,
+        "format": one_of("ndjson", "cloudevents"),
+    },
+    "/v1/export": REPLAY
+    | {"format": one_of("csv", "ndjson", "json", "tar"), "revisions": one_of("all", "newest")},
+    "/v1/events/{unique_id}": CONSISTENCY | {"unique_id": UNIQUE_ID, "revision": REVISION, "history": FLAG},
+    f"{EVENTS}/read": COMMON | {"unique_id": UNIQUE_ID, "revision": REVISION},
+    f"{EVENTS}/history": COMMON | {"unique_id": UNIQUE_ID},
+    f"{EVENTS}/index": SEARCH
+    | {
+        "view": one_of("none", "summary", "full", "list"),
+        "count": FLAG,
+        "page.number": number((1, 2, 3), 1, 1_000_000),
+        # The check of a search follows the real cursors.
+        "page.after": Parameter(lambda world: world.random.choice(("", "", "", "ZTEv")), lambda _: False),
+        "sort.by": one_of("sequence", "recorded_at", "start_time"),
+        "sort.order": one_of("asc", "desc"),
+    },
+    f"{EVENTS}/counts": SEARCH
+    | {
+        "by": Parameter(
+            lambda world: values.some(world, GROUPS), lambda by: set(conditions.as_list(by)) <= set(GROUPS)
+        ),
+        "every": one_of("hour", "day"),
+        "time_zone": one_of(*ZONES),
+        "sort.by": one_of("count", "running", "seconds", "longest", "average"),
+    },
+    "/v1/volume": {
+        "recorded_since": condition("recorded_since"),
+        "recorded_until": condition("recorded_until"),
+        "buckets": number((1, 2, 7), 1, 1000),
+    },
+    "/v1/holds": {"after": UNIQUE_ID},
+    "/v1/permissions": {
+        "who": any_of("", "unknown", "shop/employee", "shop/", "a@example.com", "0" * 16, "x" * 256),
+        "application": condition("application"),
+        "route": any_of("", "/", "events/replay", "/v1/events", "GET /v1/export", "x" * 256),
+    },
+    "/v1/cluster/files": {
+        "node": number((1, 2, 3), 0, 2**32 - 1),
+        "piece": one_of("manifest", "state", "digests", "chunk"),
+        "index": Parameter(lambda world: values.integer(world, (1, values.sequence(world)), LAST_SEQUENCE)),
+        "generation": number((0, 0, 1, 2), 0, 2**32 - 1),
+        "chunk": number((0, 0, 1, 2), 0, 2**32 - 1),
+    },
+    "/tlog/proof": {"sequence": SEQUENCE},
+    "/tlog/tile/{tile}": {
+        "tile": Parameter(
+            lambda world: (
+                "/".join(
+                    (
+                        world.random.choice(("0", "0", "1", "63", "64", "entries")),
+                        world.random.choice(("000", "000", "001", "x999/x999/x999/x999/x999/x999/999")),
+                    )
+                )
+                + world.random.choice(("", f".p/{values.sequence(world, 255)}"))
+            )
+        )
+    },
+    "/health/ready": {"verbose": any_of("", "true")},
+}
+
+
+class Route(NamedTuple):
+    method: str
+    path: str
+    required: list[str]
+    optional: list[str]
+
+
+def read_routes(document):
+    """The routes that read. Fails if one has a parameter or a choice that the model does not know."""
+
+    def resolve(node):
+        while "$ref" in node:
+            keys, node = node["$ref"].split("/")[1:], document
+            for key in keys:
+                node = node[key]
+        return node
+
+    routes = {}
+    for path, methods in document["paths"].items():
+        if path in POSTED_READS:
+            body = resolve(methods["post"]["requestBody"]["content"]["application/json"]["schema"])
+            method, schemas, required = "POST", body["properties"], body.get("required", [])
+        elif "get" in methods and path not in NOT_DRAWN:
+            listed = [resolve(parameter) for parameter in methods["get"].get("parameters", [])]
+            method, schemas = "GET", {parameter["name"]: parameter["schema"] for parameter in listed}
+            required = [parameter["name"] for parameter in listed if parameter.get("required")]
+        else:
+            continue
+        for name, schema in schemas.items():
+            known = PARAMETERS.get(path, {}).get(name)
+            if known is None or not set(resolve(schema).get("enum", ())) <= set(known.choices):
+                detail = f"{method} {path}: {name} {schema}; add it to Tests/model/parameters.py"
+                raise Violation("equal", "the model does not know a parameter", detail)
+        routes[path] = Route(method, path, required, [name for name in schemas if name not in required])
+    return routes
+
+
+def draw(world, route):
+    """Any subset of the route's parameters. Small ones are likelier: large ones seldom match anything."""
+    count = len(route.optional)
+    size = min(count, world.random.choice((1, 2, 2, 3, 3, 4, 4, 5, 6, 8, world.random.randint(0, count))))
+    names = route.required + world.random.sample(route.optional, size)
+    # `filters` stands for as many conditions as a replay has parameters.
+    if "filters" in route.optional and "filters" not in names and world.random.random() < 0.6:
+        names.append("filters")
+    return {name: PARAMETERS[route.path][name].draw(world) for name in names}
+
+
+def effective(parameters):
+    """An empty value counts as missing."""
+    return {name: value for name, value in parameters.items() if value != ""}
+
+
+def are_valid(path, parameters):
+    return all(PARAMETERS[path][name].accepts(value) for name, value in effective(parameters).items())

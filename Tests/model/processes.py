@@ -1,0 +1,180 @@
+"""The processes of one cluster: `serve`, or three nodes and a gateway."""
+
+import json
+import os
+import re
+import signal
+import subprocess
+import threading
+from typing import NamedTuple
+
+from support.harness import BINARY, processor_seconds
+from violations import Violation, brief
+
+PORTS = 4
+NODES = {"node-1": 1, "node-2": 2, "node-3": 3}
+
+
+class Settings(NamedTuple):
+    topology: str
+    # None: the default, under which a small store never seals by itself.
+    segment_bytes: int | None
+    # The policy of daily compactions, or None.
+    schedule: str | None
+
+
+class Cluster:
+    def __init__(self, directory, port, clock, settings, timeout):
+        self.directory = directory
+        self.port = port
+        self.clock = clock
+        self.settings = settings
+        self.timeout = timeout
+        self.running = {}
+        # Held by a thread that restarts a process.
+        self.lock = threading.Lock()
+        self.genesis = directory / "genesis"
+        self.secrets = directory.parent / "sink-secrets"
+        self.secrets.mkdir(exist_ok=True)
+        directory.mkdir()
+        is_single = settings.topology == "serve"
+        self.nodes = ["serve"] if is_single else list(NODES)
+        self.gateway = "serve" if is_single else "gateway"
+        self.names = self.nodes if is_single else [*self.nodes, self.gateway]
+        self.token_file = directory / ("serve/admin-token" if is_single else "admin-token")
+
+    def environment(self, process):
+        inherited = {name: value for name, value in os.environ.items() if not name.startswith("DAYBOOK_")}
+        return inherited | self.clock.environment(process)
+
+    def command(self, *arguments, token=None):
+        """Runs the command line; with a token, against this cluster."""
+        environment = self.environment("command")
+        if token:
+            environment |= {"DAYBOOK_TO": f"http://127.0.0.1:{self.port}", "DAYBOOK_TOKEN": token}
+        words = [str(argument) for argument in arguments]
+        try:
+            done = subprocess.run(
+                [BINARY, *words],
+                env=environment,
+                stdin=subprocess.DEVNULL,
+                capture_output=True,
+                text=True,
+                timeout=3 * self.timeout,
+                check=False,
+            )
+        except subprocess.TimeoutExpired:
+            self.check_alive()
+            raise Violation("alive", f"`{words[0]}` does not end", " ".join(words)) from None
+        if done.returncode < 0:
+            raise Violation("alive", f"`{words[0]}` crashes", f"{' '.join(words)}\n{brief(done.stderr)}")
+        return done
+
+    def succeed(self, *arguments, invariant="equal"):
+        done = self.command(*arguments)
+        if done.returncode != 0:
+            detail = f"{' '.join(done.args)}\n{brief(done.stdout + done.stderr)}"
+            raise Violation(invariant, f"`{arguments[0]}` exits with {done.returncode}", detail)
+        return done.stdout
+
+    def create(self, source=None, options=()):
+        """Makes the data directories, empty or restored from `source`."""
+        if self.settings.topology == "serve":
+            if source:
+                self.succeed("restore", source, "--data", self.data("serve"), *options)
+            return
+        members = ",".join(f"{number}=127.0.0.1:{self.port + number}" for number in NODES.values())
+        genesis = ("--genesis", self.genesis)
+        self.succeed("init", "cluster", *genesis, "--members", members, "--admin-token-file", self.token_file)
+        for name, number in NODES.items():
+            action = ("restore", source, *options) if source else ("init", "node")
+            self.succeed(*action, *genesis, "--node", number, "--data", self.data(name))
+
+    def data(self, name):
+        return self.directory / name
+
+    def node_directory(self, name):
+        nested = self.data(name) / "node"
+        return nested if nested.exists() else self.data(name)
+
+    def arguments(self, name):
+        node = ["--data", self.data(name), "--checkpoint-every-s", 1]
+        if self.settings.segment_bytes:
+            node += ["--segment-bytes", self.settings.segment_bytes]
+        if self.settings.schedule:
+            node += ["--compact-every", "24h", "--compact-policy", self.settings.schedule]
+        gateway = ["--listen", f"127.0.0.1:{self.port}", "--requests-per-second-per-token", "off"]
+        gateway += ["--sink-secrets", self.secrets, "--sink-allow", "127.0.0.1"]
+        if name == "serve":
+            return ["serve", *node, *gateway]
+        if name == "gateway":
+            return ["gateway", "--genesis", self.genesis, "--loops", 1, *gateway]
+        return ["node", *node]
+
+    def start(self):
+        """Starts every process that does not run."""
+        for name in self.stopped():
+            with open(self.directory / f"{name}.log", "ab") as log:
+                self.running[name] = subprocess.Popen(
+                    [BINARY, *map(str, self.arguments(name))],
+                    env=self.environment(name),
+                    stdin=subprocess.DEVNULL,
+                    stdout=log,
+                    stderr=log,
+                )
+
+    def stop(self, name, number=signal.SIGKILL):
+        process = self.running[name]
+        process.send_signal(number)
+        try:
+            process.wait(self.timeout)
+        except subprocess.TimeoutExpired:
+            raise Violation("alive", "a process ignores SIGTERM", self.log_tail(name)) from None
+        del self.running[name]
+        # libfaketime removes these only at an orderly exit.
+        for leftover in (f"faketime_shm_{process.pid}", f"sem.faketime_sem_{process.pid}"):
+            if os.path.exists(f"/dev/shm/{leftover}"):
+                os.unlink(f"/dev/shm/{leftover}")
+
+    def stop_all(self):
+        for name in list(self.running):
+            self.stop(name)
+
+    def stopped(self):
+        return [name for name in self.names if name not in self.running]
+
+    def running_nodes(self):
+        return [name for name in self.nodes if name in self.running]
+
+    def check_alive(self):
+        with self.lock:
+            exited = [
+                (name, process.returncode)
+                for name, process in self.running.items()
+                if process.poll() is not None
+            ]
+        if exited:
+            name, code = exited[0]
+            raise Violation("alive", "a process exits", f"{name} exits with {code}:\n{self.log_tail(name)}")
+
+    def log_tail(self, name):
+        lines = (self.directory / f"{name}.log").read_text(errors="replace").splitlines()
+        return "\n".join("  " + re.sub(r"^\S+Z level=", "", line)[:200] for line in lines[-5:])
+
+    def processor_seconds(self):
+        self.check_alive()
+        return {name: processor_seconds(process.pid) for name, process in self.running.items()}
+
+    def segment_starts(self):
+        """The first sequences of the newest sealed segment and of the open one, on the slowest node."""
+        sealed, unsealed = [], []
+        for name in self.running_nodes():
+            done = self.command("segment", "list", "--data", self.node_directory(name), "--json")
+            # A listing fails if the node replaces a file under it.
+            segments = json.loads(done.stdout) if done.returncode == 0 else []
+            archive = [segment for segment in segments if segment["region"] == "archive"]
+            newest = archive[-1] if archive else {"first_sequence": 0, "last_sequence": None}
+            sealed.append(newest["first_sequence"])
+            last = newest["last_sequence"]
+            unsealed.append(newest["first_sequence"] if last is None else last + 1)
+        return min(sealed), min(unsealed)

@@ -1,0 +1,59 @@
+"""Checkpoints, and files that `daybook verify` has to accept."""
+
+import base64
+import hashlib
+
+import values
+from violations import Violation, expect, expect_status
+
+
+def public_key(world):
+    return world.get("/tlog/vkey").body.decode().strip()
+
+
+def verify(world, name, content):
+    world.record.checked.add("provable")
+    path = world.directory / name
+    path.write_bytes(content)
+    world.cluster.succeed("verify", path, "--key", public_key(world), invariant="provable")
+
+
+def merkle_root(hashes):
+    """RFC 6962, section 2.1."""
+    if len(hashes) <= 1:
+        return hashes[0] if hashes else hashlib.sha256().digest()
+    split = 1 << (len(hashes) - 1).bit_length() - 1
+    return hashlib.sha256(b"\1" + merkle_root(hashes[:split]) + merkle_root(hashes[split:])).digest()
+
+
+def check_checkpoint(world):
+    """Checkpoints only grow, and sign the leaves that the receipts named."""
+    response = expect_status(world.request(world.admin, "GET", "/tlog/checkpoint"), 200, 404)
+    size = 0
+    if response.status == 200:
+        world.record.checked.add("provable")
+        _, size, root = response.body.decode().splitlines()[:3]
+        size = int(size)
+        leaves = [bytes.fromhex(entry.row["leaf_hash"]) for entry in world.model.log[:size]]
+        expect(base64.b64decode(root), merkle_root(leaves), "a checkpoint signs other events", "provable")
+    if size < world.checkpoint_size:
+        detail = f"from {world.checkpoint_size} to {size}"
+        world.report(
+            Violation("provable", "the checkpoint shrinks", detail, node_restarted=world.node_restarted)
+        )
+    elif size > world.checkpoint_size:
+        world.checkpoint_size = size
+
+
+def when_signed(world, reader, path):
+    def signed():
+        response = world.request(reader, "GET", path, headers=[("Prefer", "wait=2")])
+        return expect_status(response, 200, 404).status == 200 and response
+
+    return world.wait(signed, Violation("provable", "an event is never signed"))
+
+
+def prove_event(world):
+    path = f"/tlog/proof?sequence={values.pick(world, range(world.model.end))}"
+    world.note(f"GET {path}")
+    verify(world, "event.tlog-proof", when_signed(world, world.admin, path).body)

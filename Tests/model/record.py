@@ -1,0 +1,69 @@
+"""What happened in the run of one seed."""
+
+import collections
+import time
+from typing import NamedTuple
+
+import known_faults
+from violations import Violation
+
+
+class Finding(NamedTuple):
+    violation: Violation
+    steps: list[str]
+    met_at: float
+
+
+class Record:
+    def __init__(self, seed, options, deadline=None):
+        self.seed = seed
+        self.topology = "three" if seed % 2 else "serve"
+        self.options = options
+        self.deadline = deadline
+        self.operations = collections.Counter()
+        self.reads = collections.Counter()
+        self.failures = []
+        # Pairs of a known fault and its finding.
+        self.expected = []
+        self.begin()
+
+    def begin(self):
+        """Shrinking begins again and again; the last failure is the shortest."""
+        self.steps = ["start"]
+        self.checked = {"alive", "equal"}
+        self.has_ended = False
+
+    @property
+    def is_over(self):
+        return self.has_ended or (self.deadline is not None and time.monotonic() > self.deadline)
+
+    def expects(self, violation):
+        return None if self.options.strict else known_faults.match(violation)
+
+    def add(self, violation):
+        finding = Finding(violation, list(self.steps), time.monotonic())
+        if fault := self.expects(violation):
+            self.expected.append((fault, finding))
+        elif self.options.shrink:
+            self.failures = [finding]
+        else:
+            self.failures.append(finding)
+
+    def tolerate(self, violation):
+        """Whether the run goes on after a violation that leaves the model usable."""
+        if not (self.expects(violation) or self.options.keep_going):
+            return False
+        self.add(violation)
+        self.steps.append(f"    ! {violation.title}")
+        return True
+
+    def end_with(self, violation):
+        self.add(violation)
+        self.has_ended = True
+
+    def passed(self):
+        """The invariants that were checked and held. One that met an expected failure did not."""
+        if self.has_ended:
+            return set()
+        findings = (*self.failures, *(finding for _, finding in self.expected))
+        return self.checked - {finding.violation.invariant for finding in findings}

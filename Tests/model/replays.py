@@ -1,0 +1,117 @@
+"""Replays and followed streams."""
+
+import json
+
+import values
+import writes
+from conditions import Query
+from rows import compare_rows, select
+from support import wire
+from violations import Violation, expect, expect_status
+from world import target
+
+
+class Stream:
+    """A followed stream, which has no end to wait for."""
+
+    def __init__(self, world, reader, path):
+        self.world = world
+        self.connection = wire.Connection(world.port, world.timeout)
+        self.connection.send(wire.request_bytes("GET", path, headers=wire.bearer(reader.token)))
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, kind, *_):
+        self.connection.close()
+        if kind is TimeoutError:
+            self.world.cluster.check_alive()
+            raise Violation("alive", "a followed stream stalls")
+
+    def status(self):
+        return self.connection.head()[0]
+
+    def rows_through(self, last):
+        text, rows = b"", []
+        while not rows or rows[-1]["sequence"] < last:
+            chunk = self.connection.chunk()
+            if not chunk:
+                break
+            *lines, text = (text + chunk).split(b"\n")
+            rows += [unwrap(json.loads(line)) for line in lines if line]
+        return [row for row in rows if row["sequence"] <= last]
+
+
+def unwrap(row):
+    if "specversion" not in row:
+        return row
+    expect(row["id"], str(row["data"]["sequence"]), "a CloudEvent has a wrong id")
+    return row["data"]
+
+
+def consistency_is_invalid(world, given):
+    return "after" in given and (given.get("stale", False) or given["after"] >= world.model.end)
+
+
+def resource_is_denied(read):
+    return read.given.get("resource") in ("administration", "all") and read.reader.application is not None
+
+
+def check_replay(world, read):
+    given, model = read.given, world.model
+    query = Query.of_replay(given)
+    invalid = not query.is_valid or consistency_is_invalid(world, given)
+    if refusals := read.refusals(invalid=invalid, denied=resource_is_denied(read)):
+        expect_status(read.send(world), *refusals)
+        return
+    entries = model.log[given.get("from", 0) : given.get("until")]
+    required, optional = select(entries, read.reader, query, given.get("resource", "audit_events_fmp"))
+    newest = given.get("newest")
+    if given.get("follow") and given.get("until", model.end + 1) > model.end:
+        if newest is not None:
+            required = required[-newest:] if newest and not optional else []
+        check_followed(world, read, required, optional)
+        return
+    rows = [unwrap(row) for row in expect_status(read.send(world), 200).lines]
+    if newest is not None and len(rows) >= newest:
+        expect(len(rows), newest, "a replay has more rows than `newest`")
+        required = [sequence for sequence in required if rows and sequence >= rows[0]["sequence"]]
+    compare_rows(model, rows, required, optional)
+
+
+def check_followed(world, read, required, optional):
+    def attempt():
+        try:
+            with Stream(world, read.reader, read.message()[1]) as stream:
+                status = stream.status()
+                if status == 503:
+                    return False
+                expect(status, 200, "a followed stream is refused")
+                rows = stream.rows_through(required[-1]) if required else []
+        except (OSError, wire.Closed):
+            return False
+        compare_rows(world.model, rows, required, optional)
+        return True
+
+    world.wait(attempt, Violation("alive", "a request keeps failing"))
+
+
+def follow(world):
+    """Posts events while a stream is open."""
+    reader, start = world.any_credential(), world.model.end
+    drawn = {"from": start, "follow": True, "host_name": values.choice(world, ("", "fms01"))}
+    path = target("/v1/events", drawn)
+    world.note(f"{reader.name}: GET {path}")
+    epoch = world.epoch()
+    try:
+        with Stream(world, reader, path) as stream:
+            status = stream.status()
+            writes.bulk_post(world)
+            query = Query.of_replay({name: value for name, value in drawn.items() if value})
+            required, _ = select(world.model.log[start:], reader, query)
+            if status != 503 and required:
+                expect(status, 200, "a followed stream is refused")
+                compare_rows(world.model, stream.rows_through(required[-1]), required)
+    except (ConnectionError, wire.Closed) as error:
+        if world.epoch() == epoch:
+            raise Violation("alive", "a followed stream breaks", repr(error)) from None

@@ -1,0 +1,149 @@
+"""Seals, compactions by command and by schedule, holds, and the passing of days."""
+
+import json
+
+import times
+import values
+from conditions import Query
+from rows import compare_rows, select
+from violations import Violation, brief, expect, expect_status
+from world import quote
+
+POLICIES = ("latest", "newer-than:1", "newer-than:2")
+PERIOD = times.DAY
+FINISHED = ("completed", "no-majority", "stopped")
+
+
+def settle(world):
+    """Waits until no compaction is under way or due, and every running node has its result."""
+
+    def is_settled():
+        status = world.status()
+        run = status["compaction"]["run"]
+        if run is None:
+            return True
+        is_due = (
+            world.cluster.settings.schedule and times.parse(run["started_at"]) + PERIOD < world.clock.now()
+        )
+        return run["state"] in FINISHED and not is_due
+
+    world.wait(is_settled, Violation("retained", "a compaction does not begin or does not end"))
+
+
+def compare_log(world, policy=None):
+    """Compares the whole log with the model. Returns the revisions that a compaction has newly removed.
+
+    A scheduled compaction comes when it likes, so the model learns of it by reading.
+    """
+    model, schedule = world.model, world.cluster.settings.schedule
+    if schedule:
+        settle(world)
+    world.sync()
+    rows = world.get(f"/v1/events?resource=all&until={model.end}").lines
+    present = {row["sequence"] for row in rows}
+    gone = [entry for entry in model.revisions() if entry.state == "live" and entry.sequence not in present]
+    if gone:
+        policies = [name for name in (policy, schedule) if name]
+        allowed = {
+            sequence for name in policies for sequence in model.removable(name, world.clock.latest() + 1)
+        }
+        for entry in gone:
+            if entry.sequence not in allowed:
+                problem = (
+                    "a held revision is gone" if entry.unique_id in model.holds else "a revision is lost"
+                )
+                raise Violation("retained", problem, brief(entry.row))
+            entry.state = "compacted"
+        world.note(f"compacted: {[entry.sequence for entry in gone]}")
+    compare_rows(model, rows, *select(model.log, world.admin, Query(), "all"))
+    return gone
+
+
+def seal(world):
+    sealed = expect_status(world.change("POST", "/v1/cluster/seal"), 200).json
+    expect(sealed["next_sequence"], world.model.end, "a seal reports a wrong end")
+
+
+def await_erasures(world):
+    def is_done():
+        return world.status()["compaction"]["pending_erasures"] == 0
+
+    world.wait(is_done, Violation("erased", "an erasure stays pending"))
+
+
+def compact(world):
+    model, policy = world.model, world.random.choice(("latest", *POLICIES))
+    if policy != "latest":
+        # Nodes refuse to compact by age while the log's time is ahead of their clocks.
+        world.clock.catch_up()
+    await_erasures(world)
+    compare_log(world)
+    epoch = world.epoch()
+    _, first_unsealed = world.cluster.segment_starts()
+    due = model.removable(policy, world.clock.latest() + 1)
+    preview = json.loads(world.command("compact", "--policy", policy, "--dry-run", "--json").stdout)
+    done = world.command("compact", "--policy", policy, "--wait", "--json", codes=(0, 1))
+    if done.returncode == 1:
+        # The command was sent again, and met its own run.
+        expect(world.epoch() != epoch, True, f"a compaction fails: {brief(done.stdout + done.stderr)}")
+        settle(world)
+    gone = compare_log(world, policy)
+    world.record.checked |= {"previews", "retained"}
+    kept = [sequence for sequence in due if model.log[sequence].state == "live"]
+    expect(kept, [], "a compaction keeps what its policy removes", "retained")
+    if world.epoch() == epoch:
+        expect(json.loads(done.stdout)["events_compacted"], len(gone), "a compaction miscounts", "truthful")
+    if preview["events_gone"] != len(gone):
+        facts = {
+            "announced": preview["events_gone"],
+            "removed": len(gone),
+            "removed_unsealed": sum(cause.sequence >= first_unsealed for cause in due.values()),
+        }
+        world.report(Violation("previews", "a compaction differs from its dry run", str(facts), **facts))
+
+
+def hold(world):
+    model, unique_id = world.model, values.unique_id(world)
+    response = world.change("POST", "/v1/holds", {"unique_id": unique_id, "reason": "case"})
+    if unique_id in model.erased:
+        expect_status(response, 409)
+    elif unique_id not in model.events:
+        expect_status(response, 404)
+    else:
+        expect_status(response, 200)
+        # A scheduled compaction may have come first.
+        compare_log(world)
+        model.holds.add(unique_id)
+
+
+def release_hold(world):
+    unique_id = values.pick(world, sorted(world.model.holds))
+    if unique_id is None:
+        return False
+    world.model.holds.remove(unique_id)
+    expect_status(world.change("DELETE", f"/v1/holds/{quote(unique_id)}"), 200)
+    return True
+
+
+def pass_days(world):
+    """Moves all clocks, a day at a time, as the schedule would meet them."""
+    schedule = world.cluster.settings.schedule
+    for _ in range(world.random.randint(1, 3)):
+        compare_log(world)
+        newest_sealed, _ = world.cluster.segment_starts() if schedule else (0, 0)
+        world.note("25 hours pass")
+        world.clock.catch_up()
+        world.clock.advance(PERIOD + times.HOUR)
+        if schedule:
+            check_schedule(world, schedule, newest_sealed)
+
+
+def check_schedule(world, schedule, newest_sealed):
+    world.record.checked.add("retained")
+    compare_log(world)
+    overdue = world.model.removable(schedule, world.clock.now() - PERIOD)
+    if overdue:
+        detail = f"{schedule}: sequences {brief(list(overdue))}; {world.status()['compaction']}"
+        spared = all(cause.sequence >= newest_sealed for cause in overdue.values())
+        problem = "revisions outlive the scheduled policy"
+        world.report(Violation("retained", problem, detail, only_in_newest_segments=spared))

@@ -1,0 +1,49 @@
+"""Compares the rows of a response with entries of the model."""
+
+from model import CONTENT
+from violations import Violation, brief
+
+# A row has these exactly if the model has them. Other members may be added to responses.
+CHECKED = (*CONTENT, "start_time_utc", "stop_time_utc", "duration_seconds", "erased", "compacted", "action")
+
+
+def compare_row(row, entry, members=None):
+    """`members` are those of a view that does not have all."""
+    expected = entry.visible_row()
+    for name in members or {*expected, *CHECKED} - {"written_by_name"}:
+        if row.get(name) != expected.get(name):
+            detail = f"sequence {entry.sequence}: {brief(row.get(name))}, not {brief(expected.get(name))}"
+            raise Violation("equal", f"a row has a wrong `{name}`", f"{detail}\n{brief(row)}")
+
+
+def compare_sequences(found, required, optional=()):
+    """`found` has all required sequences in their order, and no others than optional ones."""
+    optional = set(optional)
+    if [sequence for sequence in found if sequence not in optional] == required:
+        if optional and found != sorted(set(found)):
+            raise Violation("equal", "rows are out of order", brief(found))
+        return
+    missing = [sequence for sequence in required if sequence not in found]
+    extra = [sequence for sequence in found if sequence not in required and sequence not in optional]
+    problem = "rows are missing" if missing else "rows are extra" if extra else "rows are out of order"
+    detail = f"missing {brief(missing)}, extra {brief(extra)}, found {brief(found)}"
+    raise Violation("equal", problem, detail)
+
+
+def compare_rows(model, rows, required, optional=(), members=None):
+    compare_sequences([row["sequence"] for row in rows], required, optional)
+    for row in rows:
+        compare_row(row, model.log[row["sequence"]], members)
+
+
+def select(entries, reader, query, resource="audit_events_fmp"):
+    """The sequences that a replay of these entries must have, and those that it may have."""
+    required, optional = [], []
+    for entry in entries:
+        kind = "audit_events_fmp" if entry.content else "administration"
+        if resource not in (kind, "all") or not entry.is_visible_to(reader):
+            continue
+        verdict = entry.state != "compacted" and query.matches(entry)
+        if verdict is not False:
+            (required if verdict else optional).append(entry.sequence)
+    return required, optional

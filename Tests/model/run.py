@@ -1,0 +1,141 @@
+#!/usr/bin/env python3
+"""Runs drawn operations against real processes, and compares them with a model. See README.md."""
+
+import argparse
+import collections
+import contextlib
+import os
+import secrets
+import sys
+import tempfile
+import textwrap
+import time
+from pathlib import Path
+
+sys.path.append(str(Path(__file__).resolve().parent.parent / "cluster"))
+
+import clock
+import hypothesis
+import known_faults
+import machine
+import processes
+from hypothesis.configuration import set_hypothesis_home_dir
+from hypothesis.stateful import run_state_machine_as_test
+from record import Record
+from support import ports
+from support.harness import BINARY, Suite
+from violations import Violation
+
+# Even seeds run against `serve`, odd ones against three nodes.
+FIXED_SEEDS = range(1, 9)
+
+
+def parse_options():
+    parser = argparse.ArgumentParser(description=__doc__)
+    add = parser.add_argument
+    add("--seed", type=int, action="append", help="run this seed instead of the fixed ones; repeated")
+    add("--fresh", action="store_true", help="run random seeds")
+    add("--seconds", type=int, default=600, help="how long --fresh runs (default: 600)")
+    add("--steps", type=int, default=60, help="operations for each seed (default: 60)")
+    add("--strict", action="store_true", help="count expected failures as failures")
+    add("--keep-going", action="store_true", help="continue after failures, and list the distinct ones")
+    add("--shrink", action="store_true", help="look for fewer steps that fail; takes minutes")
+    add("--timeout", type=int, default=60, help="seconds after which something hangs (default: 60)")
+    add("--verbose", action="store_true", help="print the steps of seeds that pass, too")
+    return parser.parse_args()
+
+
+def run_seed(record, port, options):
+    phases = [hypothesis.Phase.generate, *([hypothesis.Phase.shrink] if options.shrink else [])]
+    settings = hypothesis.settings(
+        max_examples=1,
+        stateful_step_count=options.steps,
+        phases=phases,
+        deadline=None,
+        database=None,
+        derandomize=False,
+        report_multiple_bugs=False,
+        suppress_health_check=list(hypothesis.HealthCheck),
+        verbosity=hypothesis.Verbosity.quiet,
+    )
+    factory = hypothesis.seed(record.seed)(lambda: machine.Machine(record, port, options))
+    # These only come from shrinking, and the record has the failure.
+    with contextlib.suppress(*((Violation, hypothesis.errors.Flaky) if options.shrink else ())):
+        run_state_machine_as_test(factory, settings=settings)
+
+
+class Report:
+    def __init__(self, options):
+        self.options = options
+        self.suite = Suite()
+        self.start = time.monotonic()
+        self.operations = collections.Counter({operation.__name__: 0 for operation in machine.OPERATIONS})
+        self.reads = collections.Counter()
+        self.expected = collections.Counter()
+        # The first time and seed of each distinct failure.
+        self.findings = {}
+
+    def add(self, record, start):
+        self.operations.update(record.operations)
+        self.reads.update(record.reads)
+        self.expected.update(fault.name for fault, _ in record.expected)
+        self.suite.passed += len(record.passed())
+        verdict = "FAILED" if record.failures else "known" if record.has_ended else "ok"
+        faults = ", ".join(sorted({fault.name for fault, _ in record.expected}))
+        name = f"seed {record.seed} ({record.topology})"
+        self.suite.line(verdict, name + (f"; expected failures: {faults}" if faults else ""), start)
+        if self.options.verbose:
+            print("\n".join(record.steps))
+        for violation, steps, met_at in record.failures:
+            fault = known_faults.match(violation)
+            title = violation.title + (f" [{fault.name}]" if fault else "")
+            if title not in self.findings:
+                self.findings[title] = (met_at - self.start, record.seed)
+                self.suite.failures.append((name, title))
+                print(textwrap.indent("\n".join((*steps, "", str(violation))), "    "))
+                print(f"    repeat with: --seed {record.seed} --steps {self.options.steps}\n", flush=True)
+
+    def finish(self):
+        for heading, counts in (("operations", self.operations), ("drawn reads", self.reads)):
+            listed = ", ".join(f"{name}={count}" for name, count in counts.items())
+            print(textwrap.fill(f"{heading}: {listed}", 110, subsequent_indent="    "))
+        if starved := [name for name, count in self.operations.items() if not count]:
+            print(f"never ran: {', '.join(starved)}")
+        for fault in known_faults.KNOWN_FAULTS:
+            if count := self.expected[fault.name]:
+                print(f"expected failure: {fault.name} (met {count} times): {fault.description}")
+        for title, (seconds, seed) in self.findings.items():
+            print(f"first met after {seconds:.0f} s, seed {seed}: {title}")
+        return self.suite.finish()
+
+
+def fresh_seeds(deadline):
+    while time.monotonic() < deadline:
+        seed = secrets.randbelow(10**9)
+        print(f"seed {seed}", flush=True)
+        yield seed
+
+
+def main():
+    options = parse_options()
+    report = Report(options)
+    if not os.access(BINARY, os.X_OK):
+        sys.exit(f"{BINARY} is missing: build it, or set DAYBOOK_TEST_BINARY")
+    if clock.find_library() is None:
+        report.suite.skip("the model test", "libfaketime is not installed")
+        return report.suite.finish()
+    port = ports.allocate(processes.PORTS)
+    deadline = report.start + options.seconds if options.fresh else None
+    with tempfile.TemporaryDirectory(prefix="daybook-hypothesis-") as home:
+        set_hypothesis_home_dir(home)
+        for seed in fresh_seeds(deadline) if options.fresh else options.seed or FIXED_SEEDS:
+            record, start = Record(seed, options, deadline), time.monotonic()
+            run_seed(record, port, options)
+            report.add(record, start)
+            if record.failures and options.fresh and not options.keep_going:
+                break
+    return report.finish()
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,148 @@
+"""Subscriptions: each returns every matching event until it is acknowledged."""
+
+from dataclasses import dataclass
+
+import retention
+import values
+from conditions import Query
+from model import Reader
+from rows import compare_rows, select
+from violations import Violation, brief, expect, expect_status
+from world import target
+
+NAMES = ("first", "second")
+
+
+@dataclass
+class Subscription(Reader):
+    lease: str = ""
+
+
+def draw_start(world):
+    """`from` of a sink or subscription."""
+    return world.random.choice(({}, {"from": 0}, {"from": max(values.sequence(world, 10**12), 0)}))
+
+
+def report_position(world, position):
+    detail = f"{position} in a log of {world.model.end}"
+    world.report(Violation("delivered", "a position beyond the end of the log is accepted", detail))
+
+
+def delete(world, subscription):
+    credential = world.model.credentials[subscription.credential]
+    retries = world.retries
+    response = world.change("DELETE", f"/v1/subscriptions/{subscription.name}", credential=credential)
+    expect_status(response, 200, *([404] if world.retries != retries else []))
+    del world.model.subscriptions[subscription.name]
+    world.sync()
+    world.deleted_readers[subscription.name] = world.model.end
+
+
+def create_subscription(world):
+    """Creates a subscription; one that has this name is deleted first."""
+    model, name = world.model, world.random.choice(NAMES)
+    credential = world.random.choice([item for item in model.credentials.values() if item.application])
+    if old := model.subscriptions.get(name):
+        credential = model.credentials[old.credential]
+        delete(world, old)
+    body = {"name": name} | values.selection(world) | draw_start(world)
+    end = model.end
+    response = world.change("POST", "/v1/subscriptions", body, credential)
+    world.sync()
+    if body.get("from", 0) > end and response.status == 400:
+        return
+    expect_status(response, 200)
+    subscription = Subscription(name, credential.name, Query.of_search(body), body.get("from", end))
+    subscription.predecessor_end = world.deleted_readers.get(name, 0)
+    model.subscriptions[name] = subscription
+    if subscription.position > model.end:
+        report_position(world, subscription.position)
+        delete(world, subscription)
+
+
+def delete_subscription(world):
+    if not (subscription := values.pick(world, world.model.subscriptions.values())):
+        return False
+    delete(world, subscription)
+    return True
+
+
+def fetch_page(world, subscription, limit):
+    credential = world.model.credentials[subscription.credential]
+    path = target(
+        f"/v1/subscriptions/{subscription.name}/events", {"limit": limit, "lease": subscription.lease}
+    )
+    response = world.request(credential, "GET", path)
+    if response.status == 409:
+        # A restore or a lost response leaves a lease that nobody knows.
+        world.clock.expire_leases()
+        response = world.request(credential, "GET", path)
+    if response.status == 409:
+        log_ahead = world.clock.log_ahead
+        world.report(
+            Violation("delivered", "a subscription stays in use", brief(response.body), log_ahead=log_ahead)
+        )
+        world.clock.catch_up()
+        world.clock.expire_leases()
+        response = world.request(credential, "GET", path)
+    page = expect_status(response, 200).json
+    subscription.lease = page["lease"]
+    sequences = [row["sequence"] for row in page["events"]]
+    world.note(f"{credential.name}: GET {path.split('&')[0]} -> {sequences}, through {page.get('sequence')}")
+    return page
+
+
+def read_page(world, subscription, limit):
+    """Returns the page, or None if the subscription had to be given up."""
+    model = world.model
+    retention.compare_log(world)
+    page = fetch_page(world, subscription, limit)
+    world.record.checked.add("delivered")
+    if retention.compare_log(world):
+        return read_page(world, subscription, limit)
+    reader = model.credentials[subscription.credential]
+    owed, _ = select(model.log[subscription.position :], reader, subscription.query)
+    found = [row["sequence"] for row in page["events"]]
+    covered = [sequence for sequence in owed if sequence <= page.get("sequence", model.end)]
+    if skipped := [sequence for sequence in covered if sequence not in found]:
+        detail = f"{subscription.name} at {subscription.position} skips {brief(skipped)}"
+        facts = subscription.explanations(skipped[-1])
+        world.report(Violation("delivered", "a subscription skips an event", detail, **facts))
+        delete(world, subscription)
+        return None
+    compare_rows(model, page["events"], covered)
+    expect(len(found) <= limit, True, "a page is too long")
+    return page
+
+
+def acknowledge(world, subscription, sequence):
+    credential = world.model.credentials[subscription.credential]
+    body = {"sequence": sequence, "lease": subscription.lease}
+    response = world.change("POST", f"/v1/subscriptions/{subscription.name}/acknowledge", body, credential)
+    if sequence < world.model.end:
+        expect_status(response, 200)
+        subscription.position = max(subscription.position, sequence + 1)
+    elif expect_status(response, 200, 400).status == 200:
+        report_position(world, sequence + 1)
+        delete(world, subscription)
+
+
+def consume(world):
+    """Reads a page, and acknowledges all of it, a part, nothing, or any other sequence."""
+    if not world.model.subscriptions:
+        create_subscription(world)
+    if not (subscription := values.pick(world, world.model.subscriptions.values())):
+        return False
+    page = read_page(world, subscription, world.random.choice((1, 3, 1000, 1000)))
+    if page and "sequence" in page:
+        sequences = [row["sequence"] for row in page["events"]] or [page["sequence"]]
+        other = max(values.sequence(world, 10**12), 0)
+        sequence = world.random.choice((*[page["sequence"]] * 3, world.random.choice(sequences), other, None))
+        if sequence is not None:
+            acknowledge(world, subscription, sequence)
+    return True
+
+
+def check_subscriptions(world):
+    for subscription in list(world.model.subscriptions.values()):
+        read_page(world, subscription, 1000)

@@ -1,0 +1,26 @@
+"""Times as microseconds since 1970 in UTC."""
+
+from datetime import UTC, datetime, timedelta
+
+SECOND = 1_000_000
+MINUTE = 60 * SECOND
+HOUR = 60 * MINUTE
+DAY = 24 * HOUR
+EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
+
+
+def parse(text):
+    moment = datetime.fromisoformat(text)
+    return (moment.replace(tzinfo=moment.tzinfo or UTC) - EPOCH) // timedelta(microseconds=1)
+
+
+def to_datetime(moment):
+    return EPOCH + timedelta(microseconds=moment)
+
+
+def to_text(moment):
+    return to_datetime(moment).isoformat(timespec="microseconds").replace("+00:00", "Z")
+
+
+FIRST = parse("0001-01-01T00:00:00Z")
+LAST = parse("9999-12-31T23:59:59.999999Z")

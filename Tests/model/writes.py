@@ -1,0 +1,155 @@
+"""Posts: new events, revisions and repeats, one at a time and in bulk."""
+
+import json
+
+import values
+from model import APPLICATIONS, CONTENT
+from violations import Violation, brief, expect, expect_status
+from world import EVENTS, quote
+
+NDJSON = [("Content-Type", "application/x-ndjson")]
+STATUSES = {"appended": 200, "duplicate": 200, "erased": 200, "denied": 403, "conflict": 400}
+
+
+def addressed(world, writer, content):
+    """An administrator names the application for which it posts."""
+    return content if writer.application else content | {"application": world.random.choice(APPLICATIONS)}
+
+
+def apply(world, writer, event, result, may_be_repeated):
+    """Checks the result of one post, and returns the entries that it appended."""
+    model = world.model
+    content = {name: event[name] for name in CONTENT if name in event}
+    application = writer.application or event["application"]
+    outcome = model.outcome(writer, content, event.get("expected_revision"))
+    equal = [entry for entry in model.events.get(event["unique_id"], []) if entry.content == content]
+    if outcome == "denied" and result["code"] == 200:
+        # A writer may always repeat its own post.
+        equal = [entry for entry in equal if entry.row["application"] == application]
+        outcome = "duplicate" if equal else outcome
+    if result["code"] != STATUSES[outcome]:
+        raise Violation("equal", f"a post is not {outcome}", f"{brief(event)}\n{brief(result)}")
+    receipt = result.get("data", {})
+    expect(receipt.get("erased", False), outcome == "erased", "a receipt has a wrong `erased`")
+    if outcome == "duplicate":
+        numbers = ("sequence", "revision", "recorded_at", "leaf_hash")
+        receipts = [{name: entry.row[name] for name in numbers} | {"duplicate": True} for entry in equal]
+        if not any(known.items() <= receipt.items() for known in receipts):
+            raise Violation("equal", "a repeated post gets another receipt", f"{receipt}, not of {receipts}")
+    if outcome != "appended":
+        return []
+    if receipt["duplicate"]:
+        expect(may_be_repeated(), True, "a new revision is called a duplicate")
+        if equal:
+            # The receipt of a resent return to old content can name the old revision.
+            receipt = world.get(f"/v1/events/{quote(event['unique_id'])}").json
+    entry = model.add_revision(writer, application, content, receipt)
+    expect(receipt["revision"], entry.row["revision"], "a receipt has a wrong revision")
+    return [entry]
+
+
+def summary(event):
+    return json.dumps(event | {"notes": "..."} if "notes" in event else event, ensure_ascii=False)
+
+
+def post_one(world, writer, event):
+    epoch = world.epoch()
+    result = world.request(writer, "POST", f"{EVENTS}/create", event).json
+    world.note(
+        f"{writer.name} posts -> {result['code']} #{result.get('data', {}).get('sequence')} {summary(event)}"
+    )
+    posted = apply(world, writer, event, result, lambda: world.epoch() != epoch)
+    world.sync(posted)
+    return posted
+
+
+def post_many(world, writer, events, meanwhile=None):
+    """`meanwhile` is a thread that disturbs the cluster while the request is under way."""
+    body = "".join(json.dumps(event, ensure_ascii=False) + "\n" for event in events).encode()
+    epoch = world.epoch()
+    if meanwhile:
+        meanwhile.start()
+
+    def attempt():
+        results = expect_status(world.request(writer, "POST", "/v1/events", body, NDJSON), 200).lines
+        expect(len(results), len(events), "a bulk post has a wrong number of results")
+        is_final = all(result["code"] != 503 for result in results)
+        world.retries += not is_final
+        return is_final and results
+
+    results = world.wait(attempt, Violation("alive", "a bulk post keeps failing"))
+    outcomes = [f"{e['unique_id'][:11]}#{r.get('data', {}).get('sequence')}" for e, r in zip(events, results)]
+    world.note(f"{writer.name} posts in bulk: {' '.join(outcomes)}")
+
+    def may_be_repeated():
+        return meanwhile is not None or world.epoch() != epoch
+
+    posted = []
+    for event, result in zip(events, results):
+        posted += apply(world, writer, event, result, may_be_repeated)
+    sequences = [entry.sequence for entry in posted]
+    if sequences != sorted(sequences) and not may_be_repeated():
+        raise Violation("equal", "a bulk post loses its order", str(sequences))
+    world.sync(posted)
+
+
+def new_event(world, writer):
+    return addressed(world, writer, values.content(world, values.new_id(world)))
+
+
+def with_expected_revision(world, event):
+    if world.random.random() < 0.4:
+        current = len(world.model.events.get(event["unique_id"], []))
+        return event | {"expected_revision": world.random.choice((current, current, 0, current + 1))}
+    return event
+
+
+def post(world):
+    for _ in range(world.random.randint(1, 5)):
+        writer = world.any_credential()
+        post_one(world, writer, with_expected_revision(world, new_event(world, writer)))
+
+
+def revise(world):
+    for _ in range(world.random.randint(1, 4)):
+        writer = world.any_credential()
+        event = addressed(world, writer, values.content(world, values.unique_id(world)))
+        post_one(world, writer, with_expected_revision(world, event))
+
+
+def repeat(world):
+    if not (entry := values.pick(world, world.model.revisions())):
+        return False
+    writer = world.any_credential()
+    post_one(world, writer, with_expected_revision(world, addressed(world, writer, entry.content)))
+    return True
+
+
+def bulk_post(world, meanwhile=None):
+    writer, events = world.any_credential(), []
+    for _ in range(world.random.choice((2, 5, 10, 25))):
+        kind = world.random.random()
+        if kind < 0.6 or not events:
+            events.append(new_event(world, writer))
+        elif kind < 0.9:
+            unique_id = world.random.choice((values.unique_id(world), events[-1]["unique_id"]))
+            events.append(addressed(world, writer, values.content(world, unique_id)))
+        else:
+            events.append(world.random.choice(events))
+    post_many(world, writer, events, meanwhile)
+
+
+def preview_post(world):
+    writer = world.any_credential()
+    event = new_event(world, writer)
+    body = json.dumps(event, ensure_ascii=False).encode()
+    response = expect_status(world.request(writer, "POST", "/v1/events/dry-run", body, NDJSON), 200)
+    (entry,) = post_one(world, writer, event)
+    world.record.checked.add("previews")
+    for name in (*CONTENT, "start_time_utc", "stop_time_utc", "duration_seconds"):
+        expect(
+            response.json["data"].get(name),
+            entry.row.get(name),
+            "a post differs from its dry run",
+            "previews",
+        )
