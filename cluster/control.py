@@ -242,7 +242,7 @@ def restart(cluster, options):
         # Whatever comes next, it is a member of the cluster again: `stop` ends it.
         started = []
         launch(cluster, member, started)
-        joined = wait_until(joining(cluster, member), JOIN_SECONDS, cluster, started)
+        joined = options.no_wait or wait_until(joining(cluster, member), JOIN_SECONDS, cluster, started)
         name, pid = name_of(member), started[0][1].pid
         if not joined:
             raise Failure(
@@ -361,6 +361,8 @@ def parse(arguments):
         sub.set_defaults(run=verb)
         if name == "start":
             sub.add_argument("--no-build", action="store_true", help="take what is built")
+        if name == "restart":
+            sub.add_argument("--no-wait", action="store_true", help="return before it has caught up")
         if name == "status":
             sub.add_argument("--json", action="store_true")
         if name == "logs":

@@ -194,7 +194,9 @@ def one_node(suite):
             all_there(cluster, acknowledged)
         with suite.check("one full disk: it starts again as it is"):
             cluster.kill(3)
-            cluster.run("restart", "3", expected=None)
+            until(lambda: not status_of(cluster, 3)["reachable"], 60, "it is missed")
+            # It has no room to catch up.
+            cluster.run("restart", "3", "--no-wait")
             until(lambda: status_of(cluster, 3)["reachable"], 60, "it is back")
             holds(is_running(cluster.pid(3)), "it runs")
         with suite.check("one full disk: room is made, and it has everything"):

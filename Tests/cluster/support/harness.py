@@ -192,8 +192,8 @@ class Cluster:
     def run(self, *arguments, expected=0, timeout=300):
         """Runs a command of cluster/run on this cluster; returns its standard output."""
         done = subprocess.run(
-            [os.path.join(ROOT, "cluster", "run"), arguments[0], "--ports", str(self.base),
-             *arguments[1:]],
+            [sys.executable, os.path.join(ROOT, "cluster", "control.py"), arguments[0], "--ports",
+             str(self.base), *arguments[1:]],
             stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=timeout,
             check=False)
         if expected is not None and done.returncode != expected:
