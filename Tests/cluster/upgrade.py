@@ -27,6 +27,8 @@ BASE = allocate(40)
 NODES = (1, 2, 3)
 OLD, NEW = "old", "new"
 TIMEOUT_SECONDS = 120
+# Refusals of a transfer that pass by themselves.
+TRANSIENT = "under-way|member-unreachable|member-lags|transfer-abandoned|not-ready"
 # What came with release 0.2.0: the protocol for more conditions, the rules for subscriptions and proofs.
 CONDITIONS_PROTOCOL, PROOF_RULES = 5, 3
 
@@ -76,10 +78,16 @@ class Mixed(Nodes):
 
     def lead(self, release):
         """Has a node of that release lead."""
-        if self.releases[self.leader()] != release:
-            target = next(node for node in NODES if self.releases[node] == release)
+        target = next(node for node in NODES if self.releases[node] == release)
+
+        def leads():
+            if self.releases[self.leader()] == release:
+                return True
+            # The leader refuses until it has reconnected to a node that was just restarted.
             done = self.cli("transfer", str(target))
-            equal(done.returncode, 0, done.stderr)
+            holds(done.returncode == 0 or re.search(TRANSIENT, done.stderr), done.stderr)
+            return False
+        until(leads, TIMEOUT_SECONDS, f"a node of the {release} release leads", 0.2)
 
     def archived(self, node):
         """Digests of the node's sealed segments and state tables, by name."""
@@ -198,6 +206,7 @@ def one_by_one(suite, nodes, load):
         searches(nodes)
         features(nodes, load)
     with suite.check("the status and finish name who runs the previous release"):
+        nodes.lead(NEW)
         for said in (nodes.cli("upgrade", "status").stdout, nodes.finish(expected=1)):
             for node in NODES:
                 is_named = f"Node {node} runs an older release" in said
