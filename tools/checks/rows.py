@@ -108,6 +108,8 @@ def long_rows() -> list[Row]:
     rows = [
         Row("model", script("Tests/model/run.py", "--fresh", "--seconds", "1800", seconds=3600), needs),
         *select(script_rows(LONG), ["cluster-openapi", "cluster-endurance", "cluster-hostile"]),
+        # It builds that release first.
+        Row("cluster-upgrade", script("Tests/cluster/upgrade.py", "--from", "0.1.0", seconds=3600), needs),
         *simulation_rows(LONG),
         Row("fuzz", script("tools/fuzz", "--seconds", "60", seconds=14_400), ("setup",), Lane.BACKGROUND),
         Row("races", swift.sanitized("thread", "LinuxTests|ServerTests"), ("setup",)),
