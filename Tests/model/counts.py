@@ -5,7 +5,7 @@ import re
 import zoneinfo
 
 import times
-from conditions import Query, as_list
+from conditions import SEARCHED, Query, as_list
 from searches import matches
 from violations import Violation, brief, expect, expect_status
 
@@ -55,7 +55,8 @@ def compare_values(data, name, entries, given):
     rank = RANKS[given.get("sort.by", "count")]
     best = sorted(map(rank, groups.values()), reverse=True)[: given.get("page.size", 100)]
     expect([rank(groups[totals["value"]]) for totals in listed], best, "a wrong top list")
-    expect(data["others"][name], len(groups) - len(listed), "a wrong `others`")
+    unlisted = len(entries) - sum(totals["count"] for totals in listed)
+    expect(data["others"][name], unlisted, "a wrong `others`")
 
 
 def compare_buckets(buckets, entries, given):
@@ -77,10 +78,10 @@ def compare_buckets(buckets, entries, given):
 def check_counts(world, read):
     given = read.given
     response = read.send(world)
-    if response.status == 200 and "search.term" not in given:
-        # Without a term, the attributes need not be looked at.
-        given.pop("search.attributes", None)
     query = Query.of_search(given)
+    if response.status == 200 and not set(query.attributes) <= set(SEARCHED):
+        world.report(Violation("equal", "counts accept an unknown attribute", str(read)))
+        return
     if refusals := read.refusals(invalid=not query.is_valid):
         expect_status(response, *refusals)
         return

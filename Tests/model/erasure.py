@@ -92,7 +92,7 @@ def erase_by_search(world):
         return False
     listed = world.command("erase", *selection, "--dry-run", "--json").stdout
     world.record.checked.add("previews")
-    found = sorted(json.loads(line)["unique_id"] for line in listed.splitlines())
+    found = sorted(json.loads(listed)["unique_ids"])
     expect(found, ids, "the dry run of an erasure lists other events", "previews")
     world.command("erase", *selection, "--at-most", len(ids), "--reason", "request", "--wait")
     confirm(world, ids)

@@ -76,6 +76,18 @@ KNOWN_FAULTS = (
         lambda facts: facts["quoted_by_request"],
     ),
     KnownFault(
+        "newest-export-ignores-until",
+        "An export with `revisions=newest` leaves out events that were revised at or after `until`.",
+        ("an export lacks events that were revised later",),
+        lambda facts: True,
+    ),
+    KnownFault(
+        "counts-ignore-unknown-attribute",
+        "Counts accept an unknown name in `search.attributes`, which a search refuses.",
+        ("counts accept an unknown attribute",),
+        lambda facts: True,
+    ),
+    KnownFault(
         "checkpoint-shrinks-after-restart",
         "After a node stops or starts, /tlog/checkpoint can return an older checkpoint for a moment.",
         ("the checkpoint shrinks",),

@@ -44,6 +44,11 @@ class Read(NamedTuple):
     def is_valid(self):
         return parameters.are_valid(self.route.path, self.drawn)
 
+    @property
+    def names(self):
+        """Of the parameters, and of the conditions in `filters`."""
+        return {*self.drawn, *(text.partition(":")[0] for text in self.drawn.get("filters", []))}
+
     def message(self):
         """Method, target and body."""
         path, rest = self.route.path, dict(self.drawn)
@@ -134,20 +139,29 @@ def reduce(world, read, violation):
 def check_drawn_reads(world):
     for _ in range(READS_PER_STEP):
         read = draw_read(world)
+        if any(path == read.route.path and names <= read.names for path, names in world.record.fatal_reads):
+            continue
         world.record.reads[read.route.path if read.route.path in CHECKS else "other routes"] += 1
         if violation := failure_of(world, read):
-            world.note(str(read))
-            try:
-                if violation.invariant == "alive":
-                    world.recover()
-                read, violation = reduce(world, read, violation)
-            except Violation:
-                # The cluster does not come back. The first failure is the one to report.
-                raise violation from None
-            names = {*read.drawn, *(text.partition(":")[0] for text in read.drawn.get("filters", []))}
-            violation.subject = f"{read.route.path} with {', '.join(sorted(names)) or 'no parameters'}"
-            violation.detail = f"{read}\n{violation.detail}"
-            world.report(violation)
+            report(world, read, violation)
+
+
+def report(world, read, violation):
+    world.note(str(read))
+    try:
+        if violation.invariant == "alive":
+            world.recover()
+        read, violation = reduce(world, read, violation)
+    except Violation:
+        # The cluster does not come back. The first failure is the one to report.
+        raise violation from None
+    violation.subject = read.route.path
+    violation.detail = f"{read}\n{violation.detail}"
+    if violation.invariant == "alive":
+        violation.subject += f" with {', '.join(sorted(read.names)) or 'no parameters'}"
+        if world.record.options.keep_going and read.names:
+            world.record.fatal_reads.append((read.route.path, read.names))
+    world.report(violation)
 
 
 def abandon_reads(world):

@@ -15,11 +15,13 @@ class Finding(NamedTuple):
 
 
 class Record:
-    def __init__(self, seed, options, deadline=None):
+    def __init__(self, seed, options, deadline, fatal_reads):
         self.seed = seed
         self.topology = "three" if seed % 2 else "serve"
         self.options = options
         self.deadline = deadline
+        # Routes and parameters that have crashed or hung. --keep-going spends no more time on them.
+        self.fatal_reads = fatal_reads
         self.operations = collections.Counter()
         self.reads = collections.Counter()
         self.failures = []

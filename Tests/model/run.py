@@ -126,10 +126,11 @@ def main():
         return report.suite.finish()
     port = ports.allocate(processes.PORTS)
     deadline = report.start + options.seconds if options.fresh else None
+    fatal_reads = []
     with tempfile.TemporaryDirectory(prefix="daybook-hypothesis-") as home:
         set_hypothesis_home_dir(home)
         for seed in fresh_seeds(deadline) if options.fresh else options.seed or FIXED_SEEDS:
-            record, start = Record(seed, options, deadline), time.monotonic()
+            record, start = Record(seed, options, deadline, fatal_reads), time.monotonic()
             run_seed(record, port, options)
             report.add(record, start)
             if record.failures and options.fresh and not options.keep_going:
