@@ -119,8 +119,7 @@ class Connection:
         body = b""
         if method != "HEAD" and status not in (204, 304):
             if fields.get("transfer-encoding") == "chunked":
-                while content := self.chunk():
-                    body += content
+                body = b"".join(iter(self.chunk, b""))
             elif "content-length" in fields:
                 body = self.take(int(fields["content-length"]))
             else:
