@@ -30,7 +30,7 @@ extension Maintainer {
             // Damage is for those to mend who find it in the log, and room may come back.
             guard error.isCorrupt || error.isUnreadable || error.isNoSpace else { throw error }
             failure = error
-            tree = nil
+            tree = error == .foreignTree ? EventTree(hash) : nil
         }
         var tree = try openTree()
         self.tree = nil
@@ -79,6 +79,7 @@ extension Maintainer {
                 segment.header, on: disk)
             try tree.store(on: disk)
         } catch {
+            if error == .foreignTree { return self.tree = EventTree(hash) }
             guard error.isNoSpace else { throw error }
             return
         }

@@ -57,13 +57,16 @@ package struct EventTree {
         }
     }
 
+    /// Whether the entry is the next one of the log that this tree was made from.
+    private func isContinued(by header: EntryHeader) -> Bool {
+        header.index == lastIndex.next && header.firstSequence.value == size
+    }
+
     /// Takes the events of the committed entry behind the last one, which stands at `start` of `bytes`.
     package mutating func append(
         _ header: EntryHeader, in bytes: Span<UInt8>, at start: Int
     ) throws(EntryDefect) {
-        precondition(
-            header.index == lastIndex.next && header.firstSequence.value == size,
-            "entry \(header.index) behind \(lastIndex)")
+        precondition(isContinued(by: header), "entry \(header.index) behind \(lastIndex)")
         var records = StoredRecords(header, at: start)
         while let stored = try records.next(bytes) {
             switch stored {
@@ -86,6 +89,7 @@ package struct EventTree {
         var walk = try SegmentWalk(disk, file: file, byteCount: byteCount, expected: header)
         while let step = try walk.next() {
             guard step.header.index > lastIndex else { continue }
+            guard isContinued(by: step.header) else { throw .foreignTree }
             let window = walk.window
             do { try append(step.header, in: window.span, at: step.range.lowerBound) } catch {
                 throw walk.corrupt(.entry(error))
@@ -182,4 +186,10 @@ private struct KnownHashes: TreeHashes {
         }
         return Array(edge[level][Int(range.lowerBound - begin)..<Int(range.upperBound - begin)])
     }
+}
+
+extension ReadFailure {
+    /// The tree's files are intact, but were made from another log.
+    package static let foreignTree = ReadFailure.corrupt(
+        file: FileName.treeHead, offset: 0, defect: .otherEntries)
 }

@@ -27,6 +27,10 @@ package struct StoredHashes: TreeHashes {
         level: Int, _ range: Range<UInt64>
     ) throws(ReadFailure) -> [Digest] {
         let file = FileName.tree(level: level)
+        // A checkpoint can name more hashes than any file has room for.
+        guard range.upperBound <= UInt64(Int.max / Digest.byteCount) else {
+            throw .corrupt(file: file, offset: 0, defect: .missing)
+        }
         let bytes =
             Int(range.lowerBound) * Digest.byteCount..<Int(range.upperBound) * Digest.byteCount
         guard let found = try read(file, bytes), found.count == bytes.count else {

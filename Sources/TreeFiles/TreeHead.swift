@@ -28,7 +28,7 @@ struct TreeHead: Equatable {
         else { return nil }
         var cursor = ByteCursor(16..<end)
         guard let index = try? cursor.integer(bytes, as: UInt64.self),
-            let root = try? TreeRoot(&cursor, bytes)
+            let root = try? TreeRoot(&cursor, bytes), max(index, root.size) < LogIndex.limit
         else { return nil }
         self.init(lastIndex: LogIndex(index), root: root)
     }

@@ -107,6 +107,10 @@ struct TreeWatch {
     /// The maintainer has done so.
     mutating func grew(_ report: TreeReport, _ log: ReplicatedLog, _ turn: inout Turn) {
         isGrowing = false
+        // The first tree, and one after a failure, comes from files that may be of another log.
+        if self.report == nil || report.failure != nil, !Self.fits(report, log.catalogue) {
+            return isWrong = true
+        }
         // What the archive has, and what one step had no room for, follows soon.
         let isFar = report.failure == nil && report.lastIndex < Self.end(log)
         let pause = log.settings.treeNanoseconds
@@ -114,6 +118,13 @@ struct TreeWatch {
         self.report = report
         for root in report.roots { compare(root, log, &turn) }
         findAgreed(log)
+    }
+
+    /// Whether the log has the tree's last entry, and as many events up to it.
+    private static func fits(_ report: TreeReport, _ catalogue: Catalogue) -> Bool {
+        guard report.lastIndex <= catalogue.lastIndex else { return false }
+        let events = catalogue.header(at: report.lastIndex)?.nextSequence
+        return events.map { $0.value == report.root.size } ?? true
     }
 
     // MARK: Those of others

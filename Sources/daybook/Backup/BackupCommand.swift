@@ -137,6 +137,7 @@ struct BackupTarget {
         guard next.lastIndex >= manifest?.lastIndex ?? .zero, let last = next.segments.last else {
             throw CommandFailure(.refused, "\(path) is of a later state than the cluster's")
         }
+        try validateHistory(next)
         copied = Copied()
         let missing = try missing(of: next)
         copied.kept = next.segments.count - missing.count
@@ -236,15 +237,37 @@ struct BackupTarget {
         return marker
     }
 
+    /// Refuses a log that does not continue this backup's, whose segments it would replace. A SEAL
+    /// stays the same through compactions, and its checksum depends on all entries before it.
+    private func validateHistory(_ next: Manifest) throws(CommandFailure) {
+        for (known, segment) in zip(manifest?.segments ?? [], next.segments)
+        where known.seal != segment.seal {
+            throw CommandFailure(
+                .refused,
+                "\(path) holds another history than the cluster, from \(known.file) on: a node may "
+                    + "have been reset to an earlier copy of its files. Nothing was changed. Keep this "
+                    + "backup, which may have events that the cluster lacks, and use a new directory"
+            )
+        }
+    }
+
     /// Takes what was copied into the tree over all events.
     private func makeTree(of manifest: Manifest) throws(CommandFailure) {
         do throws(ReadFailure) {
             var tree: EventTree
             do { tree = try EventTree(on: disk, hash) } catch { throw .disk(error) }
             while try tree.appendNext(of: manifest, on: disk) {}
+            guard tree.lastIndex == manifest.lastIndex, tree.size == manifest.nextSequence.value
+            else { throw .foreignTree }
             try tree.store(on: disk)
         } catch .disk(let error) {
             throw Self.failure(error, path)
+        } catch ReadFailure.foreignTree {
+            throw CommandFailure(
+                .local,
+                "the tree in \(path) was made from other events than its segments hold. Move the "
+                    + "files `tree` and `tree.*` elsewhere and run this again, or use a new directory"
+            )
         } catch {
             throw CommandFailure(.local, "\(path): \(error)")
         }
