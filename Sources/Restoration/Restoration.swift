@@ -116,7 +116,8 @@ package struct Restoration<Source: Disk, Target: Disk> {
                 if let defect = entry.eventDefect(at: offset, in: bytes.span) {
                     throw .damaged(file, offset, .entry(defect))
                 }
-                guard entry.index <= descriptor.lastIndex,
+                guard entry.index == last?.entry.index.next ?? descriptor.firstIndex,
+                    entry.index <= descriptor.lastIndex,
                     entry.term == parent.term(at: entry.index)
                 else { throw .damaged(file, offset, .otherEntries) }
                 last = (entry, offset)

@@ -189,9 +189,20 @@ package final class IndexTable: Sendable, Equatable {
         }
         for number in numbers {
             let offset = (number - numbers.lowerBound) * BlockLayout.byteCount
-            guard BlockLayout.verify(bytes.span, at: offset, number: number, tag: tag) != nil
+            guard let rows = BlockLayout.verify(bytes.span, at: offset, number: number, tag: tag),
+                covers(rows, in: bytes.span, at: offset)
             else { throw .damaged(file: file, .block(number)) }
         }
         return bytes
+    }
+
+    /// Whether all rows of a block are within the table's sequences, by which readers index bitmaps.
+    private func covers(_ rows: Int, in bytes: Span<UInt8>, at offset: Int) -> Bool {
+        let (first, end) = (sequences.lowerBound.value, sequences.upperBound.value)
+        for row in 0..<rows {
+            let sequence = RowLayout.sequence(bytes, at: offset + row * RowLayout.byteCount).value
+            guard sequence >= first, sequence < end else { return false }
+        }
+        return true
     }
 }

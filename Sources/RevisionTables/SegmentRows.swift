@@ -33,13 +33,13 @@ package struct SegmentRows {
     }
 
     /// Takes what a compaction left of a record. What an erasure left has no row.
-    package mutating func append(_ stub: RecordStub) {
+    private mutating func append(_ stub: RecordStub, sequence: Sequence) {
         guard case .compacted(_, let digest, _, let revision, let uniqueID, let authorship) = stub
         else { return }
         append(
             RevisionRow(
                 key: RevisionKey(uniqueID.span, 0..<uniqueID.count, seed: seed),
-                sequence: stub.sequence, revision: revision, digest: digest,
+                sequence: sequence, revision: revision, digest: digest,
                 isForeign: authorship?.foreignOwner != nil))
     }
 
@@ -67,7 +67,7 @@ package struct SegmentRows {
     ) {
         switch stored {
         case .record(let record): append(record, in: bytes, sequence: sequence)
-        case .stub(let stub): append(stub)
+        case .stub(let stub): append(stub, sequence: sequence)
         }
     }
 

@@ -189,7 +189,7 @@ struct TableHeader: Equatable, Sendable {
         fencesChecksum = bytes.littleEndian(at: 100)
         guard lineCount > 0, blocksOffset % BlockLayout.byteCount == 0,
             fencesOffset + blockCount * 8 <= blocksOffset,
-            rowCount <= blockCount * BlockLayout.rows
+            rowCount <= blockCount * BlockLayout.rows, max(level, rewrite) < .max
         else { return nil }
     }
 

@@ -38,14 +38,15 @@ struct TableWriter {
 
     private var newName: String { name.text + ".new" }
 
-    /// Appends the row at `offset` of `bytes`. False, and nothing is done, when it does not rise.
+    /// Appends the row at `offset` of `bytes`. False, and nothing is done, when it does not rise
+    /// or its table has more rows than its header says.
     mutating func append(
         _ bytes: Span<UInt8>, at offset: Int, disk: some Disk
     ) throws(DiskError) -> Bool {
         let key = RowLayout.key(bytes, at: offset)
         let sequence = RowLayout.sequence(bytes, at: offset)
         if let last, !RowLayout.precedes(last.key, last.sequence, key, sequence) { return false }
-        precondition(header.rowCount < rowCapacity, "more than \(rowCapacity) rows")
+        guard header.rowCount < rowCapacity else { return false }
         last = (key, sequence)
         if !PlantedBug.filterLies.isPlanted || key.high % 4 != 0 { mark(key) }
         if rowsInBlock == 0 { fences.buffer.append(littleEndian: key.high) }

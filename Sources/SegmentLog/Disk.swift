@@ -75,6 +75,9 @@ extension Disk {
         var offset = 0
         while offset < byteCount {
             let bytes = try read(name, at: offset, count: min(chunk, byteCount - offset))
+            guard !bytes.isEmpty else {
+                throw DiskError(operation: "rewrite", file: name, code: DiskError.noData)
+            }
             try write([bytes], to: name, at: offset)
             offset += bytes.count
         }

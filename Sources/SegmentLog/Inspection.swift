@@ -160,6 +160,8 @@ struct Inspection<D: Disk> {
 }
 
 extension DiskError {
+    /// ENODATA: a file is shorter than it was a moment ago.
+    static let noData: Int32 = 61
     /// ENOSPC
     package static let noSpace: Int32 = 28
     /// EEXIST

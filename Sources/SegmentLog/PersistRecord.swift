@@ -96,7 +96,9 @@ struct PersistRecord: Equatable {
             segment: LogIndex(bytes.littleEndian(at: begin + 40)), offset: Int(offset),
             isTruncation: flags & Self.truncationFlag != 0, isOpen: flags & Self.openFlag != 0,
             voterChanges: voterChanges)
-        guard Self.slot(of: counter) == begin / Self.slotSize else { return nil }
+        guard Self.slot(of: counter) == begin / Self.slotSize,
+            max(counter, end.position.term.value, end.position.index.value) < LogIndex.limit
+        else { return nil }
     }
 
     /// What the copy says of the voters; nil when its checksum is not that of its format.

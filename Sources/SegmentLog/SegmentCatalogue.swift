@@ -151,6 +151,28 @@ extension SegmentCatalogue {
         timestamps = try cursor.integers(count, bytes)
         kinds = try cursor.integers(count, bytes)
     }
+
+    /// Whether these are well-formed entries that fill exactly the archived `segment`. Look-ups rely
+    /// on it, and a checksum does not show it: the file may be of another history.
+    func describes(_ segment: SegmentDescriptor) -> Bool {
+        guard isSealed, lastIndex == segment.lastIndex, end == segment.byteCount,
+            nextSequence == segment.nextSequence, nextSequence >= header.firstSequence,
+            offsets[0] == header.byteCount, sequences[0] == 0
+        else { return false }
+        var nextOffset = end
+        var nextRelative = nextSequence.value - header.firstSequence.value
+        for position in offsets.indices.reversed() {
+            let byteCount = nextOffset - Int(offsets[position])
+            let relative = UInt64(sequences[position])
+            guard byteCount >= EntryHeader.encodedSize + Int(kinds[position] & 7),
+                byteCount <= Limits.entryBytes, relative <= nextRelative,
+                EntryKind(rawValue: kinds[position] >> 3) != nil,
+                timestamps[position].magnitude < LogIndex.limit
+            else { return false }
+            (nextOffset, nextRelative) = (Int(offsets[position]), relative)
+        }
+        return true
+    }
 }
 
 extension ByteCursor {
@@ -179,5 +201,14 @@ extension RandomAccessCollection where Index == Int {
             if condition(self[middle]) { high = middle } else { low = middle + 1 }
         }
         return low
+    }
+}
+
+extension SegmentHeader {
+    /// Whether a catalogue's 32-bit offsets and sequences reach the end of `entry`, which continues
+    /// this segment at `offset`.
+    func canHold(_ entry: EntryHeader, at offset: Int) -> Bool {
+        offset + entry.byteCount <= Int(UInt32.max)
+            && entry.nextSequence.value - firstSequence.value <= UInt64(UInt32.max)
     }
 }

@@ -57,7 +57,8 @@ package struct SegmentPlaces: Equatable, Sendable {
     ) throws(DiskError) -> SegmentPlaces? {
         guard let bytes = try disk.contents(of: segment.places),
             let places = SegmentPlaces(bytes.span, header: segment.header(after: previous)),
-            places.digests.root(hash) == segment.digest
+            places.digests.root(hash) == segment.digest,
+            places.digests.byteCount == segment.byteCount, places.catalogue.describes(segment)
         else { return nil }
         return places
     }
@@ -165,6 +166,9 @@ package final class ArchiveReader<D: Disk> {
         var walk = try SegmentWalk(
             disk, file: segment.file, byteCount: segment.byteCount, expected: header)
         while let step = try walk.next() { catalogue.append(step.header) }
+        guard catalogue.describes(segment) else {
+            throw .corrupt(file: segment.file, offset: 0, defect: .otherEntries)
+        }
         return catalogue
     }
 }

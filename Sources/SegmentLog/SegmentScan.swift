@@ -35,7 +35,7 @@ struct SegmentScan {
                 let place: TailPlace = bytes.hasSoundChecksum(at: offset) ? .unknown : .bad
                 return .bad(place, offset: offset, .entry(error))
             }
-            guard header.follows(catalogue.lastHeader) else {
+            guard header.follows(catalogue.lastHeader), expected.canHold(header, at: offset) else {
                 return .bad(
                     .stray, offset: offset,
                     .discontinuity(found: header.position, after: catalogue.lastPosition))

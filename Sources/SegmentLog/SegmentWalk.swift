@@ -60,7 +60,7 @@ package struct SegmentWalk<D: Disk> {
         }
         guard position < byteCount else { throw corrupt(.unsealed) }
         let entry = try entryHeader()
-        guard follows(entry) else {
+        guard follows(entry), header.canHold(entry, at: position) else {
             throw corrupt(
                 .discontinuity(found: entry.position, after: previous?.position ?? .zero))
         }

@@ -36,6 +36,7 @@ struct VoteRecord: Equatable {
         vote = DurableVote(
             term: Term(bytes.littleEndian(at: offset + 24)),
             votedFor: hasVoted ? NodeID(bytes.littleEndian(at: offset + 36)) : nil)
+        guard max(counter, vote.term.value) < LogIndex.limit else { return nil }
     }
 
     var encoded: [UInt8] {
