@@ -75,7 +75,7 @@ package struct RunProof: Equatable, Sendable {
         _ next: () -> Digest?
     ) -> Digest? {
         if range.isOutside(first..<(first + count)) { return rest.popFirst() }
-        if range.count == 1 { return next() }
+        if range.upperBound - range.lowerBound == 1 { return next() }
         let split = range.split
         guard let left = root(of: range.lowerBound..<split, &rest, &hash, next),
             let right = root(of: split..<range.upperBound, &rest, &hash, next)

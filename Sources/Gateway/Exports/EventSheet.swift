@@ -95,8 +95,9 @@ struct EventSheet {
         }
         switch column.content {
         case .number: output.append(row.extracting(document[node].range))
-        case .time: SheetCells.append(time: row.extracting(document[node].content), to: &output)
-        case .text, .long:
+        case .time where document.kind(node) == .string:
+            SheetCells.append(time: row.extracting(document[node].content), to: &output)
+        case .time, .text, .long:
             text.removeAll(keepingCapacity: true)
             if document.kind(node) == .string {
                 document.appendUnescaped(node, from: row, to: &text)

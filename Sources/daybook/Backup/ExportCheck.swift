@@ -43,9 +43,12 @@ enum ExportCheck {
     private static func report(
         _ reader: PeriodReader, _ proof: RunProof, _ checkpoint: Checkpoint
     ) -> String {
+        let coverage =
+            proof.count == 0
+            ? "it covers no sequence"
+            : "none is missing from sequence \(proof.first) to \(proof.first + proof.count - 1)"
         var text = """
-            \(Counted.text(reader.eventCount, "event")), \
-            and none is missing from sequence \(proof.first) to \(proof.first + proof.count - 1)
+            \(Counted.text(reader.eventCount, "event")), and \(coverage)
             log: \(checkpoint.origin), signed with \
             \(Counted.text(Int(clamping: checkpoint.root.size), "event"))
 
@@ -170,6 +173,9 @@ final class PeriodReader {
     /// Goes on with the next part, whose table must be that of its lines.
     private func nextPart() throws -> Bool {
         guard let (name, contents) = try nextFile(), name.hasSuffix(".ndjson") else { return false }
+        guard contents.last ?? 0x0A == 0x0A else {
+            throw Defect("the last line of \(name) is cut off")
+        }
         guard let (table, cells) = try nextFile(), table.hasSuffix(".csv"),
             [false, true].contains(where: {
                 ProofArchive.table(of: contents.span, ofAdministration: $0) == cells

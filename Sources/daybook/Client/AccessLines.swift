@@ -18,7 +18,7 @@ enum AccessLines {
                 answer.document.string($0, from: answer.bytes.span)
             }
             guard !names.isEmpty else { return nil }
-            let others = (Int(answer.text("count", group)) ?? 0) - names.count
+            let others = max(Int(answer.text("count", group)) ?? 0, 0) - names.count
             return "\(words): \(names.joined(separator: ", "))"
                 + (others > 0 ? " and \(others) more" : "")
         }

@@ -35,6 +35,7 @@ enum CompactCommand {
     ) throws -> ExitCode {
         var total = EstimateSum()
         var next: String? = "0"
+        var pages = PageWatch()
         while let place = next {
             var body: [UInt8] = []
             var object = JSONObjectWriter(to: &body)
@@ -47,6 +48,7 @@ enum CompactCommand {
             total.add(answer)
             let following = answer.text("next", answer.document.root)
             next = following == "-" ? nil : following
+            try pages.advance(to: next)
         }
         StandardStream.output.write(
             arguments.isSet("json") ? total.json(policy) : total.text)
@@ -87,11 +89,11 @@ struct EstimateSum {
                 UInt64(answer.text(name, segment)) ?? 0
             }
             rows.append(answer.raw(segment))
-            let goes = number("events_compacted") + number("events_erased")
-            kept += number("events_kept")
-            gone += goes
-            before += number("bytes_before")
-            after += number("bytes_after")
+            let goes = number("events_compacted").saturatingAdd(number("events_erased"))
+            kept = kept.saturatingAdd(number("events_kept"))
+            gone = gone.saturatingAdd(goes)
+            before = before.saturatingAdd(number("bytes_before"))
+            after = after.saturatingAdd(number("bytes_after"))
             table.append([
                 answer.text("first_index", segment), answer.text("generation", segment),
                 answer.text("events_kept", segment), "\(goes)",

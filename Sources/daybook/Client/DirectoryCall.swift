@@ -32,6 +32,7 @@ enum DirectoryCall {
         filters: [String] = [], _ show: (JSONAnswer, [Int]) throws -> Void
     ) throws {
         var after: String?
+        var watch = PageWatch()
         repeat {
             var body: [UInt8] = []
             var object = JSONObjectWriter(to: &body)
@@ -47,6 +48,7 @@ enum DirectoryCall {
             after = answer.member("next", data).flatMap {
                 answer.document.string($0, from: answer.bytes.span)
             }
+            try watch.advance(to: after)
         } while after != nil
     }
 

@@ -104,7 +104,8 @@ enum EraseCommand {
         for id in ids {
             do throws(CommandFailure) {
                 let answer = try JSONAnswer(try client.answer(to: request(id, reason)))
-                events += UInt64(answer.text("events", answer.document.root)) ?? 0
+                events = events.saturatingAdd(
+                    UInt64(answer.text("events", answer.document.root)) ?? 0)
                 erased += 1
             } catch {
                 progress.clear()

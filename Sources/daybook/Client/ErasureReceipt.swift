@@ -48,7 +48,9 @@ enum ErasureReceipt {
             throw CommandFailure(
                 .refused, "no receipt: an older release erased it, and did not name the events")
         }
-        (query.isExport, query.format, query.from, query.until) = (true, "tar", from, end + 1)
+        (query.isExport, query.format, query.from, query.until) = (
+            true, "tar", from, end.saturatingAdd(1)
+        )
         StandardStream.error.write("waits until the erasure is signed, up to a minute\n")
         var download = ProofDownload(
             client: client, target: query.target, path: path, patience: patience())

@@ -92,7 +92,7 @@ struct ExportFiles: ~Copyable, RowOutput {
             ?? ProgressLine(
                 total: until - min(first, until), isShown: StandardStream.error.isTerminal, now: now
             )
-        line.draw(events: earlierRows + export.rowCount, bytes: last - first, now: now)
+        line.draw(events: earlierRows + export.rowCount, bytes: last - min(first, last), now: now)
         progress = line
     }
 

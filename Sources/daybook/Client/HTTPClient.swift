@@ -325,8 +325,8 @@ final class HTTPClient {
     }
 
     private func connected(to place: Place) throws(HTTPFailure) -> Connection {
+        let made = try opened(place)
         do throws(SystemError) {
-            let made = try opened(place)
             try poller.register(made.socket.descriptor, token: 0, interest: .write)
             if try becomesWritable() {
                 try made.socket.connectResult()
@@ -341,8 +341,13 @@ final class HTTPClient {
                 + "\(Self.connectNanoseconds / 1_000_000_000) s")
     }
 
-    private func opened(_ place: Place) throws(SystemError) -> Connection {
-        let socket = try StreamSocket.connect(to: place.address)
+    private func opened(_ place: Place) throws(HTTPFailure) -> Connection {
+        let socket: StreamSocket
+        do throws(SystemError) {
+            socket = try StreamSocket.connect(to: place.address)
+        } catch {
+            throw .unreachable("\(place.endpoint.authority): \(error.text)")
+        }
         guard place.endpoint.isSecure, let security else {
             return Connection(socket, to: place.endpoint)
         }
@@ -350,7 +355,7 @@ final class HTTPClient {
             return Connection(
                 try socket.connecting(by: security, to: place.endpoint.host), to: place.endpoint)
         } catch {
-            preconditionFailure("\(error)")
+            throw .unreachable("\(place.endpoint.authority): TLS: \(error)")
         }
     }
 

@@ -196,7 +196,8 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
         isWhole = query.isExport && bytes[start...].starts(with: Self.exportEnd)
         if !isWhole {
             let last = try JSONAnswer(Array(bytes[start..<feed]))
-            guard let sequence = UInt64(last.text("sequence", last.document.root)) else {
+            guard let sequence = UInt64(last.text("sequence", last.document.root)), sequence < .max
+            else {
                 throw CommandFailure(.notReady, "a row without a sequence came")
             }
             next = sequence + 1

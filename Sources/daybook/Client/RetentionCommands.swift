@@ -22,6 +22,7 @@ enum HoldCommand {
             ("UNIQUE_ID", .left), ("SINCE", .left), ("AUTHOR", .left), ("REASON", .left),
         ])
         var target = "/v1/holds"
+        var pages = PageWatch()
         while true {
             let answer = try JSONAnswer(try client.answer(to: HTTPRequest(target: target)))
             let rows = answer.elements("holds", answer.document.root)
@@ -35,6 +36,7 @@ enum HoldCommand {
             guard answer.isTrue("more", answer.document.root), let last = rows.last else { break }
             let id = PercentEncoding.encode(answer.text("unique_id", last))
             target = "/v1/holds?after=\(id)"
+            try pages.advance(to: id)
         }
         if !arguments.isSet("json") {
             StandardStream.output.write(table.text())

@@ -22,6 +22,7 @@ enum SearchCommand {
         var table = Self.table
         var query = query
         var shown: UInt64 = 0
+        var pages = PageWatch()
         var progress = SearchProgress(query)
         defer { progress.clear() }
         query.seconds = progress.seconds
@@ -37,6 +38,7 @@ enum SearchCommand {
                 }
             }
             shown += UInt64(page.rows.count)
+            try pages.advance(to: page.next)
             query.after = page.next
             if query.isWaiting(for: shown), !page.isComplete {
                 progress.show("\(Counted.text(shown, "event")) so far", page)
@@ -54,6 +56,7 @@ enum SearchCommand {
     private static func count(_ query: SearchQuery, _ client: HTTPClient) throws -> ExitCode {
         var query = query
         (query.counts, query.size) = (true, 1)
+        var pages = PageWatch()
         var progress = SearchProgress(query)
         defer { progress.clear() }
         query.seconds = progress.seconds
@@ -65,6 +68,7 @@ enum SearchCommand {
                 return .done
             }
             progress.show("\(page.count) so far", page)
+            try pages.advance(to: page.next)
             query.after = page.next
         }
     }
@@ -176,7 +180,8 @@ struct SearchPage {
             guard let events = Int64(answer.text("events", searched)),
                 let all = Int64(answer.text("of", searched)), all > 0
             else { return nil }
-            return events * 100 / all
+            return all.dividingFullWidth(min(max(events, 0), all).multipliedFullWidth(by: 100))
+                .quotient
         }
         let next = answer.member("next", data)
         self.next = next.flatMap { [answer] in

@@ -120,7 +120,8 @@ enum StatusCommand {
     private static func trees(_ answer: JSONAnswer) -> String {
         let lines = answer.elements("nodes", answer.document.root).compactMap { node -> String? in
             guard let made = UInt64(answer.text("tree_events", node)),
-                let all = UInt64(answer.text("next_sequence", node)), made + treeEvents < all
+                let all = UInt64(answer.text("next_sequence", node)),
+                made.saturatingAdd(treeEvents) < all
             else { return nil }
             return "node \(answer.text("id", node)) makes the signed tree: it has \(made) of "
                 + "\(all) events"

@@ -181,7 +181,8 @@ struct ClusterExamination {
                 Finding(
                     name: "node-taking-over", node: id(node),
                     problem: "\(title(node)) was far behind, and copies the archive of another: "
-                        + "\(ByteText.text(Int(fetched))) of \(ByteText.text(Int(total))).",
+                        + "\(ByteText.text(Int(clamping: fetched))) of "
+                        + "\(ByteText.text(Int(clamping: total))).",
                     meaning: "Until it is done, new events are not on its disk. It needs no help.",
                     command: daybook("status")))
         } else if case let lag = number("lag_entries", node), lag > Self.lagEntries {

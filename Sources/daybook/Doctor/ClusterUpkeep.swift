@@ -43,7 +43,8 @@ extension ClusterExamination {
                     host: host(node), command: "journalctl -u daybook-node --grep majority"))
         }
         for node in reachable {
-            let repaired = number("repaired_chunks", node) + number("repaired_entries", node)
+            let repaired = number("repaired_chunks", node)
+                .saturatingAdd(number("repaired_entries", node))
             guard repaired > 0 else { continue }
             findings.append(
                 Finding(
@@ -60,8 +61,8 @@ extension ClusterExamination {
 
     mutating func lookAtRoom(of node: Int) {
         guard answer.isTrue("disk_low", node) else { return }
-        let free = ByteText.text(Int(number("disk_free_bytes", node)))
-        let watermark = ByteText.text(Int(number("disk_watermark_bytes", node)))
+        let free = ByteText.text(Int(clamping: number("disk_free_bytes", node)))
+        let watermark = ByteText.text(Int(clamping: number("disk_watermark_bytes", node)))
         findings.append(
             Finding(
                 name: "disk-full", node: id(node),

@@ -74,7 +74,7 @@ enum ByteText {
     static func text(_ count: Int) -> String {
         guard count >= 1_024 else { return "\(count) B" }
         var unit = 0
-        var tenths = count * 10 / 1_024
+        var tenths = count / 1_024 * 10 + count % 1_024 * 10 / 1_024
         while tenths >= 10_240, unit < 3 {
             tenths /= 1_024
             unit += 1

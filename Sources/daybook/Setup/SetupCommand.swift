@@ -81,8 +81,9 @@ enum SetupCommand {
                 Member(id: $0.node, address: SetupHosts.endpoint($0.host, port: $0.nodePort))
             }, genesis: genesisPath, token: "\(directory)/admin-token")
         let genesis = try Genesis(entry)
-        let key = try SmallFile.read(
-            LogKeyFile.path(beside: genesisPath), limit: TLSCommand.limit)
+        let keyPath = LogKeyFile.path(beside: genesisPath)
+        let key =
+            SmallFile.exists(keyPath) ? try SmallFile.read(keyPath, limit: TLSCommand.limit) : nil
         for host in files {
             let folder = "\(directory)/\(HostFiles.folder(of: host.host))"
             try SmallFile.createDirectory(folder)
@@ -92,7 +93,7 @@ enum SetupCommand {
             var archive = try HostArchive.certificates(
                 in: folder, authority: authority.certificate)
             archive.append("genesis", entry.bytes)
-            archive.append("genesis.\(LogKeyFile.name)", key)
+            if let key { archive.append("genesis.\(LogKeyFile.name)", key) }
             archive.append("node.conf", Array(host.nodeSettings.utf8))
             archive.append("gateway.conf", Array(host.gatewaySettings.utf8))
             archive.append(
@@ -132,12 +133,25 @@ enum HostArchive {
     static func certificates(in folder: String, authority: [UInt8]) throws -> TarArchive {
         var archive = TarArchive(time: Clock.wallMicroseconds() / 1_000_000)
         archive.append("ca.pem", authority)
-        for name in try SmallFile.names(in: folder)
-        where name.hasSuffix(".pem") || name.hasSuffix(".key") {
+        for name in try memberNames(in: folder) {
             archive.append(
                 name, try SmallFile.read("\(folder)/\(name)", limit: TLSCommand.limit))
         }
         return archive
+    }
+
+    /// The certificates and keys in `folder`. Fails if an archive has no room for a name.
+    static func memberNames(in folder: String) throws -> [String] {
+        let names = try SmallFile.names(in: folder).filter {
+            $0.hasSuffix(".pem") || $0.hasSuffix(".key")
+        }
+        if let name = names.first(where: { $0.utf8.count > TarArchive.nameBytes }) {
+            throw CommandFailure(
+                .local,
+                "\(folder)/\(name) does not fit into the host's archive, whose names have at most "
+                    + "\(TarArchive.nameBytes) bytes: rename it and run this again")
+        }
+        return names
     }
 }
 

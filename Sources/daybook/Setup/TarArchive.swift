@@ -3,7 +3,7 @@
 struct TarArchive {
     private static let blockBytes = 512
     /// Bytes of a name; those of `HostFiles` are shorter.
-    private static let nameBytes = 100
+    static let nameBytes = 100
     /// Seconds since 1970, of all files.
     let time: Int64
     private var blocks: [UInt8] = []

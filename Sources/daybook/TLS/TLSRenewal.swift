@@ -21,7 +21,7 @@ enum TLSRenewal {
         for name in try SmallFile.names(in: directory) {
             let folder = "\(directory)/\(name)"
             guard SmallFile.exists("\(folder)/.") else { continue }
-            let renewed = try renewal.renew(in: folder)
+            let renewed = try renewal.renew(in: folder, isArchived: true)
             guard !renewed.isEmpty else { continue }
             let archive = try HostArchive.certificates(
                 in: folder, authority: authority.certificate)
@@ -57,7 +57,7 @@ private struct Renewal {
     let limit: Int64
 
     /// Renews the pairs in a folder, and says which.
-    func renew(in folder: String) throws -> [String] {
+    func renew(in folder: String, isArchived: Bool = false) throws -> [String] {
         var report: [String] = []
         for file in try SmallFile.names(in: folder)
         where file.hasSuffix(".pem") && file != "ca.pem" {
@@ -66,6 +66,8 @@ private struct Renewal {
             guard SmallFile.exists(paths.key) else { continue }
             let present = try TLSCertificate(reading: paths.certificate)
             guard present.end < limit, present.issuer == issuer else { continue }
+            // A later run would not archive what this one has renewed, so fail before that.
+            if isArchived, report.isEmpty { _ = try HostArchive.memberNames(in: folder) }
             let made = try CertificateAuthority.issue(
                 by: authority, name: present.name, hosts: present.hosts, seconds: seconds)
             try TLSCommand.write(made, paths)

@@ -62,7 +62,9 @@ struct ProgressLine {
             String(repeating: "#", count: filled)
             + String(repeating: ".", count: barWidth - filled)
         var text = "[\(bar)] \(Int(share * 100))%  \(rate)"
-        if share > 0 { text += "  ETA \(clock(UInt64(seconds / share * (1 - share))))" }
+        if let left = UInt64(exactly: (seconds / share * (1 - share)).rounded(.down)) {
+            text += "  ETA \(clock(left))"
+        }
         return text
     }
 
