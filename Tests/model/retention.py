@@ -107,11 +107,10 @@ def hold(world):
     response = world.change("POST", "/v1/holds", {"unique_id": unique_id, "reason": "case"})
     if unique_id in model.erased:
         expect_status(response, 409)
-    elif unique_id not in model.events:
-        expect_status(response, 404)
     else:
+        # A hold may come before its event.
         expect_status(response, 200)
-        # A scheduled compaction may have come first.
+        # A scheduled compaction may have removed revisions before it.
         compare_log(world)
         model.holds.add(unique_id)
 

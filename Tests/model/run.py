@@ -6,6 +6,7 @@ import collections
 import contextlib
 import os
 import secrets
+import signal
 import sys
 import tempfile
 import textwrap
@@ -119,6 +120,9 @@ def fresh_seeds(deadline):
 def main():
     options = parse_options()
     report = Report(options)
+    for number in (signal.SIGTERM, signal.SIGHUP):
+        # Hypothesis would take a SystemExit for a failure, and run the seed again.
+        signal.signal(number, signal.default_int_handler)
     if not os.access(BINARY, os.X_OK):
         sys.exit(f"{BINARY} is missing: build it, or set DAYBOOK_TEST_BINARY")
     if clock.find_library() is None:

@@ -144,12 +144,14 @@ def some(world, names):
 
 
 def selection(world):
-    """Valid `filters` and `search.term` for a sink, a subscription or a stream; often none."""
+    """Valid `filters` and `search.term` for a sink or a subscription; often none."""
     while True:
         drawn = {}
         if world.random.random() < 0.35:
             drawn["filters"] = filters(world)[:2]
         if world.random.random() < 0.15:
             drawn["search.term"] = term(world)
-        if conditions.Query.of_search(drawn).is_valid:
+        query = conditions.Query.of_search(drawn)
+        # They outlive single events, and so cannot select one.
+        if query.is_valid and "unique_id" not in dict(query.conditions):
             return drawn
