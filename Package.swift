@@ -5,34 +5,49 @@ import PackageDescription
 // threads, clocks and descriptors. A target may import only what is listed for it here;
 // `tools/tidy` compares the import lines with this table.
 
-/// Planted bugs are run-time switches of one test build, and of no other (`tools/simulate`).
-let plantedBugs: [SwiftSetting] =
-    Context.environment["DAYBOOK_PLANTED_BUGS"] == nil ? [] : [.define("PLANTED_BUGS")]
+/// One build serves the tests and the simulator (`tools/build --tests`). It alone has the planted
+/// bugs, as run-time switches.
+let isTestBuild = Context.environment["DAYBOOK_PLANTED_BUGS"] != nil
 
-let settings: [SwiftSetting] =
-    [
+/// Where simulations spend their time. The test build optimizes only these, because optimizing is
+/// most of a build's time.
+let hotModules: Set = [
+    "BugZoo", "Bytes", "Compaction", "Consensus", "Crypto", "JSON", "Ledger", "Maintenance",
+    "ModelCheck", "PeerWire", "Reading", "Records", "Replica", "RevisionTables", "SegmentLog",
+    "Simulation", "Transparency", "TreeFiles",
+]
+
+func settings(of name: String) -> [SwiftSetting] {
+    let common: [SwiftSetting] = [
         .enableUpcomingFeature("ExistentialAny"),
         .enableUpcomingFeature("InternalImportsByDefault"),
         .enableUpcomingFeature("MemberImportVisibility"),
         .strictMemorySafety(),
         .treatAllWarnings(as: .error),
-    ] + plantedBugs
+    ]
+    guard isTestBuild else { return common }
+    let optimization = hotModules.contains(name) ? "-cross-module-optimization" : "-Onone"
+    return common + [
+        .define("PLANTED_BUGS"), .unsafeFlags([optimization], .when(configuration: .release)),
+    ]
+}
 
 func module(_ name: String, imports: [String] = []) -> Target {
     .target(
-        name: name, dependencies: imports.map { .byName(name: $0) }, swiftSettings: settings)
+        name: name, dependencies: imports.map { .byName(name: $0) },
+        swiftSettings: settings(of: name))
 }
 
 func tests(of name: String, imports: [String] = [], resources: [Resource] = []) -> Target {
     .testTarget(
         name: name + "Tests", dependencies: ([name] + imports).map { .byName(name: $0) },
-        resources: resources, swiftSettings: settings)
+        resources: resources, swiftSettings: settings(of: name + "Tests"))
 }
 
 func program(_ name: String, path: String? = nil, imports: [String]) -> Target {
     .executableTarget(
         name: name, dependencies: imports.map { .byName(name: $0) }, path: path,
-        swiftSettings: settings)
+        swiftSettings: settings(of: name))
 }
 
 /// libFuzzer brings its own `main`, and goes into one build alone (`tools/fuzz`).
@@ -43,8 +58,9 @@ let fuzzer: [Target] =
         program(
             "fuzz", path: "tools/fuzzer",
             imports: [
-                "Bytes", "Consensus", "Crypto", "Gateway", "HTTPWire", "JSON", "Ledger", "PeerWire",
-                "Records",
+                "Bytes", "Consensus", "Crypto", "Gateway", "HTTPWire", "JSON", "Ledger",
+                "Maintenance", "PeerWire", "Reading", "Records", "Replica", "RevisionTables",
+                "SegmentLog", "Simulation",
             ])
     ]
 
@@ -52,7 +68,7 @@ let package = Package(
     name: "daybook",
     targets: [
         // C: the operating system and its libraries.
-        .target(name: "CLinux"),
+        .target(name: "CLinux", linkerSettings: [.linkedLibrary("backtrace")]),
         .target(name: "CChecksum"),
         .target(name: "CCommit"),
         .target(name: "CConsole", exclude: ["files"]),

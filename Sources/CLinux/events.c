@@ -38,7 +38,8 @@ static int wait_for(int epoll, struct epoll_event *ready, int capacity, int64_t 
     if (nanoseconds == 0) return epoll_wait(epoll, ready, capacity, 0);
     struct timespec limit = {nanoseconds / 1000000000, nanoseconds % 1000000000};
     int count = epoll_pwait2(epoll, ready, capacity, &limit, NULL);
-    if (count >= 0 || errno != ENOSYS) return count;
+    if (count >= 0 || (errno != ENOSYS && errno != EPERM)) return count;
+    // Older container filters refuse calls that they do not know with EPERM.
     // A kernel before 5.11 counts in milliseconds: rounded up, so that no deadline comes early.
     int64_t milliseconds = nanoseconds / 1000000 + (nanoseconds % 1000000 != 0);
     if (milliseconds > 1000000000) milliseconds = 1000000000;

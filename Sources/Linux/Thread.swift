@@ -17,6 +17,7 @@ package struct Thread: ~Copyable, Sendable {
                 guard let pointer = unsafe pointer else { return nil }
                 let work = unsafe Unmanaged<ThreadWork>.fromOpaque(pointer).takeRetainedValue()
                 unsafe daybook_name_thread(work.name)
+                daybook_crash_prepare_thread()
                 work.body()
                 return nil
             }, work.toOpaque())

@@ -14,13 +14,14 @@ import os
 import re
 import shlex
 import shutil
+import signal
 import subprocess
 import sys
 import tempfile
 from pathlib import Path
 
 from support import harness, versions
-from support.harness import BINARY, ROOT, Suite, is_ready, until
+from support.harness import BINARY, ROOT, Daybook, Suite, is_ready, until
 from support.load import Load, account_for
 from support.machine import Booted, Machine, Service, apart, run_in
 from support.ports import allocate
@@ -251,6 +252,13 @@ def archive(suite, packages, scratch):
         holds(said.startswith(b"daybook "), said)
         units = sorted(name for name in os.listdir(f"{ROOT}/cluster/systemd") if name.startswith("daybook-"))
         equal(sorted(os.listdir(f"{place}/lib/systemd/system")), units, "units")
+    with suite.check("a crash of the packaged program names its source line"):
+        arguments = ("serve", "--data", f"{scratch}/crashed", "--listen", f"127.0.0.1:{PORT}")
+        with Daybook(*arguments, binary=f"{place}/bin/daybook") as server:
+            until(lambda: is_ready(PORT), 60, "the server starts")
+            server.process.send_signal(signal.SIGILL)
+            equal(server.wait(60), -signal.SIGILL, "the exit status")
+            holds(re.search(r"event=crashed .*\.swift:\d+", server.said()), server.said())
 
 
 # A new Debian

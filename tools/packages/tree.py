@@ -11,6 +11,7 @@ from packages.release import ROOT, Release, git
 
 SYSTEMD = ROOT / "cluster" / "systemd"
 SETTINGS = Path(__file__).parent / "settings"
+LINE_TABLES = ("abbrev", "addr", "info", "line", "line_str", "ranges", "rnglists", "str", "str_offsets")
 
 
 def put(text: str, path: Path) -> None:
@@ -26,7 +27,10 @@ def copy(source: Path, path: Path) -> None:
 def make_tree(tree: Path, binary: Path, program: Program, release: Release) -> None:
     (tree / "bin").mkdir(parents=True)
     # .comment holds the compilers' versions, which nothing reads.
-    run("strip", "--remove-section=.comment", "-o", tree / "bin" / "daybook", binary)
+    # The line tables stay, compressed: a crash names its source line by them.
+    kept = [f"--keep-section=.debug_{name}" for name in LINE_TABLES]
+    run("strip", "--remove-section=.comment", *kept, "-o", tree / "bin" / "daybook", binary)
+    run("objcopy", "--compress-debug-sections=zlib", tree / "bin" / "daybook")
     # The build sets a search path for libraries beside the program; there are none.
     run("chrpath", "--delete", tree / "bin" / "daybook")
     (tree / "bin" / "daybook").chmod(0o755)

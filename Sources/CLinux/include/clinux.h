@@ -126,6 +126,16 @@ const char *daybook_argument(int position);
 /// The environment's string number `position`, NULL past the end.
 const char *daybook_environment(size_t position);
 
+// Crashes.
+/// Makes traps and other fatal signals write a log line before they end the process.
+void daybook_crash_install(const char *version);
+/// Gives the calling thread a stack on which a stack overflow can be reported.
+void daybook_crash_prepare_thread(void);
+/// What the calling thread works on, for its hook; 0 for nothing.
+void daybook_crash_set_tag(uint64_t tag);
+/// `hook` runs after the log line if the calling thread crashes with a tag set; NULL for none.
+void daybook_crash_set_hook(void (*hook)(uint64_t tag, void *context), void *context);
+
 // Tell ThreadSanitizer that a lock at `place` was taken or is about to be let go of. They do
 // nothing in any other build.
 void daybook_sanitizer_acquire(void *place);
