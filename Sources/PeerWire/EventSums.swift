@@ -2,7 +2,7 @@ package import Bytes
 package import Records
 
 // Invariant: sums of parts, added up, are the sums of the whole, but for which values are told apart where there are
-// more than `valueLimit`.
+// more than `valueLimit` and `valueBytes` allow.
 
 /// What many events come to, in place of their rows.
 package struct EventSums: Equatable, Sendable {
@@ -11,7 +11,9 @@ package struct EventSums: Equatable, Sendable {
         .scriptName, .hostName, .fileName, .application, .updatedIn,
     ]
     /// Values of one attribute. What has further ones is added up in one.
-    package static let valueLimit = 10_000
+    package static let valueLimit = 100_000
+    /// Bytes of the values of one attribute; the same happens.
+    package static let valueBytes = 16 * 1_024 * 1_024
     /// Every time zone's clocks are a multiple of it ahead of UTC: hours and days anywhere are sums of these.
     package static let quarterMicroseconds: Int64 = 900 * 1_000_000
 
@@ -20,20 +22,25 @@ package struct EventSums: Equatable, Sendable {
         package var count: UInt64 = 0
         /// Without a stop_time.
         package var running: UInt64 = 0
-        /// Of the others.
-        package var microseconds: UInt64 = 0
+        /// Of the others. Frames carry the low 64 bits: see `exactCount`.
+        package var microseconds: UInt128 = 0
         package var longest: UInt64 = 0
         package var longestAt = Sequence.zero
 
         package init() {}
 
+        package var hasFinished: Bool { count > running }
+
+        /// How many events of at most this one's longest duration a frame can sum without wrapping.
+        package var exactCount: UInt64 { .max / max(longest, 1) }
+
         package static func += (left: inout Sum, right: Sum) {
-            left.count += right.count
-            left.running += right.running
-            left.microseconds &+= right.microseconds
-            if right.longest > left.longest {
+            if right.hasFinished, !left.hasFinished || right.longest > left.longest {
                 (left.longest, left.longestAt) = (right.longest, right.longestAt)
             }
+            left.count &+= right.count
+            left.running &+= right.running
+            left.microseconds &+= right.microseconds
         }
     }
 
@@ -56,7 +63,8 @@ package struct EventSums: Equatable, Sendable {
         if duration == .max {
             sum.running = 1
         } else {
-            (sum.microseconds, sum.longest, sum.longestAt) = (duration, duration, place.sequence)
+            sum.microseconds = UInt128(duration)
+            (sum.longest, sum.longestAt) = (duration, place.sequence)
         }
         total += sum
         for attribute in values.indices {
@@ -67,11 +75,15 @@ package struct EventSums: Equatable, Sendable {
         quarters[quarter, default: 0] += 1
     }
 
-    package static func += (left: inout EventSums, right: EventSums) {
-        left.total += right.total
-        for attribute in left.values.indices { left.values[attribute] += right.values[attribute] }
-        for (quarter, count) in right.quarters { left.quarters[quarter, default: 0] += count }
+    /// Adds the sums of other events, with the values of the `wanted` ones of `attributes` only.
+    package mutating func add(_ part: EventSums, by wanted: [Int]) {
+        total += part.total
+        for attribute in wanted { values[attribute] += part.values[attribute] }
+        for (quarter, count) in part.quarters { quarters[quarter, default: 0] &+= count }
     }
+
+    /// Roughly the memory that it takes.
+    package var heldBytes: Int { values.reduce(quarters.count * 32) { $0 + $1.heldBytes } }
 
     package init(_ bytes: Span<UInt8>) throws(ByteDefect) {
         var cursor = ByteCursor(0..<bytes.count)
@@ -133,6 +145,8 @@ package struct ValueSums: Equatable, Sendable {
 
     package init() {}
 
+    var heldBytes: Int { text.count + rows.count * (MemoryLayout<Row>.stride + 32) }
+
     /// In the order in which they came.
     package var all: [(value: String, sum: EventSums.Sum)] {
         rows.map { (String(decoding: text[$0.value], as: UTF8.self), $0.sum) }
@@ -151,7 +165,8 @@ package struct ValueSums: Equatable, Sendable {
             }
             key &+= 1
         }
-        guard rows.count < EventSums.valueLimit else {
+        guard rows.count < EventSums.valueLimit, text.count + value.count <= EventSums.valueBytes
+        else {
             others += sum
             return
         }
@@ -194,13 +209,14 @@ extension EventSums.Sum {
     fileprivate init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
         count = try cursor.integer(bytes)
         running = try cursor.integer(bytes)
-        microseconds = try cursor.integer(bytes)
+        microseconds = UInt128(try cursor.integer(bytes, as: UInt64.self))
         longest = try cursor.integer(bytes)
         longestAt = Sequence(try cursor.integer(bytes))
     }
 
     fileprivate func append(to bytes: inout [UInt8]) {
-        for number in [count, running, microseconds, longest, longestAt.value] {
+        let lowBits = UInt64(truncatingIfNeeded: microseconds)
+        for number in [count, running, lowBits, longest, longestAt.value] {
             bytes.append(littleEndian: number)
         }
     }

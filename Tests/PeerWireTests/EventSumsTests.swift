@@ -47,7 +47,7 @@ import Testing
         var parts = try Self.sums(Array(events[..<cut]))
         var bytes: [UInt8] = []
         try Self.sums(Array(events[cut...]), from: UInt64(cut)).append(to: &bytes)
-        parts += try EventSums(bytes.span)
+        parts.add(try EventSums(bytes.span), by: Array(EventSums.attributes.indices))
         let whole = try Self.sums(events)
         #expect(parts.total == whole.total && parts.quarters == whole.quarters)
         for (part, all) in zip(parts.values, whole.values) {
@@ -59,6 +59,13 @@ import Testing
         // Cut anywhere, it is a defect and no trap.
         let end = random.below(bytes.count)
         #expect(throws: ByteDefect.self) { try EventSums(Array(bytes[..<end]).span) }
+    }
+
+    @Test func `the longest of runs that took no time is one of them`() throws {
+        let sums = try Self.sums(
+            [("a", "h", 0, .max), ("a", "h", 0, 0), ("b", "h", 0, 0)], from: 7)
+        #expect(sums.total.longestAt == Sequence(8))
+        #expect(sums.values[0].all.map(\.sum.longestAt) == [Sequence(8), Sequence(9)])
     }
 
     @Test func `the longest run, those without an end, and quarters before 1970`() throws {

@@ -176,13 +176,14 @@ async function sum(query, { rows, isAll }, volumes, { figure, facets }, signal) 
   if (bars) figure.replaceChildren(draw(bars, "entry", "by when they were recorded", zoom("recorded_")));
   /** @param {import("./sums.js").Sums} sums */
   const drawSums = (sums) => {
-    const isWhole = sums.complete && !sums.since;
+    const isWhole = !sums.searched && !sums.since;
     const total = document.getElementById("total");
     if (total?.textContent && isWhole) total.textContent = ` of ${sums.count.toLocaleString("en")}`;
     const hours = bars ? [] : spread(sums.buckets);
     // One bar says nothing.
     if (hours.length > 1) figure.replaceChildren(draw(hours, "event", `by when they started${sums.since ? ". There may be older ones." : ""}`, zoom("")));
     drawFacets(query, facets, sums.values);
+    if (sums.too_many_values) facets.prepend(make("p", { class: "soft" }, "There are too many different values to count. These lists may lack frequent ones; add a filter."));
     if (isWhole) return;
     const button = make("button", { class: "link", onclick: async () => {
       button.replaceWith("Counting …");
@@ -195,7 +196,7 @@ async function sum(query, { rows, isAll }, volumes, { figure, facets }, signal) 
   // Bars are to cover the period that was chosen, unless that takes long.
   if (!since || bars || !query.filters.some(isEdge)) return;
   const all = await count(query, rows, 20, signal);
-  if (all.complete) drawSums(all);
+  if (!all.searched) drawSums(all);
 }
 
 /** @param {Query} query @param {HTMLElement} facets @param {Record<string, Row[]>} values */

@@ -8,7 +8,7 @@ import { currentZone, fromField, toField } from "./time.js";
 /** @typedef {import("./query.js").Query} Query @typedef {import("./api.js").Row} Row @typedef {import("./bars.js").Bar} Bar */
 /**
  * `since`: only what was recorded from then on is counted; `buckets` has hours in which events started.
- * @typedef {{ count: number, values: Record<string, Row[]>, buckets: { time: string, count: number }[], complete: boolean, since?: string }} Sums
+ * @typedef {{ count: number, values: Record<string, Row[]>, buckets: { time: string, count: number }[], complete: boolean, searched?: object, too_many_values?: string[], since?: string }} Sums
  */
 
 export const FACETS = { script_name: "Script", host_name: "Host", file_name: "File", application: "Application", updated_in: "Updated in" };

@@ -172,6 +172,7 @@ enum AnswerSchemas {
                 "buckets",
                 .array(.object([.required("time", .text()), .required("count", .integer())]))),
             .required("complete", .flag), .optional("searched", searched),
+            .optional("too_many_values", .array(.text())),
         ])
 
     private static let searched = Schema.object([

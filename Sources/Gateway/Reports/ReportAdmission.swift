@@ -37,7 +37,7 @@ extension GatewayCore {
                 fault(.by, .unrecognized, CountRequest.names.joined(separator: ", "))
                 continue
             }
-            request.attributes.append(place)
+            if !request.attributes.contains(place) { request.attributes.append(place) }
         }
         if set[.every] != .absent { request.every = choice(.every, CountRequest.Every.day) }
         request.order = choice(.sortBy, CountRequest.Order.count)

@@ -9,10 +9,18 @@ extension GatewayCore {
         _ search: CountSearch, _ request: CountRequest, views: Views, requestID: String
     ) -> Answer {
         let searched = search.searched
+        let overflowed = request.attributes.filter { search.sums.values[$0].others.count > 0 }
+        let message =
+            if searched != nil {
+                "The time was over before all was counted."
+            } else if !overflowed.isEmpty {
+                "There are too many distinct values: the lists may lack frequent ones. Add filters."
+            } else {
+                "Counted."
+            }
         var body: [UInt8] = []
         Envelope.appendSuccess(
-            message: searched == nil ? "Counted." : "The time was over before all was counted.",
-            views: views, requestID: requestID, to: &body
+            message: message, views: views, requestID: requestID, to: &body
         ) { output in
             var object = JSONObjectWriter(to: &output)
             Self.append(search.sums.total, in: &object, to: &output)
@@ -23,7 +31,11 @@ extension GatewayCore {
                 object.name("buckets", to: &output)
                 Self.append(search.sums.quarters, every, zone, to: &output)
             }
-            object.member("complete", searched == nil, to: &output)
+            object.member("complete", searched == nil && overflowed.isEmpty, to: &output)
+            if !overflowed.isEmpty {
+                object.member(
+                    "too_many_values", overflowed.map { CountRequest.names[$0] }, to: &output)
+            }
             if let searched {
                 object.name("searched", to: &output)
                 var share = JSONObjectWriter(to: &output)
@@ -80,9 +92,9 @@ extension GatewayCore {
         object.member("running", sum.running, to: &output)
         object.name("seconds", to: &output)
         JSONWriter.append(microseconds: sum.microseconds, to: &output)
-        guard sum.count > sum.running else { return }
+        guard sum.hasFinished else { return }
         object.name("longest_seconds", to: &output)
-        JSONWriter.append(microseconds: sum.longest, to: &output)
+        JSONWriter.append(microseconds: UInt128(sum.longest), to: &output)
         object.member("longest_sequence", sum.longestAt.value, to: &output)
     }
 
@@ -137,22 +149,21 @@ extension GatewayCore {
 
 extension CountRequest.Order {
     /// Of a value: the highest come first.
-    fileprivate func weight(_ sum: EventSums.Sum) -> UInt64 {
+    fileprivate func weight(_ sum: EventSums.Sum) -> UInt128 {
         switch self {
-        case .count: sum.count
-        case .running: sum.running
+        case .count: UInt128(sum.count)
+        case .running: UInt128(sum.running)
         case .seconds: sum.microseconds
-        case .longest: sum.longest
-        case .average: sum.count > sum.running ? sum.microseconds / (sum.count - sum.running) : 0
+        case .longest: UInt128(sum.longest)
+        case .average: sum.hasFinished ? sum.microseconds / UInt128(sum.count - sum.running) : 0
         }
     }
 }
 
 extension JSONWriter {
     /// Seconds with three digits behind the point.
-    fileprivate static func append(microseconds: UInt64, to output: inout [UInt8]) {
-        append(microseconds / 1_000_000, to: &output)
+    fileprivate static func append(microseconds: UInt128, to output: inout [UInt8]) {
         let milliseconds = "\(microseconds / 1_000 % 1_000 + 1_000)".dropFirst()
-        output += Array(".\(milliseconds)".utf8)
+        output += Array("\(microseconds / 1_000_000).\(milliseconds)".utf8)
     }
 }

@@ -9,18 +9,27 @@ struct CountSearch {
     private(set) var end: Sequence?
     private(set) var sums = EventSums()
     private(set) var isOver = false
+    /// A stretch whose durations are too long for one frame's sum: it is read in smaller slices.
+    private var narrowed: (until: Sequence, matchLimit: UInt32)?
 
     func question(_ filter: EventFilter) -> SliceRequest {
         var filter = filter
         filter.newestBefore = end ?? .greatest
-        return SliceRequest(
+        var slice = SliceRequest(
             from: next, until: end, form: .sums, byteLimit: GatewayLimits.factBytes, filter: filter)
+        if let narrowed, next < narrowed.until { slice.matchLimit = narrowed.matchLimit }
+        return slice
     }
 
-    mutating func take(_ slice: Slice, end: Sequence) {
+    /// `attributes`: those whose values are counted.
+    mutating func take(_ slice: Slice, end: Sequence, by attributes: [Int]) {
         self.end = end
         guard let part = try? EventSums(slice.rows.span) else { return stop() }
-        sums += part
+        guard part.total.count <= part.total.exactCount else {
+            narrowed = (slice.head.next, UInt32(clamping: part.total.exactCount))
+            return
+        }
+        sums.add(part, by: attributes)
         next = max(slice.head.next, next)
         isOver = next >= end
     }

@@ -115,7 +115,8 @@ package struct SearchRun: Sendable {
         case .bySequence(let search): search.rowBytes
         case .byStart(let search): search.heldBytes
         case .older(let scan): scan.heldBytes
-        case .report: 0
+        case .report(.counts(let search, _)): search.sums.heldBytes
+        case .report(.volume): 0
         }
     }
 
@@ -145,7 +146,7 @@ package struct SearchRun: Sendable {
             search.take(slice, end: end)
             way = .byStart(search)
         case .report(.counts(var search, let request)):
-            search.take(slice, end: end)
+            search.take(slice, end: end, by: request.attributes)
             way = .report(.counts(search, request))
         case .report(.volume(var search)):
             search.take(slice)

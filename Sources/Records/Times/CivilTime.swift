@@ -88,9 +88,12 @@ extension Int64 {
 
 /// Times as this program writes them (RFC 3339): UTC, six digits of a second.
 package enum RFC3339 {
-    /// Appends 27 characters: `YYYY-MM-DDTHH:MM:SS.ffffffZ`.
+    /// Appends 27 characters: `YYYY-MM-DDTHH:MM:SS.ffffffZ`. A time outside the years 0 to 9999,
+    /// which only a damaged file holds, becomes the nearest one within them.
     package static func append(_ timestamp: Timestamp, to output: inout [UInt8]) {
-        let time = CivilTime(timestamp)
+        let (earliest, latest): (Int64, Int64) = (-62_167_219_200_000_000, 253_402_300_799_999_999)
+        let time = CivilTime(
+            Timestamp(microseconds: min(max(timestamp.microseconds, earliest), latest)))
         var text: InlineArray<27, UInt8> = .init(repeating: UInt8(ascii: "-"))
         put(time.year / 100, at: 0, in: &text)
         put(time.year % 100, at: 2, in: &text)
@@ -129,8 +132,12 @@ package enum RFC3339 {
         return text(found) == written ? found : nil
     }
 
-    /// By a clock that is so far ahead of UTC, to the second: `YYYY-MM-DD HH:MM:SS+HH:MM`.
-    package static func text(_ timestamp: Timestamp, secondsAhead: Int) -> String {
+    /// By a clock that is so far ahead of UTC, to the second: `YYYY-MM-DD HH:MM:SS+HH:MM`. In UTC
+    /// where that clock would leave the years 1 to 9999.
+    package static func text(_ timestamp: Timestamp, secondsAhead offset: Int) -> String {
+        let fits = CivilTime.writable.contains(
+            timestamp.advanced(byMicroseconds: offset * 1_000_000))
+        let secondsAhead = fits ? offset : 0
         let local = text(timestamp.advanced(byMicroseconds: secondsAhead * 1_000_000))
         let minutes = secondsAhead.magnitude / 60
         let parts = [minutes / 60, minutes % 60].map { $0 < 10 ? "0\($0)" : "\($0)" }

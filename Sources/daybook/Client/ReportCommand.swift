@@ -44,7 +44,12 @@ enum ReportCommand {
             ? answer.elements("buckets", data) : answer.onlyElements(of: "values", data)
         StandardStream.output.write(
             kind.by == nil ? times(rows, answer) : values(rows, kind, answer, data))
-        if !answer.isTrue("complete", data) {
+        if answer.member("too_many_values", data) != nil {
+            StandardStream.error.write(
+                "this list may lack frequent values: there are too many distinct ones to count. "
+                    + "Narrow it with --filter\n")
+        }
+        if answer.member("searched", data) != nil {
             StandardStream.error.write(
                 "this is not all: a minute was over first. Ask for less, such as "
                     + "--filter recorded_since:TIME\n")
