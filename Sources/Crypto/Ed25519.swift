@@ -6,6 +6,14 @@ package enum Ed25519 {
     package static let keyByteCount = 32
     package static let signatureByteCount = 64
 
+    /// False where OpenSSL refuses it, as in FIPS mode on some systems. Keys are made and used only
+    /// where it is true.
+    package static let isAvailable: Bool = {
+        let secret = [UInt8](repeating: 1, count: keyByteCount)
+        defer { ERR_clear_error() }
+        return privateKey(secret).flatMap { signature(of: [0], with: $0) } != nil
+    }()
+
     /// The public key that belongs to a secret one.
     package static func publicKey(of secret: [UInt8]) -> [UInt8] {
         var bytes = [UInt8](repeating: 0, count: keyByteCount)
@@ -19,9 +27,16 @@ package enum Ed25519 {
     }
 
     package static func sign(_ message: [UInt8], with secret: [UInt8]) -> [UInt8] {
+        guard let signature = signature(of: message, with: key(secret)) else {
+            preconditionFailure("EVP_DigestSign failed")
+        }
+        return signature
+    }
+
+    private static func signature(of message: [UInt8], with key: OwnedKey) -> [UInt8]? {
         var signature = [UInt8](repeating: 0, count: signatureByteCount)
         var count = signature.count
-        let (context, key) = (DigestContext(), key(secret))
+        let context = DigestContext()
         let code = withExtendedLifetime((context, key)) {
             guard unsafe EVP_DigestSignInit(context.pointer, nil, nil, nil, key.pointer) == 1 else {
                 return Int32(0)
@@ -29,8 +44,7 @@ package enum Ed25519 {
             return unsafe EVP_DigestSign(
                 context.pointer, &signature, &count, message, message.count)
         }
-        precondition(code == 1 && count == signatureByteCount, "EVP_DigestSign failed")
-        return signature
+        return code == 1 && count == signatureByteCount ? signature : nil
     }
 
     /// Whether whoever has the secret key of `publicKey` signed the message.
@@ -55,11 +69,14 @@ package enum Ed25519 {
 
     private static func key(_ secret: [UInt8]) -> OwnedKey {
         precondition(secret.count == keyByteCount, "a secret key of \(secret.count) bytes")
-        guard
-            let key = unsafe OwnedKey(
-                EVP_PKEY_new_raw_private_key(EVP_PKEY_ED25519, nil, secret, secret.count))
-        else { preconditionFailure("OpenSSL has no Ed25519, or no memory") }
+        guard let key = privateKey(secret) else {
+            preconditionFailure("OpenSSL has no Ed25519, or no memory")
+        }
         return key
+    }
+
+    private static func privateKey(_ secret: [UInt8]) -> OwnedKey? {
+        unsafe OwnedKey(EVP_PKEY_new_raw_private_key(EVP_PKEY_ED25519, nil, secret, secret.count))
     }
 }
 

@@ -62,6 +62,8 @@ package struct Checkpoint: Equatable, Sendable {
         case unsigned
         /// Somebody did who has not the key.
         case forged
+        /// OpenSSL has no Ed25519 here, so nothing is known about the signature.
+        case unverifiable
     }
 
     /// Reads a note, which must have a good signature by `key`.
@@ -80,6 +82,7 @@ package struct Checkpoint: Equatable, Sendable {
                 let signature = Base64.decode(String(parts[2])), signature.count > 4
             else { throw .malformed }
             guard parts[1] == key.name, Array(signature[..<4]) == key.id else { continue }
+            guard Ed25519.isAvailable else { throw .unverifiable }
             guard
                 Ed25519.isSignature(
                     Array(signature[4...]), of: Array(text.utf8), by: key.publicKey)

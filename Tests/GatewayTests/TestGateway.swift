@@ -145,9 +145,10 @@ struct TestGateway {
             case .append(let event):
                 return answer(decide(event), event)
             case .hash(let work):
-                let digest = Scrypt.hash(
-                    work.password, salt: work.salt, logN: work.cost.logN, r: work.cost.r,
-                    p: work.cost.p, byteCount: PasswordHash.digestByteCount)
+                let digest =
+                    Scrypt.hash(
+                        work.password, salt: work.salt, logN: work.cost.logN, r: work.cost.r,
+                        p: work.cost.p, byteCount: PasswordHash.digestByteCount) ?? []
                 admission = core.resume(
                     work, digest: digest, at: Moment(now: now, wall: wall), requestID: "r-1")
             case .command(let command):

@@ -108,8 +108,11 @@ extension GatewayServer {
         guard let connection = connection(ExchangeID(result.exchange)),
             case .thread = connection.exchange
         else { return }
-        let admission = core.resume(
-            result.work, digest: result.digest, at: moment(now), requestID: connection.requestID)
+        let requestID = connection.requestID
+        let admission =
+            result.digest.map {
+                core.resume(result.work, digest: $0, at: moment(now), requestID: requestID)
+            } ?? .answer(core.refuse(.cannotHash, on: .compatible, requestID: requestID))
         carryOut(admission, connection, now: now)
         drive(connection, now: now)
     }

@@ -162,6 +162,11 @@ package final class GatewayServer {
             try unidentified.register(
                 listener.socket.descriptor, token: Self.listenToken, interest: .read)
             log.write(.info, "listens", [("address", configuration.listen)])
+            if !Scrypt.isAvailable {
+                log.write(
+                    .warning, "OpenSSL has no scrypt",
+                    [("effect", "logins and new passwords are refused; tokens work")])
+            }
         }
         try poller.register(unidentified, token: Self.unidentifiedToken)
         try poller.register(

@@ -17,7 +17,8 @@ final class PasswordThreads: Sendable {
     struct Result: Sendable {
         let exchange: UInt64
         let work: PasswordWork
-        let digest: [UInt8]
+        /// nil when OpenSSL could not hash the password.
+        let digest: [UInt8]?
     }
 
     private let threads: WorkerThreads<Job>
@@ -40,4 +41,11 @@ final class PasswordThreads: Sendable {
     func perform(_ job: Job) { threads.perform(job, number: Int(job.exchange >> 32)) }
 
     func stop() { threads.stop() }
+}
+
+extension Refusal {
+    static let cannotHash = Refusal(
+        .applicationCrash,
+        "This gateway cannot check or set passwords: OpenSSL refuses scrypt, as in FIPS mode, or has "
+            + "no memory for it. Use a token, or a gateway on another host.")
 }

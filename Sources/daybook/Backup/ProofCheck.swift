@@ -66,6 +66,8 @@ extension InclusionProof.Defect {
         case .checkpoint(.malformed): "its checkpoint is damaged"
         case .checkpoint(.unsigned): "its checkpoint is not signed with this key"
         case .checkpoint(.forged): "the signature of its checkpoint is wrong"
+        case .checkpoint(.unverifiable):
+            "its signature cannot be checked here: OpenSSL has no Ed25519. Verify it on another host"
         case .path: "its hashes do not lead from the event to the checkpoint"
         }
     }

@@ -15,6 +15,11 @@ enum LogKeyFile {
 
     /// Makes the key of a new cluster. Durable on return.
     static func write(for genesis: Genesis, beside path: String) throws {
+        guard Ed25519.isAvailable else {
+            return StandardStream.error.write(
+                "daybook: warning: OpenSSL has no Ed25519 here, so the log gets no signing key and "
+                    + "no proofs. `daybook tlog create-key` on another host makes one\n")
+        }
         let signer = LogSigner(
             name: genesis.clusterID.logName, secret: RandomBytes.make(count: Ed25519.keyByteCount))
         try SmallFile.writeDurably(
@@ -35,6 +40,12 @@ enum LogKeyFile {
         guard let path = folders.map({ "\($0)/\(name)" }).first(where: SmallFile.exists) else {
             return nil
         }
+        guard Ed25519.isAvailable else {
+            ServerLog(source: "node").write(
+                .warning, "OpenSSL has no Ed25519",
+                [("effect", "this node signs no checkpoints, and serves no proofs")])
+            return nil
+        }
         let text = String(decoding: try SmallFile.read(path, limit: limit), as: UTF8.self)
         guard let signer = LogSigner(file: text) else {
             throw NodeFailure("\(path) is no key that `daybook tlog create-key` made")
@@ -42,8 +53,15 @@ enum LogKeyFile {
         return signer
     }
 
+    private static func requireEd25519() throws {
+        guard Ed25519.isAvailable else {
+            throw NodeFailure("OpenSSL has no Ed25519 here: run this command on another host")
+        }
+    }
+
     /// `daybook tlog rotate-key`: a new key in front of those that are in the file.
     static func rotate(_ arguments: Arguments) throws -> ExitCode {
+        try requireEd25519()
         let path = arguments.positional[0]
         let text = String(decoding: try SmallFile.read(path, limit: limit), as: UTF8.self)
         guard let known = LogSigner(file: text) else {
@@ -64,6 +82,7 @@ enum LogKeyFile {
 
     /// `daybook tlog create-key`, for a cluster that was made without one.
     static func create(_ arguments: Arguments) throws -> ExitCode {
+        try requireEd25519()
         let path = arguments.value("genesis") ?? ""
         let key = Self.path(beside: path)
         guard !SmallFile.exists(key) else {
