@@ -38,6 +38,8 @@ package enum FrameKind: UInt8, Sendable {
     case directoryChange = 54
     /// The beginning of a directory that is longer than one frame; `PeerVersion.v5`.
     case directoryPart = 55
+    /// The node is crashing in the read with this `ReadFingerprint`; `PeerVersion.v6`.
+    case readCrashed = 56
 
     /// Whether it says what the sender has, or grants: it counts from a known disk only.
     package var isAnswer: Bool {

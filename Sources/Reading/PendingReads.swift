@@ -24,10 +24,13 @@ package struct PendingReads {
         let request: SliceRequest
         let layout: ReadJob.Layout
         let deadline: Instant
+        let fingerprint: ReadFingerprint
     }
 
     private var waiting: [Waiting] = []
     private var parked: [Parked] = []
+    /// Is told which read is being planned, and nil afterwards, so that a crash can be blamed on it.
+    package var onPlanning: (ReadFingerprint?) -> Void = { _ in }
 
     package init() {}
 
@@ -87,15 +90,20 @@ package struct PendingReads {
                 continue
             }
             let (query, client) = (question.query, question.client)
+            let fingerprint = ReadFingerprint(query.subject)
             if let (request, layout) = query.slice, request.waits,
                 context.ledger.nextSequence <= request.from
             {
                 parked.append(
                     Parked(
                         client: client, id: query.id, request: request, layout: layout,
-                        deadline: context.now.advanced(byNanoseconds: patienceNanoseconds)))
+                        deadline: context.now.advanced(byNanoseconds: patienceNanoseconds),
+                        fingerprint: fingerprint))
             } else {
-                jobs.append(try context.job(for: query, of: client))
+                jobs.append(
+                    try plan(fingerprint) { () throws(IndexDamage) in
+                        try context.job(for: query, of: client)
+                    })
             }
         }
         try wake(&context, into: &jobs)
@@ -115,9 +123,21 @@ package struct PendingReads {
                 continue
             }
             jobs.append(
-                try context.job(
-                    for: slice.request, slice.layout, id: slice.id, of: slice.client, stale: 0))
+                try plan(slice.fingerprint) { () throws(IndexDamage) in
+                    try context.job(
+                        for: slice.request, slice.layout, id: slice.id, of: slice.client, stale: 0)
+                })
         }
+    }
+
+    private func plan(
+        _ fingerprint: ReadFingerprint, _ makeJob: () throws(IndexDamage) -> ReadJob
+    ) throws(IndexDamage) -> ReadJob {
+        onPlanning(fingerprint)
+        defer { onPlanning(nil) }
+        var job = try makeJob()
+        job.fingerprint = fingerprint
+        return job
     }
 }
 

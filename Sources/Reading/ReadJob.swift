@@ -84,6 +84,8 @@ package struct ReadJob: Sendable {
     private(set) var isUnindexed = false
     /// How often it was begun anew.
     package private(set) var retries = 0
+    /// Of the query that it answers.
+    package internal(set) var fingerprint: ReadFingerprint?
 
     init(
         _ request: SliceRequest, layout: Layout, for client: ClientID, head: RowsHead,
@@ -130,7 +132,7 @@ package struct ReadJob: Sendable {
         head.next = reading.next
         let slice = UnsettledSlice(
             client: client, request: request, layout: layout, head: head, indexed: indexed,
-            found: reading.found)
+            found: reading.found, fingerprint: fingerprint)
         if let before = request.filter.newestBefore, before > indexed { return .unsettled(slice) }
         slice.append(to: &output)
         return .answered

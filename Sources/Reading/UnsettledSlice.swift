@@ -13,6 +13,7 @@ package struct UnsettledSlice: Sendable {
     /// Later revisions were looked for among the events before this one.
     let indexed: Sequence
     var found: FoundMatches
+    package let fingerprint: ReadFingerprint?
 
     /// Leaves out what has a later revision, and what was erased meanwhile. Says how many look-ups that took.
     package mutating func settle(_ ledger: Ledger) throws(IndexDamage) -> Int {

@@ -33,6 +33,11 @@ extension Replica {
         }
     }
 
+    /// `observer` is told which read is being planned, and nil afterwards.
+    package mutating func observeReads(_ observer: @escaping (ReadFingerprint?) -> Void) {
+        reads.onPlanning = observer
+    }
+
     /// Begins the reads that are confirmed and applied, as many as one turn has time for, and wakes
     /// slices that waited for events.
     mutating func answerQueries(_ turn: inout Turn) {

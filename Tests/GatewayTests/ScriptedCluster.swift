@@ -120,6 +120,7 @@ struct ScriptedCluster {
             case .slice(let exchange, let slice):
                 "\(exchange.value) \(slice.head.outcome) \(String(decoding: slice.rows, as: UTF8.self))"
             case .noRows(let exchange): "\(exchange.value) no rows"
+            case .readCrashed(let exchange, let node): "\(exchange.value) crashed node \(node)"
             case .unspoken(let exchange): "\(exchange.value) unspoken"
             case .command(let exchange, let outcome): "\(exchange.value) \(outcome)"
             case .cluster(let exchange, let outcome, let wasSo):

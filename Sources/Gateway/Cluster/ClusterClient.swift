@@ -53,6 +53,7 @@ package struct ClusterClient {
     private var open: Batch?
     private var commands: [PendingCommand] = []
     var queries: [PendingQuery] = []
+    var quarantine = ReadQuarantine()
     var requests: [PendingRequest] = []
     var fetches: [PendingFetch] = []
     private var waitingBytes = 0 {
@@ -187,6 +188,8 @@ package struct ClusterClient {
             $0.status = nil
             $0.versions = nil
         }
+        quarantine.lost(id)
+        failQueries(lostWith: id)
         recall(from: id)
         failFetches(from: id)
     }

@@ -18,6 +18,8 @@ struct PendingQuery {
     var node: NodeID?
     /// Nobody waits for its answer any more, but a node is at work on it.
     var isAbandoned = false
+    /// A link was lost while its node worked on it.
+    var wasLost = false
 
     /// Its answer does not depend on who leads.
     var outlivesLeaders: Bool { query.consistency == .stale || goesAnywhere }
@@ -98,6 +100,37 @@ extension ClusterClient {
         }
     }
 
+    /// The node's last frame: it is crashing in this read.
+    package mutating func crashed(_ node: NodeID, in read: ReadFingerprint) {
+        quarantine.add(read, crashing: node)
+    }
+
+    /// Gives up reads under which a second node was lost. A node cannot report a crash when the kernel
+    /// kills it for its memory, or when it runs an older release.
+    mutating func failQueries(lostWith id: NodeID) {
+        let isLostAgain = { (query: PendingQuery) in query.node == id && query.wasLost }
+        for query in queries where isLostAgain(query) && !query.isAbandoned {
+            deliveries.append(.noRows(query.exchange))
+        }
+        queries.removeAll(where: isLostAgain)
+        for index in queries.indices where queries[index].node == id {
+            queries[index].wasLost = true
+        }
+    }
+
+    private mutating func refuseQuarantined(now: Instant) {
+        quarantine.expire(nodes, now: now)
+        var allowed: [PendingQuery] = []
+        for pending in queries {
+            if pending.node == nil, let node = quarantine.node(crashedBy: pending.query.subject) {
+                deliveries.append(.readCrashed(pending.exchange, node))
+            } else {
+                allowed.append(pending)
+            }
+        }
+        queries = allowed
+    }
+
     /// Takes back what was sent to a node that does not lead any more, where that matters.
     mutating func recallQueries(from id: NodeID) {
         let isOpen = nodes.contains { $0.id == id && $0.isOpen }
@@ -108,6 +141,7 @@ extension ClusterClient {
 
     mutating func sendQueries(leader: NodeID?, now: Instant) {
         queries.removeAll { $0.isAbandoned && $0.node == nil }
+        if !quarantine.isEmpty { refuseQuarantined(now: now) }
         for place in nodes.indices {
             let id = nodes[place].id
             let isScanning = queries.contains { $0.node == id && $0.isScan }

@@ -1,5 +1,5 @@
 package import PeerWire
-import Records
+package import Records
 
 /// Names one request of one connection; the driver knows which.
 package struct ExchangeID: Hashable, Sendable {
@@ -15,6 +15,8 @@ package enum Delivery: Sendable {
     case rows(ExchangeID, RowsHead, rows: [UInt8])
     case slice(ExchangeID, Slice)
     case noRows(ExchangeID)
+    /// The read has crashed this node, and is sent to no other.
+    case readCrashed(ExchangeID, NodeID)
     /// The node that is to answer runs the last release, which has no words for what is asked.
     case unspoken(ExchangeID)
     case command(ExchangeID, CommandReply.Outcome)

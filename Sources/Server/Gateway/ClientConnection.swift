@@ -98,9 +98,8 @@ final class ClientConnection {
     /// something to write.
     func probeEnd(now: Instant) -> Bool {
         switch exchange {
-        case .index, .bulk, .proof: http.probeEnd(now: now.nanoseconds)
-        case .none, .directory, .thread, .event, .read, .command, .cluster, .replay, .period:
-            false
+        case .index, .bulk, .proof, .replay: http.probeEnd(now: now.nanoseconds)
+        case .none, .directory, .thread, .event, .read, .command, .cluster, .period: false
         }
     }
 
@@ -199,7 +198,7 @@ struct ReplayExchange {
     mutating func fix(_ end: Sequence) {
         let until = min(slice.until ?? end, end)
         slice.until = until
-        if slice.filter.newestBefore == .greatest { slice.filter.newestBefore = until }
+        if slice.filter.newestBefore != nil { slice.filter.newestBefore = until }
     }
 
     /// What to ask for next.

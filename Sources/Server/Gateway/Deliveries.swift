@@ -48,7 +48,9 @@ extension GatewayServer {
         case .noRows(let exchange):
             if SinkDesk.isOfSink(exchange) { return sinks.desk.take(nil, of: exchange, now: now) }
             guard let connection = connection(exchange) else { return }
-            deliverNoRows(connection, now: now)
+            failRead(connection, Refusal(.notReady), now: now)
+        case .readCrashed(let exchange, let node):
+            refuseRead(exchange, Refusal(readCrashed: node), now: now)
         case .unspoken(let exchange):
             guard let connection = connection(exchange) else { return }
             deliverUnspoken(connection, now: now)
@@ -207,16 +209,27 @@ extension GatewayServer {
         }
     }
 
-    private func deliverNoRows(_ connection: ClientConnection, now: Instant) {
+    /// Ends a read that is not to be sent again, even that of a client who follows.
+    private func refuseRead(_ exchange: ExchangeID, _ refusal: Refusal, now: Instant) {
+        if SinkDesk.isOfSink(exchange) {
+            return sinks.desk.failRead(of: exchange, refusal.message, now: now)
+        }
+        guard let connection = connection(exchange) else { return }
+        guard case .replay(let replay) = connection.exchange else {
+            return failRead(connection, refusal, now: now)
+        }
+        breakOff(connection, refusal, hasBegun: replay.hasBegun, now: now)
+    }
+
+    private func failRead(_ connection: ClientConnection, _ refusal: Refusal, now: Instant) {
         switch connection.exchange {
         case .read(let read):
             respond(
-                core.refuse(
-                    Refusal(.notReady), on: read.surface, requestID: connection.requestID),
+                core.refuse(refusal, on: read.surface, requestID: connection.requestID),
                 on: connection, now: now)
             drive(connection, now: now)
-        case .index: failIndex(connection, now: now)
-        case .replay: failReplay(connection, now: now)
+        case .index: failIndex(connection, refusal, now: now)
+        case .replay: failReplay(connection, refusal, now: now)
         case .none, .directory, .thread, .event, .command, .cluster, .bulk, .period, .proof:
             log.write(.error, "a failed read for a request that is none")
         }

@@ -119,6 +119,9 @@ extension GatewayServer {
         case .commandAnswer: try cluster.commandAnswer(payload, bytes.span, from: link.peer)
         case .clusterAnswer: try cluster.clusterAnswer(payload, bytes.span, from: link.peer)
         case .fetched: try cluster.fetched(payload, bytes.span, from: link.peer, now: now)
+        case .readCrashed:
+            cluster.crashed(link.peer, in: try ReadFingerprint(payload, bytes.span))
+            log.write(.error, "a read crashed a node", [("node", "\(link.peer)")])
         default: throw FrameDefect.kind(kind.rawValue)
         }
         return true

@@ -353,6 +353,18 @@ final class NodeConnections {
         queued.append(connection)
     }
 
+    /// Tells every gateway at once that this node is crashing in a read.
+    func reportCrash(in read: ReadFingerprint) {
+        for client in accepted.values {
+            guard let hello = client.hello, hello.role == .gateway, hello.common ?? .v3 >= .v6
+            else { continue }
+            client.connection.queue { output in
+                Frame.append(.readCrashed, to: &output) { read.append(to: &$0) }
+            }
+            _ = client.connection.flush(poller)
+        }
+    }
+
     /// Writes what was queued in this turn.
     func flush(for speaker: some NodeSpeaker, now: Instant) {
         let connections = queued

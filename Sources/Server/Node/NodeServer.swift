@@ -171,6 +171,12 @@ package final class NodeServer {
 
     /// Runs turns until it is stopped. Throws when the node cannot go on.
     package func run() throws -> Ending {
+        replica.observeReads(ReadCrash.blame)
+        // Reads never touch the connections, so these are intact when one crashes the loop.
+        return try ReadCrash.report(by: connections.reportCrash, during: runTurns)
+    }
+
+    private func runTurns() throws -> Ending {
         var ready: [Readiness] = []
         var messages: [Message] = []
         var wantsTurn = true
@@ -273,7 +279,9 @@ package final class NodeServer {
         case .maintained(.failure(let failure)): throw NodeFailure("the archive: \(failure)")
         case .read(.answer(let destination, let frame)):
             connections.send(frame, to: destination, for: self, now: now)
-        case .read(.unsettled(let rows)): replica.settle(rows, &turn)
+        case .read(.unsettled(let rows)):
+            ReadCrash.blaming(rows.fingerprint) { replica.settle(rows, &turn) }
+        case .read(.crashed(let read)): connections.reportCrash(in: read)
         case .read(.failed(let failed)): replica.readFailed(failed, &turn)
         case .read(.found(let finding)): replica.noteFetch(finding, &turn)
         case .stop: prepareStop(now: now)

@@ -14,6 +14,8 @@ final class ReaderThread: Sendable {
         case unsettled(UnsettledSlice)
         /// Something came up while a file was read; whoever asked has its answer.
         case found(FetchJob.Finding)
+        /// The thread has crashed in this read; the process ends in a moment.
+        case crashed(ReadFingerprint)
     }
 
     enum Work: Sendable {
@@ -34,34 +36,45 @@ final class ReaderThread: Sendable {
         let jobs = try Mailbox<Work>(isBlocking: true)
         self.jobs = jobs
         let disk = try DirectoryDisk(path: directory)
-        let source = ArchiveSource(disk: disk)
         let thread = try Thread.start(name: "reader") {
             // Who appends does not wait for who reads the archive.
             Thread.giveWay()
-            var leaf = Leaf(hash: SHA256())
-            var waiting: [Work] = []
-            while true {
-                waiting.removeAll(keepingCapacity: true)
-                jobs.waitAndTake(into: &waiting)
-                for job in waiting {
-                    var frame: [UInt8] = []
-                    switch job {
-                    case .stop: return
-                    case .letGo: disk.closeFiles()
-                    case .rows(let job):
-                        switch job.run(source, leaf: &leaf, into: &frame) {
-                        case .answered: report(.answer(.client(job.client), frame))
-                        case .failed(let failed): report(.failed(failed))
-                        case .unsettled(let slice): report(.unsettled(slice))
-                        }
-                    case .fetch(let job):
-                        let finding = job.run(source, into: &frame)
-                        if let finding { report(.found(finding)) }
-                        report(.answer(job.destination, frame))
-                    }
-                }
+            ReadCrash.report(by: { report(.crashed($0)) }) {
+                Self.serve(jobs, from: disk, report: report)
             }
         }
         _ = consume thread
+    }
+
+    private static func serve(
+        _ jobs: Mailbox<Work>, from disk: DirectoryDisk, report: (Result) -> Void
+    ) {
+        let source = ArchiveSource(disk: disk)
+        var leaf = Leaf(hash: SHA256())
+        var waiting: [Work] = []
+        while true {
+            waiting.removeAll(keepingCapacity: true)
+            jobs.waitAndTake(into: &waiting)
+            for job in waiting {
+                var frame: [UInt8] = []
+                switch job {
+                case .stop: return
+                case .letGo: disk.closeFiles()
+                case .rows(let job):
+                    let ending = ReadCrash.blaming(job.fingerprint) {
+                        job.run(source, leaf: &leaf, into: &frame)
+                    }
+                    switch ending {
+                    case .answered: report(.answer(.client(job.client), frame))
+                    case .failed(let failed): report(.failed(failed))
+                    case .unsettled(let slice): report(.unsettled(slice))
+                    }
+                case .fetch(let job):
+                    let finding = job.run(source, into: &frame)
+                    if let finding { report(.found(finding)) }
+                    report(.answer(job.destination, frame))
+                }
+            }
+        }
     }
 }

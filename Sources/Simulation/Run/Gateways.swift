@@ -211,7 +211,8 @@ extension Simulation {
             (exchange, .rows(head, RowReading.rows(of: rows)))
         case .slice(let exchange, let slice):
             (exchange, .rows(slice.head, RowReading.rows(of: slice.rows)))
-        case .noRows(let exchange), .unspoken(let exchange): (exchange, .noRows)
+        case .noRows(let exchange), .unspoken(let exchange), .readCrashed(let exchange, _):
+            (exchange, .noRows)
         case .command(let exchange, let outcome): (exchange, .command(outcome))
         case .cluster(let exchange, let outcome, _): (exchange, .cluster(outcome))
         case .fetched(let exchange, _, _): (exchange, .noRows)

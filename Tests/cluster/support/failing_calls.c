@@ -1,0 +1,66 @@
+// Loaded before the program by crashes.py: makes library calls fail as they do on unusual hosts, or crash.
+//
+// FAILING_CALLS names the faults. CRASH_TRIGGER is a file with the name of a thread and the suffix of a file
+// name: while it exists, that thread crashes when it reads such a file.
+
+#define _GNU_SOURCE
+#include <dlfcn.h>
+#include <errno.h>
+#include <openssl/evp.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/epoll.h>
+#include <sys/prctl.h>
+#include <unistd.h>
+
+#define NEXT(name) ((__typeof__(name) *)dlsym(RTLD_NEXT, #name))
+
+static int fails(const char *name) {
+    const char *names = getenv("FAILING_CALLS");
+    return names && strstr(names, name);
+}
+
+int EVP_PBE_scrypt(
+    const char *password, size_t length, const unsigned char *salt, size_t salt_length, uint64_t n,
+    uint64_t r, uint64_t p, uint64_t memory, unsigned char *key, size_t key_length) {
+    if (fails("scrypt")) return 0;
+    return NEXT(EVP_PBE_scrypt)(password, length, salt, salt_length, n, r, p, memory, key, key_length);
+}
+
+EVP_PKEY *EVP_PKEY_new_raw_private_key(int type, ENGINE *engine, const unsigned char *key, size_t length) {
+    return fails("ed25519") ? NULL : NEXT(EVP_PKEY_new_raw_private_key)(type, engine, key, length);
+}
+
+EVP_PKEY *EVP_PKEY_new_raw_public_key(int type, ENGINE *engine, const unsigned char *key, size_t length) {
+    return fails("ed25519") ? NULL : NEXT(EVP_PKEY_new_raw_public_key)(type, engine, key, length);
+}
+
+int RAND_bytes(unsigned char *bytes, int count) {
+    return fails("random") ? 0 : NEXT(RAND_bytes)(bytes, count);
+}
+
+int epoll_pwait2(
+    int epoll, struct epoll_event *events, int count, const struct timespec *timeout, const sigset_t *mask) {
+    if (!fails("epoll_pwait2")) return NEXT(epoll_pwait2)(epoll, events, count, timeout, mask);
+    errno = EPERM;
+    return -1;
+}
+
+static int is_triggered(int descriptor) {
+    const char *trigger = getenv("CRASH_TRIGGER");
+    FILE *file = trigger ? fopen(trigger, "r") : NULL;
+    if (!file) return 0;
+    char wanted[16] = "", suffix[16] = "", thread[16] = "", link[32], path[4096] = "";
+    int count = fscanf(file, "%15s %15s", wanted, suffix);
+    fclose(file);
+    prctl(PR_GET_NAME, thread);
+    snprintf(link, sizeof link, "/proc/self/fd/%d", descriptor);
+    return count == 2 && strcmp(wanted, thread) == 0 && readlink(link, path, sizeof path - 1) > 0
+        && strstr(path, suffix);
+}
+
+ssize_t pread(int descriptor, void *bytes, size_t count, off_t offset) {
+    if (is_triggered(descriptor)) __builtin_trap();
+    return NEXT(pread)(descriptor, bytes, count, offset);
+}
