@@ -160,7 +160,7 @@ package struct ReadContext {
             request.filter.resources == .auditEvents
         {
             pieces = try self.pieces(of: uniqueID, in: stretch, isFalling: request.isFalling)
-            head.next = request.isFalling ? stretch.lowerBound : until
+            head.next = request.isFalling ? whole.lowerBound : until
             if pieces.count == ReadJob.namedRevisions, let last = pieces.last {
                 head.next = last.records.start(isFalling: !request.isFalling)
             }

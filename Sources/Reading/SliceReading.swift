@@ -145,7 +145,8 @@ struct SliceReading {
             job.request.form != .evidence
         {
             // Entries in front of it are passed by unread.
-            rest = max(rest.lowerBound, places.sequence(before: since))..<rest.upperBound
+            let start = max(rest.lowerBound, places.sequence(before: since))
+            rest = min(start, rest.upperBound)..<rest.upperBound
         }
         while !rest.isEmpty {
             guard hasRoom, room > 0 else { return isFalling ? rest.upperBound : rest.lowerBound }

@@ -8,7 +8,7 @@ import Records
 
 /// What is fuzzed: each target takes any bytes, and traps when one of its invariants does not hold.
 enum Target: String, CaseIterable {
-    case http, json, base64, time, frames, gateway
+    case http, json, base64, time, frames, gateway, queries
 
     func run(_ input: [UInt8], _ random: inout RandomSource) {
         switch self {
@@ -18,6 +18,7 @@ enum Target: String, CaseIterable {
         case .time: Self.time(input)
         case .frames: FrameTarget.run(input, &random)
         case .gateway: MainActor.assumeIsolated { GatewayTarget.run(input) }
+        case .queries: MainActor.assumeIsolated { QueryTarget.run(input) }
         }
     }
 

@@ -1,0 +1,291 @@
+import Bytes
+import Crypto
+import Ledger
+import PeerWire
+import Records
+import SegmentLog
+
+@testable import Replica
+
+// Also built into `tools/fuzz`, as its target `queries`.
+
+/// Draws a query from any bytes, and reads it to its end from a replica with compacted, sealed and
+/// open segments. The read must not trap, must advance, and must find what a filter over a list finds.
+struct QueryTrial {
+    struct Violation: Error, CustomStringConvertible {
+        let description: String
+    }
+
+    private struct Event {
+        let id: Int
+        let host: String
+        let startedAt: Timestamp
+        let duration: UInt64?
+        var sequence = Sequence.zero
+        var recordedAt = Timestamp.absent
+        var isCompacted = false
+        var isErased = false
+
+        var uniqueID: [UInt8] { Array("id \(id)".utf8) }
+    }
+
+    /// The input as a series of choices; 0 once it is used up.
+    private struct Choices {
+        var bytes: ArraySlice<UInt8>
+
+        mutating func below(_ count: Int) -> Int { Int(bytes.popFirst() ?? 0) % count }
+        mutating func oneIn(_ count: Int) -> Bool { below(count) == count - 1 }
+        mutating func pick<Value>(_ values: [Value]) -> Value { values[below(values.count)] }
+    }
+
+    private var node: ScriptedNode
+    private var events: [Event] = []
+    private var requestID: UInt64 = 0
+    private var end: Sequence { node.replica.ledger.nextSequence }
+
+    // MARK: The store
+
+    init(seed: UInt64) throws {
+        var random = RandomSource(seed: seed)
+        node = try ScriptedNode(members: 1, segmentBytes: 3_072)
+        try node.lead()
+        try post(70, &random)
+        try erase(&random)
+        try run(.compact(CompactionOrder(policy: .latest, sealsFirst: true)))
+        for index in events.indices where !isNewest(events[index], before: end) {
+            events[index].isCompacted = true
+        }
+        try post(60, &random)
+        try erase(&random)
+        try post(7, &random)
+        let archive = node.replica.catalogue.archive
+        try check(archive.segments.contains { $0.generation > 0 }, "nothing was compacted")
+        try check(archive.segments.contains { $0.generation == 0 }, "nothing is only sealed")
+        try check(archive.nextSequence < end, "nothing is in the open segment")
+    }
+
+    private mutating func post(_ count: Int, _ random: inout RandomSource) throws {
+        let goal = events.count + count
+        while events.count < goal {
+            requestID += 1
+            var payload: [UInt8] = []
+            Submit.begin(batch: requestID, in: &payload)
+            let batch = (0...random.below(3)).map { _ in drawEvent(&random) }
+            for (number, event) in batch.enumerated() {
+                Submit.appendItem(expected: nil, to: &payload)
+                payload += draft(event, number: events.count + number)
+            }
+            try node.replica.submit(
+                0..<payload.count, in: payload.span, from: ScriptedNode.gateway, &node.current)
+            node.turn()
+            try node.write()
+            for (event, receipt) in zip(batch, try node.answers().flatMap(\.receipts)) {
+                try check(receipt.verdict == .appended, "a post got \(receipt.verdict)")
+                events.append(event)
+                events[events.count - 1].sequence = receipt.sequence
+                events[events.count - 1].recordedAt = receipt.recordedAt
+            }
+            node.pass(7)
+        }
+    }
+
+    private func drawEvent(_ random: inout RandomSource) -> Event {
+        var id = random.below(40)
+        while events.contains(where: { $0.id == id && $0.isErased }) { id += 1 }
+        return Event(
+            id: id, host: "host \(events.count / 40 + random.below(2))",
+            startedAt: Timestamp(microseconds: Int64(events.count + random.below(20)) * 1_000_000),
+            duration: random.below(3) == 0 ? nil : UInt64(random.below(4)) * 1_000_000)
+    }
+
+    private func draft(_ event: Event, number: Int) -> [UInt8] {
+        var parameters = EventParameters()
+        var values: [UInt8] = []
+        func add(_ text: String) -> Range<Int> {
+            defer { values += text.utf8 }
+            return values.count..<values.count + text.utf8.count
+        }
+        parameters.uniqueID = add("id \(event.id)")
+        parameters.scriptName = add("script")
+        parameters.hostName = add(event.host)
+        parameters.fileName = add("file")
+        parameters.startTime = add("start \(number)")
+        parameters.startedAt = event.startedAt
+        if let duration = event.duration {
+            parameters.stopTime = add("stop")
+            parameters.stoppedAt = event.startedAt.advanced(byMicroseconds: Int(duration))
+        }
+        var draft: [UInt8] = []
+        RecordEncoder.append(
+            parameters, values: values, application: Array("planox2".utf8),
+            writtenBy: Array(ScriptedNode.administrator.description.utf8), hash: SHA256(),
+            to: &draft)
+        return draft
+    }
+
+    private mutating func erase(_ random: inout RandomSource) throws {
+        let present = events.filter { !$0.isErased }
+        let victim = present[random.below(present.count)]
+        try run(.erase(uniqueID: victim.uniqueID, reason: "asked for"))
+        for index in events.indices where events[index].id == victim.id {
+            events[index].isErased = true
+        }
+    }
+
+    private mutating func run(_ change: DirectoryCommand.Change) throws {
+        requestID += 1
+        node.command(requestID, change)
+        for _ in 0..<20 {
+            node.turn()
+            try node.write()
+            node.pass(100)
+        }
+        try check(try node.replies().map(\.outcome).count == 1, "no reply to \(change)")
+    }
+
+    // MARK: Drawing
+
+    /// A sequence of the log or next to it, or an edge of the type.
+    private func drawSequence(_ choices: inout Choices) -> Sequence {
+        guard choices.oneIn(8) else { return Sequence(UInt64(choices.below(Int(end.value) + 3))) }
+        return Sequence(choices.pick([0, end.value, 1 << 32, 1 << 63 - 1, 1 << 63, .max - 1]))
+    }
+
+    private func drawTime(_ choices: inout Choices, of time: (Event) -> Timestamp) -> Timestamp {
+        if choices.oneIn(8) { return Timestamp(microseconds: choices.pick([.min + 1, 0, .max])) }
+        return time(choices.pick(events)).advanced(byMicroseconds: choices.below(3) - 1)
+    }
+
+    private func drawFilter(_ choices: inout Choices) -> EventFilter {
+        var filter = EventFilter()
+        if choices.oneIn(4) { filter.resources = choices.pick([.all, .administration]) }
+        if choices.oneIn(3) { filter.uniqueID = Array("id \(choices.below(44))".utf8) }
+        if choices.oneIn(5) { filter.hostName = Array("host \(choices.below(6))".utf8) }
+        if choices.oneIn(6) { filter.since = drawTime(&choices, of: \.startedAt) }
+        if choices.oneIn(6) { filter.untilTime = drawTime(&choices, of: \.startedAt) }
+        if choices.oneIn(3) { filter.recordedSince = drawTime(&choices, of: \.recordedAt) }
+        if choices.oneIn(3) { filter.recordedUntil = drawTime(&choices, of: \.recordedAt) }
+        if choices.oneIn(8) { filter.state = choices.pick([.running, .finished, .neither]) }
+        if choices.oneIn(8) { filter.longerThan = choices.pick([0, 1_000_000, .max - 1]) }
+        if choices.oneIn(8) { filter.shorterThan = choices.pick([0, 2_000_000, .max - 1]) }
+        if choices.oneIn(8) {
+            let host = Array(choices.pick(events).host.utf8)
+            filter.values = [AttributeValue(.hostName, host, isExcluded: true)]
+        }
+        if choices.oneIn(3) { filter.newestBefore = drawSequence(&choices) }
+        return filter
+    }
+
+    private func drawRequest(_ choices: inout Choices) -> SliceRequest {
+        var request = SliceRequest(
+            from: choices.oneIn(2) ? drawSequence(&choices) : .zero,
+            until: choices.oneIn(2) ? drawSequence(&choices) : nil,
+            form: choices.pick([
+                .rows, .places, .summaries, .listings, .count, .sums, .moments, .evidence,
+            ]), byteLimit: choices.pick([.max, 4_096, 1]), filter: drawFilter(&choices))
+        request.isFalling = choices.oneIn(2)
+        request.matchLimit = choices.pick([.max, 7, 1])
+        if choices.oneIn(8) {
+            // As gateways name events: rising, in ascending order.
+            request.named = Set((0..<4).map { _ in drawSequence(&choices) }).sorted()
+            request.isFalling = false
+        }
+        return request
+    }
+
+    // MARK: Reading
+
+    /// Returns how many events it compared with the list.
+    @discardableResult
+    func run(_ input: [UInt8]) throws -> Int {
+        var choices = Choices(bytes: input[...])
+        var node = node
+        guard !choices.oneIn(16) else { return try readEvent(&choices, from: &node) }
+        let request = drawRequest(&choices)
+        do {
+            return try compare(try read(request, from: &node), request)
+        } catch {
+            throw Violation(description: "\(error), for \(request)")
+        }
+    }
+
+    private func readEvent(_ choices: inout Choices, from node: inout ScriptedNode) throws -> Int {
+        let id = choices.below(44)
+        let revision = choices.pick([nil, 1, 2, 5, UInt32.max]).map { Revision($0) }
+        let history = choices.oneIn(2)
+        node.query(
+            1, .event(uniqueID: Array("id \(id)".utf8), revision: revision, history: history))
+        node.turn()
+        let rows = try node.texts().flatMap(\.lines).count
+        let stored = events.count { $0.id == id }
+        let expected = history ? stored : Int(revision?.value ?? 1) <= stored ? 1 : 0
+        try check(rows == expected, "\(rows) rows of id \(id), revision \(revision as Any)")
+        return rows
+    }
+
+    /// Slice after slice, as a gateway does.
+    private func read(_ request: SliceRequest, from node: inout ScriptedNode) throws -> [Slice] {
+        var request = request
+        var slices: [Slice] = []
+        while true {
+            node.query(1, .slice(request))
+            node.turn()
+            guard let slice = try node.slices().first, slice.head.outcome == .found else {
+                throw Violation(description: "no response")
+            }
+            slices.append(slice)
+            if request.form == .sums { _ = try EventSums(slice.rows.span) }
+            let (next, until) = (slice.head.next, min(request.until ?? end, end))
+            if request.isFalling ? next <= request.from : next >= until { return slices }
+            try check(
+                request.isFalling ? next < until : next > request.from, "stuck at \(next)")
+            if request.isFalling { request.until = next } else { request.from = next }
+        }
+    }
+
+    private func compare(_ slices: [Slice], _ request: SliceRequest) throws -> Int {
+        guard request.form != .moments, request.form != .evidence else { return 0 }
+        var expected = events.filter { matches($0, request) }.map(\.sequence)
+        if request.isFalling { expected.reverse() }
+        // The list knows nothing of administrative events, or of what is left of erased ones.
+        let showsOthers =
+            request.filter.resources != .auditEvents || request.filter.acceptsErased(isNamed: true)
+        if !showsOthers {
+            let count = slices.reduce(0) { $0 + Int($1.matchCount) }
+            try check(count == expected.count, "\(count) matches for \(expected)")
+        }
+        guard request.form != .count, request.form != .sums else { return 0 }
+        let known = Set(events.filter { !$0.isErased }.map(\.sequence))
+        let found = slices.flatMap(\.places).map(\.sequence).filter(known.contains)
+        try check(found == expected, "found \(found) for \(expected)")
+        return found.count
+    }
+
+    private func matches(_ event: Event, _ request: SliceRequest) -> Bool {
+        let (filter, host) = (request.filter, Array(event.host.utf8))
+        let conditions: [Bool?] = [
+            !event.isErased, !event.isCompacted, filter.resources != .administration,
+            request.from <= event.sequence, request.until.map { event.sequence < $0 },
+            request.named.isEmpty || request.named.contains(event.sequence),
+            filter.uniqueID.map { $0 == event.uniqueID }, filter.hostName.map { $0 == host },
+            filter.since.map { $0 <= event.startedAt },
+            filter.untilTime.map { event.startedAt < $0 },
+            filter.recordedSince.map { $0 <= event.recordedAt },
+            filter.recordedUntil.map { event.recordedAt < $0 },
+            filter.state == .any || filter.state == (event.duration == nil ? .running : .finished),
+            filter.longerThan.map { $0 < event.duration ?? 0 },
+            filter.shorterThan.map { $0 > event.duration ?? .max },
+            filter.values.first.map { $0.value != host },
+            filter.newestBefore.map { isNewest(event, before: $0) },
+        ]
+        return !conditions.contains(false)
+    }
+
+    private func isNewest(_ event: Event, before end: Sequence) -> Bool {
+        !events.contains { $0.id == event.id && event.sequence < $0.sequence && $0.sequence < end }
+    }
+
+    private func check(_ condition: Bool, _ message: @autoclosure () -> String) throws {
+        guard condition else { throw Violation(description: message()) }
+    }
+}

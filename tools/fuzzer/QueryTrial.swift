@@ -1,0 +1,1 @@
+../../Tests/ReplicaTests/QueryTrial.swift

@@ -1,0 +1,1 @@
+../../Tests/ReplicaTests/ScriptedNode.swift
