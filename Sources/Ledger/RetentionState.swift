@@ -97,11 +97,13 @@ extension Retention {
         compactedThrough = .zero
         naming.removeAll { $0.index > seal.index }
         deletions = deletions.isEmpty ? [] : [seal.index]
+        // The last event records the restore. Its sequence may have been that of an erased event.
+        let restored = Sequence(max(seal.nextSequence.value, 1) - 1)
         erased = erased.map { one in
             var kept = Erased(
                 mark: one.mark, index: min(one.index, seal.index), author: one.author,
                 erasedAt: one.erasedAt,
-                sequences: one.sequences.filter { $0 < seal.nextSequence })
+                sequences: one.sequences.filter { $0 < restored })
             kept.removedBy = one.removedBy.map { min($0, seal.index) }
             return kept
         }

@@ -147,11 +147,12 @@ struct RestorationTests {
         try log.append(events: ["z"])
         try log.seal()
         for until in [nil, UInt64(5), UInt64(9)] {
-            let (_, disk) = try restore(log, until: until)
+            let (restored, disk) = try restore(log, until: until)
             let recovered = try LogDirectory.recover(disk: disk, clusterID: childCluster)
             let ledger = try ledger(recovered)
             #expect(ledger.isClosed(Array("e".utf8)) && !ledger.isClosed(Array("d".utf8)))
-            let end = recovered.catalogue.nextSequence
+            // The event that records the restore takes the first sequence that was left out.
+            let end = restored.size
             #expect(
                 ledger.retention.erased.allSatisfy { $0.index <= recovered.catalogue.lastIndex })
             #expect(ledger.retention.erased.flatMap(\.sequences).allSatisfy { $0 < end })
