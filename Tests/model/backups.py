@@ -1,6 +1,8 @@
 """Backups, and restores from a backup or from the last node."""
 
 import copy
+import re
+import shutil
 
 import erasure
 import proofs
@@ -17,10 +19,19 @@ def back_up(world):
     while retention.compare_log(world):
         # A scheduled compaction came in between, so the model cannot tell what was copied.
         world.command("backup", directory)
-    world.backups[directory] = copy.deepcopy(world.model)
     world.record.checked.add("provable")
     key = ("--key", proofs.public_key(world)) if (directory / "checkpoint").exists() else ()
-    world.cluster.succeed("verify", directory, *key, invariant="provable")
+    done = world.cluster.command("verify", directory, *key)
+    if done.returncode != 0:
+        sizes = re.findall(r"(\d+) bytes, the manifest says", done.stdout)
+        padded = len(sizes) == done.stdout.count("DAMAGED") > 0 and all(int(n) % 65_536 == 0 for n in sizes)
+        detail = brief(done.stdout + done.stderr, 1500)
+        world.report(Violation("provable", "a backup does not verify", detail, padded=padded))
+        shutil.rmtree(directory)
+        retention.await_erasures(world)
+        back_up(world)
+        return
+    world.backups[directory] = copy.deepcopy(world.model)
     erasure.check_files(world, [directory])
 
 

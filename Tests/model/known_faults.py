@@ -88,6 +88,12 @@ KNOWN_FAULTS = (
         lambda facts: True,
     ),
     KnownFault(
+        "resumed-backup-pads-segments",
+        "A backup that starts over during a compaction pads fetched segments, and cannot be restored.",
+        ("a backup does not verify",),
+        lambda facts: facts["padded"],
+    ),
+    KnownFault(
         "checkpoint-shrinks-after-restart",
         "After a node stops or starts, /tlog/checkpoint can return an older checkpoint for a moment.",
         ("the checkpoint shrinks",),

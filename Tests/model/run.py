@@ -135,7 +135,11 @@ def main():
         set_hypothesis_home_dir(home)
         for seed in fresh_seeds(deadline) if options.fresh else options.seed or FIXED_SEEDS:
             record, start = Record(seed, options, deadline, fatal_reads), time.monotonic()
-            run_seed(record, port, options)
+            try:
+                run_seed(record, port, options)
+            except KeyboardInterrupt:
+                report.suite.failures.append((f"seed {seed}", "interrupted"))
+                break
             report.add(record, start)
             if record.failures and options.fresh and not options.keep_going:
                 break
