@@ -304,8 +304,10 @@ import Testing
         #expect(book.notifications.count == MailLimits.notifications)
         #expect(book.notification(3) == nil && book.notification(5) == nil)
         #expect(book.notifications.last?.mail == 600)
-        let isThere = book.apply(.read(3), at: now)
-        #expect(!isThere)
+        // An earlier entry can evict a notification after the leader accepted the command.
+        let before = book
+        let fits = book.apply(.read(3), at: now)
+        #expect(fits && book == before)
     }
 
     @Test func `nothing of an erased event stays in mail`() throws {
@@ -323,7 +325,7 @@ import Testing
         let (ledger, log) = try Self.begin()
         let derived: [MailChange] = [
             .owe([]), .erase(uniqueID: "a"),
-            .heldBack(rule: "r", until: Timestamp(microseconds: 1)), .rules("alert ="), .read(1),
+            .heldBack(rule: "r", until: Timestamp(microseconds: 1)), .rules("alert ="),
         ]
         for change in derived {
             var (copy, rest) = (ledger, log)

@@ -155,7 +155,8 @@ package struct MailBook: Equatable, Sendable {
             guard let rules = try? MailRules(source) else { return false }
             self.rules = rules
         case .read(let id):
-            guard let place = notifications.firstIndex(where: { $0.id == id }) else { return false }
+            // An entry that was not applied yet when the leader accepted this may have evicted it.
+            guard let place = notifications.firstIndex(where: { $0.id == id }) else { break }
             notifications[place].readAt = notifications[place].readAt ?? time
         case .reports(let reports):
             for report in reports where isNews(report, at: time) { note(report, at: time) }
