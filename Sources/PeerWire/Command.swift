@@ -7,6 +7,8 @@ package import Records
 package struct CommandRequest: Equatable, Sendable {
     /// Bytes of a command. A longer one is malformed.
     static let byteLimit = 128 * 1_024
+    /// Sequences that the record of an erasure lists. Older events are not named.
+    package static let erasedSequenceLimit = 1_000
 
     package let id: UInt64
     /// The stored record, its salt still zero.
@@ -37,6 +39,36 @@ package struct CommandRequest: Equatable, Sendable {
             return false
         }
         return view.resource == .administration && view.range.upperBound == record.count
+    }
+
+    /// Whether a leader can put it into the log, and every node and gateway can act on it there.
+    package var isWithinLimits: Bool {
+        // The leader puts the mark of the unique_id into the record, in hexadecimal.
+        let markBytes = 2 * Digest.byteCount
+        switch command.change {
+        case .look(let uniqueID): return uniqueID.isEmpty || recordCanGrow(by: markBytes)
+        case .addHold, .removeHold: return recordCanGrow(by: markBytes)
+        case .erase:
+            // A sequence has 19 digits at most, and a comma.
+            let listBytes = ",\"sequences\":[]".utf8.count + 20 * Self.erasedSequenceLimit
+            return recordCanGrow(by: markBytes + listBytes)
+        case .compact(let order): return order.policy != .erasures
+        case .directory(.createSubscription(let row)):
+            // A query counts its conditions in one byte.
+            return row.filters.count <= UInt8.max
+        case .createToken, .revokeToken, .directory: return true
+        }
+    }
+
+    private func recordCanGrow(by byteCount: Int) -> Bool {
+        guard let view = try? RecordView(decoding: record.span, at: 0, end: record.count) else {
+            return false
+        }
+        // The leader copies these as text, which would make invalid UTF-8 longer.
+        let isText = [view.application, view.writtenBy, view.uniqueID].allSatisfy {
+            UTF8Validation.firstDefect(record.span, in: $0) == nil
+        }
+        return isText && record.count + byteCount <= Limits.recordBytes
     }
 
     /// The application for which the author acts, as the record says it.

@@ -53,6 +53,23 @@ package enum RecordEncoder {
         finish(from: start, in: &output)
     }
 
+    /// The stored record of an administrative event; nil if it would exceed `Limits.recordBytes`.
+    package static func administration(
+        action: String, subject: String, details: [UInt8], application: String, writtenBy: String
+    ) -> [UInt8]? {
+        let lengths = [application, writtenBy, action, subject].map(\.utf8.count)
+        let fieldBytes = lengths.reduce(4 + details.count) { $0 + 2 + $1 }
+        guard lengths.allSatisfy({ $0 <= UInt16.max }),
+            RecordLayout.canonicalOffset + RecordLayout.fieldsOffset + fieldBytes
+                <= Limits.recordBytes
+        else { return nil }
+        var record: [UInt8] = []
+        appendAdministration(
+            action: action, subject: subject, details: details, application: application,
+            writtenBy: writtenBy, to: &record)
+        return record
+    }
+
     /// Writes what the leader decided over the stored record at `offset`. It keeps the salt of one that
     /// has it. `foreignOwner`: as in `RecordView`.
     package static func decide(

@@ -17,6 +17,7 @@ package struct CommandAdmission: Sendable {
     }
 
     package let command: DirectoryCommand
+    /// Empty if the request is too long for a record, which `Admission.validated` refuses.
     package let record: [UInt8]
     package var reveal = Reveal.nothing
     package let surface: Route.Surface
@@ -60,11 +61,9 @@ extension GatewayCore {
             JSONWriter.append(value, to: &json)
         }
         object.close(to: &json)
-        var record: [UInt8] = []
-        RecordEncoder.appendAdministration(
+        return RecordEncoder.administration(
             action: action, subject: subject, details: json, application: application,
-            writtenBy: writtenBy, to: &record)
-        return record
+            writtenBy: writtenBy) ?? []
     }
 
     /// A change of the directory in the name of the credential.

@@ -237,7 +237,7 @@ package struct GatewayCore {
             if isOversized {
                 throw oversize(route, head, bytes)
             }
-            return (try admit(route, head, body, bytes, requestID, entropy), route)
+            return (try admit(route, head, body, bytes, requestID, entropy).validated(), route)
         } catch {
             return (.answer(refuse(error, on: route.surface, requestID: requestID)), route)
         }

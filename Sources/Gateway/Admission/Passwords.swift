@@ -110,9 +110,9 @@ extension GatewayCore {
         let hash = PasswordHash(cost: work.cost, salt: work.salt, digest: digest)
         do throws(Refusal) {
             switch work.purpose {
-            case .login(let login): return try admit(login, hash)
+            case .login(let login): return try admit(login, hash).validated()
             case .renewal(let renewal): return try admit(renewal, hash)
-            case .change(let command): return .command(command.with(hash))
+            case .change(let command): return try Admission.command(command.with(hash)).validated()
             }
         } catch {
             return .answer(refuse(error, on: .compatible, requestID: requestID))

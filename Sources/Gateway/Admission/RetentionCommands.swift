@@ -82,12 +82,10 @@ extension GatewayCore {
     func administration(
         _ action: String, _ subject: String, _ details: [UInt8], _ credential: Credential
     ) -> [UInt8] {
-        var record: [UInt8] = []
-        RecordEncoder.appendAdministration(
+        RecordEncoder.administration(
             action: action, subject: subject, details: details,
             application: credential.application,
-            writtenBy: String(decoding: credential.writtenBy, as: UTF8.self), to: &record)
-        return record
+            writtenBy: String(decoding: credential.writtenBy, as: UTF8.self)) ?? []
     }
 
     private static func details(_ reason: String) -> [UInt8] {

@@ -47,7 +47,8 @@ extension GatewayCore {
             request: request, author: credential.id, change: .createToken(row))
         return .command(
             CommandAdmission(
-                command: command, record: record("tokens/create", id, details, credential),
+                command: command,
+                record: administration("tokens/create", "\(id)", details, credential),
                 reveal: .token(TokenText(kind: kind, id: id, secret: secret).text),
                 surface: .compatible, views: views(credential)))
     }
@@ -74,7 +75,7 @@ extension GatewayCore {
         return .command(
             CommandAdmission(
                 command: command,
-                record: record("tokens/revoke", id, Array("{}".utf8), credential),
+                record: administration("tokens/revoke", "\(id)", Array("{}".utf8), credential),
                 surface: .compatible, views: views(credential)))
     }
 
@@ -121,17 +122,6 @@ extension GatewayCore {
             hash.hash(
                 credential.text + bytes.copy(target) + [0] + bytes.copy(key) + digest
             ).span, at: 0)
-    }
-
-    private func record(
-        _ action: String, _ subject: TokenID, _ details: [UInt8], _ credential: Credential
-    ) -> [UInt8] {
-        var record: [UInt8] = []
-        RecordEncoder.appendAdministration(
-            action: action, subject: subject.description, details: details,
-            application: credential.application,
-            writtenBy: String(decoding: credential.writtenBy, as: UTF8.self), to: &record)
-        return record
     }
 
     private func tokenKind(_ faults: inout [ParameterFault]) -> TokenKind {

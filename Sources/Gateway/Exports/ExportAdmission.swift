@@ -11,6 +11,10 @@ extension GatewayCore {
         let until = sequence(query, "until", &faults)
         var filter = filter(query, times(of: credential.application), &faults)
         filter.resources = resources(query, &faults)
+        if filter.uniqueID?.count ?? 0 > Limits.shortStringBytes {
+            let detail = "\(Limits.shortStringBytes) bytes of UTF-8 at most"
+            faults.append(ParameterFault("unique_id", .tooLong, detail))
+        }
         let word = query.word("format") ?? "csv"
         let isProof = word == "tar"
         let format = isProof ? .csv : EventExport.Format(rawValue: word)
@@ -24,7 +28,7 @@ extension GatewayCore {
         case "newest" where isProof:
             faults.append(
                 ParameterFault("revisions", .notAllowed, "a period is proven with all revisions"))
-        case "newest": filter.newestBefore = .greatest
+        case "newest": filter.newestBefore = until ?? .greatest
         default: faults.append(ParameterFault("revisions", .unrecognized, "all or newest"))
         }
         if filter.resources == .all, format == .csv {

@@ -57,6 +57,7 @@ extension ReplicatedLog {
         if let known = ledger.answers.answer(to: request.command.request) {
             return .done(known.answer)
         }
+        guard request.isWithinLimits else { return .refused }
         do throws(DirectoryObjection) {
             try ledger.directory.judge(
                 request.command.change, author: request.command.author,
@@ -154,7 +155,7 @@ extension ReplicatedLog {
         do {
             try ledger.index.visit(ledger.index.key(id.span, 0..<id.count), withOverlay: true) {
                 sequences.append($0.sequence)
-                return sequences.count < 1_000
+                return sequences.count < CommandRequest.erasedSequenceLimit
             }
         } catch {
             turn.failure = .index(error.reason)
