@@ -122,6 +122,9 @@ package struct HTTPConnection: ~Copyable, Sendable {
     /// Whether `advance` has something to do now that output was written.
     package var canGoOn: Bool { isHeldBack && pendingOutput <= HTTPLimits.pendingOutputBytes }
 
+    /// Whether the request was read to its end and awaits its response. Only then can a stream begin.
+    package var canStream: Bool { phase == .response }
+
     /// Whether the driver should close the socket.
     package var shouldClose: Bool { pendingOutput == 0 && phase == .closed }
 

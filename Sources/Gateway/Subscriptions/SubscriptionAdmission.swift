@@ -198,11 +198,18 @@ extension GatewayCore {
     }
 
     private func inUse(_ row: SubscriptionRow, requestID: String) -> Answer {
+        guard row.readUntil > moment.wall else {
+            var answer = problem(
+                409, "subscription-in-use",
+                "This is not the `lease` of its last page. Read a page to get one.", requestID)
+            answer.headers = [("Retry-After", "1")]
+            return answer
+        }
         var answer = problem(
             409, "subscription-in-use",
             "Another reader has it until \(RFC3339.text(row.readUntil)). If that was you, send the `lease` "
                 + "of its last page.", requestID)
-        let microseconds = max(row.readUntil.microseconds - moment.wall.microseconds, 0)
+        let microseconds = row.readUntil.microseconds - moment.wall.microseconds
         answer.headers = [("Retry-After", "\(microseconds / 1_000_000 + 1)")]
         return answer
     }

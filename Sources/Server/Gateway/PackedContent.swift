@@ -41,7 +41,7 @@ extension GatewayServer {
     /// more or has shown no good token, or many answers are packed already.
     func packer(for connection: ClientConnection) -> Deflation? {
         let (head, bytes) = (connection.http.head, connection.http.bytes)
-        guard connection.isIdentified, head.minorVersion == 1,
+        guard connection.isIdentified, head.minorVersion == 1, connection.http.canStream,
             heldBytes < GatewayLimits.packingBytesHeld, ContentCoding.wantsGzip(head, bytes.span)
         else { return nil }
         // Higher levels make a tenth less of events, in twice the time.
