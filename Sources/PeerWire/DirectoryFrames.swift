@@ -28,7 +28,12 @@ extension AppliedChange {
         let time = Timestamp(microseconds: try cursor.integer(bytes))
         let change = try DirectoryCommand.Change(&cursor, bytes)
         try cursor.finish()
-        self.init(version: version, time: time, change: change)
+        switch change {
+        case .createToken, .revokeToken, .directory:
+            self.init(version: version, time: time, change: change)
+        case .compact, .addHold, .removeHold, .erase, .look:
+            throw ByteDefect(offset: payload.lowerBound)
+        }
     }
 
     package func append(to payload: inout [UInt8]) {

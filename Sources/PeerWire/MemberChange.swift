@@ -30,12 +30,23 @@ package enum MemberChange: Equatable, Sendable {
         let kind = try cursor.integer(bytes, as: UInt8.self)
         let node = NodeID(try cursor.integer(bytes))
         switch kind {
-        case 1: self = .add(node, address: try cursor.text(bytes))
+        case 1 where node.value > 0: self = .add(node, address: try Self.address(&cursor, bytes))
         case 2: self = .promote(node)
         case 3: self = .remove(node)
-        case 4: self = .move(node, address: try cursor.text(bytes))
+        case 4: self = .move(node, address: try Self.address(&cursor, bytes))
         default: throw ByteDefect(offset: cursor.offset - 5)
         }
+    }
+
+    private static func address(
+        _ cursor: inout ByteCursor, _ bytes: Span<UInt8>
+    ) throws(ByteDefect) -> String {
+        let offset = cursor.offset
+        let address = try cursor.text(bytes)
+        guard address.utf8.count <= Limits.shortStringBytes else {
+            throw ByteDefect(offset: offset)
+        }
+        return address
     }
 
     func append(to payload: inout [UInt8]) {

@@ -11,6 +11,14 @@ package enum Submit {
     package struct Item: Sendable {
         package let expected: Revision?
         package let record: RecordView
+
+        /// Whether a compaction can make a stub of it, and reports can compute with its start.
+        package func isWithinLimits(_ bytes: Span<UInt8>) -> Bool {
+            let start = record.startedAt
+            return record.uniqueID.count <= Limits.shortStringBytes
+                && UTF8Validation.firstDefect(bytes, in: record.uniqueID) == nil
+                && (start == .absent || start.microseconds.magnitude < LogIndex.limit)
+        }
     }
 
     /// Begins the payload, of a batch that is the oldest itself.

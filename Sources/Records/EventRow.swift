@@ -111,7 +111,9 @@ package enum EventRow {
         if let notes = record.notes, let noteBytes {
             var end = min(notes.upperBound, notes.lowerBound + noteBytes)
             // Not within a letter.
-            while end < notes.upperBound, bytes[end] & 0xC0 == 0x80 { end -= 1 }
+            while end > notes.lowerBound, end < notes.upperBound, bytes[end] & 0xC0 == 0x80 {
+                end -= 1
+            }
             member(",\"notes_short\":", bytes, notes.lowerBound..<end, to: &output)
         } else if let notes = record.notes {
             JSONWriter.appendRaw(",\"notes\":", to: &output)
@@ -133,7 +135,7 @@ package enum EventRow {
         JSONWriter.appendRaw(",\"stop_time_utc\":\"", to: &output)
         RFC3339.append(record.stoppedAt, to: &output)
         JSONWriter.appendRaw("\",\"duration_seconds\":", to: &output)
-        appendSeconds(record.stoppedAt.microseconds - record.startedAt.microseconds, to: &output)
+        appendSeconds(record.stoppedAt.microseconds &- record.startedAt.microseconds, to: &output)
     }
 
     /// Appends seconds as a number without needless digits.

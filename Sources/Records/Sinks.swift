@@ -94,11 +94,19 @@ package struct SinkReport: Equatable, Sendable {
     package let round: UInt32
     package let news: News
 
+    /// Cuts a reason to `MailReport.reasonBytes`.
     package init(sink: SubscriptionID, reader: Identifier, round: UInt32, _ news: News) {
         self.sink = sink
         self.reader = reader
         self.round = round
-        self.news = news
+        let limit = MailReport.reasonBytes
+        self.news =
+            switch news {
+            case .failing(let reason): .failing(reason.cut(toBytes: limit))
+            case .refused(let sequence, let reason): .refused(sequence, reason.cut(toBytes: limit))
+            case .paused(let reason): .paused(reason.cut(toBytes: limit))
+            case .recovered, .released: news
+            }
     }
 
     init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
@@ -113,9 +121,9 @@ package struct SinkReport: Equatable, Sendable {
         switch kind {
         case 1: news = .failing(reason)
         case 2: news = .recovered
-        case 3: news = .refused(sequence, reason)
+        case 3 where sequence < .greatest: news = .refused(sequence, reason)
         case 4: news = .paused(reason)
-        case 5: news = .released(sequence)
+        case 5 where sequence <= .greatest: news = .released(sequence)
         default: throw ByteDefect(offset: place)
         }
     }

@@ -20,6 +20,11 @@ struct RunProofTests {
         return rest.isEmpty ? root : nil
     }
 
+    @Test func `a proof for a tree of more leaves than an Int counts is refused`() {
+        let proof = RunProof(first: 0, count: 1, outside: [], note: "log\n")
+        #expect(root(proof, size: .max, leaves.hashes.prefix(1)) == nil)
+    }
+
     @Test func `any run leads to the root, and with a leaf less or another one it does not`()
         throws
     {

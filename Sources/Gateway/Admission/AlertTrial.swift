@@ -21,6 +21,10 @@ package struct AlertTrial {
         guard reading.faults.isEmpty else { throw Refusal.judging(reading.faults) }
         var application: [UInt8] = []
         if case .text(let range) = set[.application] { application = Array(set.text[range]) }
+        guard application.count <= Limits.applicationBytes else {
+            let detail = "\(Limits.applicationBytes) bytes of UTF-8 at most"
+            throw Refusal.judging([ParameterFault("application", .tooLong, detail)])
+        }
         var record: [UInt8] = []
         RecordEncoder.append(
             reading.parameters, values: set.text, application: application, writtenBy: [],

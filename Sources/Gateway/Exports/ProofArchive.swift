@@ -44,7 +44,7 @@ package struct ProofArchive: Sendable {
         begin(&output)
         var start = 0
         while start < rows.count {
-            let end = rows.lineFeed(from: start, end: rows.count) + 1
+            let end = min(rows.lineFeed(from: start, end: rows.count) + 1, rows.count)
             let line = rows.extracting(start..<end)
             lines.append(line)
             if let reason = Self.reason(line) {
@@ -76,7 +76,7 @@ package struct ProofArchive: Sendable {
         var output: [UInt8] = []
         var start = 0
         while start < lines.count {
-            let end = lines.lineFeed(from: start, end: lines.count) + 1
+            let end = min(lines.lineFeed(from: start, end: lines.count) + 1, lines.count)
             let line = lines.extracting(start..<end)
             if reason(line) == nil { archive.sheet.append(line, to: &output) }
             start = end

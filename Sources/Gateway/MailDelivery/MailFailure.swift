@@ -22,7 +22,7 @@ package struct MailFailure: Equatable, Sendable {
 
     /// What the leader is told of `mail`.
     func report(_ mail: OwedMail) -> MailReport {
-        let attempt = mail.attempts + 1
+        let attempt = min(mail.attempts, .max - 1) + 1
         return switch kind {
         case .passing: .failed(mail.id, attempt: attempt, reason: reason)
         case .unanswered: .unanswered(mail.id, attempt: attempt, reason: reason)

@@ -62,7 +62,7 @@ extension Directory {
         } else {
             sink.pause = nil
             sink.trouble = nil
-            sink.round += 1
+            sink.round &+= 1
         }
         subscriptionTable.update(id) { $0.sink = sink }
         guard !isPaused else { return }

@@ -71,7 +71,9 @@ extension Replica {
         // Before any event is acted on, so that a malformed frame changes nothing.
         var offset = items.lowerBound
         while offset < items.upperBound {
-            offset = try Submit.item(at: offset, end: items.upperBound, bytes).next
+            let (item, next) = try Submit.item(at: offset, end: items.upperBound, bytes)
+            guard item.isWithinLimits(bytes) else { throw ByteDefect(offset: offset) }
+            offset = next
         }
         var submit = OpenSubmit(
             client: client, batch: id, oldest: oldest, offset: items.lowerBound)

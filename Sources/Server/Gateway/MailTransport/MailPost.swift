@@ -91,7 +91,7 @@ extension GatewayServer {
             .warning, "mail was not taken",
             [
                 ("mail", "\(result.attempt.mail.id)"),
-                ("attempt", "\(result.attempt.mail.attempts + 1)"), ("why", failure.reason),
+                ("attempt", "\(Int(result.attempt.mail.attempts) + 1)"), ("why", failure.reason),
             ])
     }
 

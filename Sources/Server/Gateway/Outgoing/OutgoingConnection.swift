@@ -89,6 +89,11 @@ struct OutgoingConnection: ~Copyable {
         throw Failure("no \(what) in time")
     }
 
+    /// A peer that sends without end never makes this side wait.
+    private func checkDeadline() throws {
+        guard Clock.monotonicNanoseconds() < deadline else { throw Failure("no answer in time") }
+    }
+
     private func closed(_ when: String) -> Failure {
         if let reason = socket.tlsFailure { return Failure("TLS: \(reason)") }
         return Failure("the connection was closed \(when)")
@@ -125,7 +130,7 @@ struct OutgoingConnection: ~Copyable {
             case .end: return Response(head: head, body: body)
             case .needsBytes:
                 switch try socket.read(into: &reader.bytes, limit: 65_536) {
-                case .count: break
+                case .count: try checkDeadline()
                 case .wouldBlock: try wait("answer")
                 case .closed:
                     guard socket.tlsFailure == nil, !reader.isIdle || head.status > 0,
@@ -148,7 +153,7 @@ struct OutgoingConnection: ~Copyable {
             }
             guard input.count <= 4_096 else { throw Failure("a line without an end") }
             switch try socket.read(into: &input, limit: 4_096) {
-            case .count: break
+            case .count: try checkDeadline()
             case .wouldBlock: try wait("answer")
             case .closed: throw closed("before an answer came")
             }
