@@ -1,0 +1,219 @@
+#!/usr/bin/env python3
+"""Edge values in every parameter of every route: the server lives, keeps its link, and answers no 5xx."""
+
+from __future__ import annotations
+
+import base64
+import itertools
+import json
+import sys
+from collections.abc import Iterable, Iterator
+
+from support.edge_values import NUMBERS, TIMES, Operation, Request, Values, operations, shortened
+from support.harness import Suite, until
+from support.ports import allocate
+from support.single_server import TIMEOUT, Server, serving
+from support.wire import Answer, Closed, Connection, bearer, equal, event, holds, request_bytes, sensitive
+
+API = "POST /api/v1"
+SEARCH = f"{API}/audit_events_fmp/index"
+COUNTS = f"{API}/audit_events_fmp/counts"
+READS = [
+    *(f"{API}/audit_events_fmp/{action}" for action in ("read", "history", "index", "counts")),
+    *("GET /v1/events", "GET /v1/events/{unique_id}", "GET /v1/volume"),
+]
+SESSION_ROUTES = ("/api/v1/users/client_register", "/api/v1/users/change_password")
+LOGIN = {"email": "ada@example.com", "password": "a good password", "application": "planox2"}
+# The statuses from 500 that the reference documents for a well-formed request, by their text.
+DOCUMENTED = (b"The node does not answer.", b"is not signed yet", b"this gateway has no --sink-secrets")
+
+
+class Sweep:
+    """A store with sealed and open segments and a signed tree, and a valid request for each route."""
+
+    def __init__(self, server: Server) -> None:
+        self.server = server
+        self.connection: Connection | None = None
+        self.numbers = itertools.count()
+        # Nothing listens there.
+        self.address = f"127.0.0.1:{allocate(1)}"
+        self.operations = operations(server.call("GET", "/openapi.json"))
+        zone = {"slug": "planox2", "time_zone": "Pacific/Kiritimati"}
+        server.call("POST", "/api/v1/applications/update", zone)
+        self.fill()
+        server.call("POST", "/v1/subscriptions", {"name": "known", "from": 0})
+        server.call("POST", "/v1/subscriptions", {"name": "unread", "from": 0})
+        self.lease = server.call("GET", "/v1/subscriptions/known/events")["lease"]
+        server.call("POST", "/v1/sinks", self.valid(self.operations["POST /v1/sinks"]) | {"name": "known"})
+        server.call("POST", "/api/v1/roles/create", {"slug": "known", "application": "planox2"})
+        server.call("POST", "/api/v1/applications/create", {"slug": "known"})
+        server.call("POST", "/api/v1/users/create", LOGIN | {"records": ["employee"]})
+        self.session = sensitive(server.port, "sessions/create", LOGIN).json["data"]["token"]
+
+    def fill(self) -> None:
+        longest = event("longest", start_time=TIMES[0], stop_time=TIMES[4], application="planox2")
+        latest = event("latest", start_time=TIMES[4], application="planox2")
+        for turn in range(2):
+            self.server.call("POST", "/v1/cluster/seal")
+            usual = [event(f"{turn}-{number}", application="planox2") for number in range(140)]
+            self.server.append([*usual, *(each | {"notes": [turn]} for each in (longest, latest))])
+
+        def signed() -> int:
+            answer = self.server.ask("GET", "/tlog/checkpoint")
+            return int(answer.body.split(b"\n")[1]) if answer.status == 200 else 0
+
+        until(lambda: signed() > 284, TIMEOUT, "a checkpoint has all events")
+
+    def valid(self, operation: Operation) -> Values:
+        """Values with which the request reaches the node, where it can."""
+        fresh = f"new{next(self.numbers)}"
+        is_new = operation.path.endswith(("/create", "/v1/sinks", "/v1/subscriptions"))
+        is_removal = operation.method == "DELETE" or operation.path.endswith(("/delete", "/revoke"))
+        name = fresh if is_new or is_removal else "known"
+        values = event(fresh if is_new or operation.is_bulk else "longest") | {
+            "name": name, "slug": name, "email": f"{fresh}@example.com", "id": LOGIN["email"],
+            "password": "a wrong password", "new_password": "another password", "application": "planox2",
+            "first_name": "Ada", "last_name": "King", "reason": "a reason", "rules": "# none",
+            "service": "notifications", "route": "alerts/read", "record_reads": False, "sequence": 1,
+            "kind": "webhook", "node": 2, "address": self.address, "tile": "0/000", "piece": "state",
+        }
+        wanted = [*operation.required, "application"]
+        if operation.path == "/api/v1/sessions/create":
+            values |= LOGIN
+        elif "/sinks" in operation.path:
+            values["address"] = f"http://{self.address}"
+        elif "/subscriptions/" in operation.path and not is_removal:
+            values["lease"] = self.lease
+            wanted.append("lease")
+        elif operation.path.endswith(("/erase", "/erasures")):
+            values["unique_id"] = "0-7"
+        elif is_removal:
+            values["id"] = "0" * 16
+        elif operation.path == "/v1/cluster/files":
+            wanted.append("piece")
+        return {name: values[name] for name in wanted if name in operation.schemas}
+
+    def send(self, request: Request) -> Answer:
+        token = self.session if request.target in SESSION_ROUTES else self.server.token
+        connection = self.connection or Connection(self.server.port, TIMEOUT)
+        self.connection = None
+        headers = bearer(token) + request.headers
+        connection.send(request_bytes(request.method, request.target, request.body, headers))
+        is_endless = "follow=true" in request.target
+        answer: Answer = Answer(*connection.head(), b"") if is_endless else connection.answer(request.method)
+        if is_endless or answer.header("connection") == "close":
+            connection.close()
+        else:
+            self.connection = connection
+        return answer
+
+    def run(self, requests: Iterable[Request]) -> None:
+        """Sends all of them, also after a crash, and then reports the ones that failed."""
+        failures, count = [], 0
+        self.connection = None
+        for request in requests:
+            count += 1
+            try:
+                answer = self.send(request)
+            except (Closed, OSError) as error:
+                failures.append(f"{request.label}: {self.server.failure(error)}")
+                self.server.process.end()
+                self.server.start()
+                continue
+            if answer.status >= 500 and not any(text in answer.body for text in DOCUMENTED):
+                failures.append(f"{request.label}: {answer.status} {answer.body[:160]!r}")
+        holds(count > 0, "no request was sent")
+        holds(not failures, "\n".join([f"{len(failures)} of {count} requests failed", *failures[:12]]))
+
+    def route(self, name: str, /, **fixed: object) -> None:
+        operation = self.operations[name]
+        self.run(operation.requests(lambda: self.valid(operation) | fixed))
+
+
+def header_requests(sweep: Sweep) -> Iterator[Request]:
+    numbers = [str(number) for number in NUMBERS]
+    texts = ["", ",", ";", "[", "a" * 30_000]
+    headers = {
+        "Last-Event-ID": numbers + texts,
+        "Prefer": [f"wait={value}" for value in numbers + texts],
+        "Accept-Encoding": [f"gzip;q={value}" for value in [*numbers, "nan", "inf"]] + texts,
+        "X-Forwarded-For": [*texts, "::", ":::", "[]:0", "[::1", "1.2.3.4:", "1:2:3:4:5:6:7::8", "::1%"],
+        **dict.fromkeys(["Accept", "Content-Encoding", "Idempotency-Key", "X-Request-Id", "Origin"], texts),
+        "traceparent": [*texts, "-" * 55],
+    }
+    names = ["GET /v1/events", "GET /tlog/proof", "POST /v1/holds", "POST /v1/events"]
+    for name, (header, values) in itertools.product(names, headers.items()):
+        operation = sweep.operations[name]
+        for value in values:
+            valid = sweep.valid(operation) | ({"sequence": 1} if "tlog" in name else {})
+            request = operation.request(valid, f"{name}, {header}: {shortened(value)}")
+            request.headers.append((header, value))
+            yield request
+
+
+def cursor_requests(sweep: Sweep) -> Iterator[Request]:
+    """A cursor is text with eight numbers; each takes the edge values."""
+    operation = sweep.operations[SEARCH]
+    for by, order, count in itertools.product(("sequence", "start_time"), ("asc", "desc"), (False, True)):
+        values = {"sort.by": by, "sort.order": order, "count": count, "page.size": 2}
+        cursor = sweep.server.call("POST", operation.path, values)["data"]["next"]
+        words = base64.urlsafe_b64decode(cursor + "==").decode().split("/")
+        equal(len(words), 13, "the parts of a cursor")
+        for index, number in itertools.product(range(5, 13), [*NUMBERS, "-"]):
+            text = "/".join([*words[:index], str(number), *words[index + 1 :]])
+            edited = base64.urlsafe_b64encode(text.encode()).decode()
+            yield operation.request(values | {"page.after": edited}, text)
+
+
+def combinations(suite: Suite, sweep: Sweep) -> None:
+    with suite.check("the bounds of a proven export, in every combination"):
+        recorded = json.loads(sweep.server.ask("GET", "/v1/events/1-7").body)["recorded_at"]
+        sequences, times = [None, 0, 3, 200, 2**62 - 1], [None, TIMES[0], recorded, TIMES[4]]
+        bounds = {"from": sequences, "until": sequences, "recorded_since": times, "recorded_until": times}
+        sweep.run(sweep.operations["GET /v1/export"].combinations({"format": "tar"}, bounds))
+    with suite.check("tiles of every level, number and width"):
+        numbers = ["000", "001", "002", "x999/x999/x999/x999/999", "x001/x000/x000/x000/x000/000", "", "x"]
+        widths = ["", ".p", ".p/0", ".p/1", ".p/255", ".p/256", f".p/{2**32}"]
+        parts = itertools.product(["entries", 0, 1, 7, 8, 63, 64, 2**32], numbers, widths)
+        tiles = [f"{level}/{number}{width}" for level, number, width in parts]
+        sweep.run(sweep.operations["GET /tlog/tile/{tile}"].combinations({}, {"tile": tiles}))
+    with suite.check("pieces of a node's files"):
+        pieces = {
+            "piece": ["manifest", "state", "digests", "chunk"],
+            "index": [0, 1, 2, 4, 2**62 - 1],
+            "generation": [0, 2**32 - 1],
+            "chunk": [0, 1, 2**32 - 1],
+        }
+        sweep.run(sweep.operations["GET /v1/cluster/files"].combinations({"node": 1}, pieces))
+    with suite.check("counts by hour and day in zones on both sides of UTC"):
+        zones = {"every": ["hour", "day"], "time_zone": ["UTC", "Pacific/Kiritimati", "America/Adak"]}
+        sweep.run(sweep.operations[COUNTS].combinations({}, zones))
+    with suite.check("edited cursors"):
+        sweep.run(cursor_requests(sweep))
+    with suite.check("headers"):
+        sweep.run(header_requests(sweep))
+
+
+def main() -> int:
+    suite = Suite()
+    flags = ("--checkpoint-every-s", "1", "--trusted-proxy", "127.0.0.1")
+    unlimited = ("--requests-per-second-per-address", "off", "--requests-per-second-per-token", "off")
+    with suite.check("the server stays healthy through the sweep"), serving(*flags, *unlimited) as server:
+        sweep = Sweep(server)
+        combinations(suite, sweep)
+        # What is withdrawn could not be swept afterwards. HEAD and PUT share the code of GET and POST.
+        for name in sorted(sweep.operations, key=lambda name: name.endswith("/withdraw")):
+            if sweep.operations[name].schemas and not name.startswith(("HEAD", "PUT")):
+                with suite.check(name):
+                    sweep.route(name)
+        with suite.check("acknowledgements of a subscription that nobody has read"):
+            sweep.route("POST /v1/subscriptions/{name}/acknowledge", name="unread")
+        server.call("POST", "/v1/cluster/settings", {"record_reads": True})
+        for name in READS:
+            with suite.check(f"{name}, with reads on record"):
+                sweep.route(name)
+    return int(suite.finish())
+
+
+if __name__ == "__main__":
+    sys.exit(main())
