@@ -80,7 +80,7 @@ enum ReportCommand {
         _ rows: [Int], _ kind: Kind, _ answer: JSONAnswer, _ data: Int
     ) -> String {
         func number(_ name: StaticString, _ row: Int) -> Double {
-            Double(answer.text(name, row)) ?? 0
+            answer.amount(name, row)
         }
         func average(_ row: Int) -> Double {
             number("seconds", row) / max(number("count", row) - number("running", row), 1)
@@ -104,7 +104,7 @@ enum ReportCommand {
     }
 
     private static func times(_ rows: [Int], _ answer: JSONAnswer) -> String {
-        let counts = rows.map { Double(answer.text("count", $0)) ?? 0 }
+        let counts = rows.map { answer.amount("count", $0) }
         var table = Table([("TIME", .left), ("EVENTS", .right), ("", .left)])
         for (row, count) in zip(rows, counts) {
             table.append([
@@ -131,8 +131,8 @@ enum ReportCommand {
             body throws(CommandFailure) in
             let answer = try JSONAnswer(body)
             let rows = answer.elements("buckets", answer.document.root)
-            let ends = rows.map { Double(answer.text("sequence", $0)) ?? 0 }
-            let last = Double(answer.text("until", answer.document.root)) ?? 0
+            let ends = rows.map { answer.amount("sequence", $0) }
+            let last = answer.amount("until", answer.document.root)
             let counts = zip(ends.dropFirst() + [last], ends).map { $0 - $1 }
             var table = Table([("RECORDED FROM", .left), ("ENTRIES", .right), ("", .left)])
             for (row, count) in zip(rows, counts) {
@@ -176,6 +176,12 @@ enum ReportCommand {
 }
 
 extension JSONAnswer {
+    /// A count or duration, clamped so that ten times as much fits an `Int`; 0 if it is no number.
+    fileprivate func amount(_ name: StaticString, _ object: Int) -> Double {
+        guard let value = Double(text(name, object)), !value.isNaN else { return 0 }
+        return min(max(value, -1e17), 1e17)
+    }
+
     /// The elements of the array that is the only member of a member.
     fileprivate func onlyElements(of name: StaticString, _ object: Int) -> [Int] {
         guard let parent = member(name, object), let first = document.firstChild(of: parent) else {
