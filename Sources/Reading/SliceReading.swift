@@ -281,7 +281,8 @@ struct SliceReading {
     private mutating func takeErased(
         _ sequence: Sequence, _ recordedAt: Timestamp, _ leafHash: Digest, isNamed: Bool
     ) {
-        guard filter.acceptsErased(isNamed: isNamed) else { return }
+        // An erased event has nothing that could be summed.
+        guard filter.acceptsErased(isNamed: isNamed), job.request.form != .sums else { return }
         let start = found.rows.count
         if job.request.form == .rows {
             EventRow.appendErased(
