@@ -317,12 +317,12 @@ def main():
     suite = Suite()
     with tempfile.TemporaryDirectory(prefix="daybook-package-") as scratch:
         if shutil.which("apt-get") is None:
-            print("skipped: packages are made on Debian alone\n1 passed, 0 failed")
-            return 0
+            suite.skip("packages", "they are made on Debian alone")
+            return suite.finish()
         refusals(suite, scratch)
         versions.check_stamps(suite, Path(scratch))
         if missing := [tool for tool in TOOLS if shutil.which(tool) is None]:
-            print(f"skipped: no {', '.join(missing)} here; `tools/setup --packages` installs them")
+            suite.skip("packages", f"not installed: {', '.join(missing)}")
             return suite.finish()
         packages = make(suite, scratch)
         archive(suite, packages, scratch)
@@ -346,7 +346,7 @@ def main():
                 three_hosts(suite, system, old, deb)
                 services(suite, system, old, deb)
         else:
-            print("skipped: only root, with mounts of its own, can install packages")
+            suite.skip("the image, and installing the package", "this user may not create mount namespaces")
         with suite.check("lintian has neither errors nor warnings"):
             said = lintian.communicate()[0]
             equal(lintian.returncode, 0, f"the exit code, {said}")
