@@ -406,6 +406,10 @@ def main():
         with suite.check("what a backup lost is copied again"):
             holds(name in os.listdir(copy), f"{name} is back")
             daybook("verify", copy)
+        with suite.check("a segment that an earlier attempt fetched completely is taken as it is"):
+            os.rename(os.path.join(copy, name), os.path.join(copy, name + ".fetched"))
+            backup(cluster, copy)
+            daybook("verify", copy)
         nightly(suite, cluster, place, cluster.base + 9)
         erased(suite, cluster, directory, place, cluster.base + 9)
         refused(suite, cluster, directory, place)

@@ -188,7 +188,7 @@ struct BackupTarget {
             {
                 have += 1
             }
-            try disk.resize(name, byteCount: have * ChunkDigests.chunkBytes)
+            try disk.resize(name, byteCount: min(have * ChunkDigests.chunkBytes, segment.byteCount))
         } else {
             try disk.create(name, byteCount: 0)
         }
