@@ -84,6 +84,14 @@ def whole(suite, cluster):
         for path, method, operation in operations(document):
             holds(operation["summary"] and operation["tags"], f"{method} {path}")
             holds("200" in operation["responses"], f"{method} {path}")
+    with suite.check("no answer is an open object, which anything would match"):
+        unchecked = []
+        for path, method, operation in operations(document):
+            content = operation["responses"]["200"].get("content", {})
+            schema = content.get("application/json", {}).get("schema", {})
+            if {"type": "object"} in (schema, schema.get("properties", {}).get("data")):
+                unchecked.append(f"{method} {path}")
+        equal(unchecked, ["GET /openapi.json"], "routes without a schema")
     return document
 
 

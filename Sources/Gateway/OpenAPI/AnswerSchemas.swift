@@ -228,6 +228,9 @@ enum AnswerSchemas {
         case .indexRoles: index(.reference("Role"), summary: "role")
         case .indexServices: index(deployment("service"), summary: "service")
         case .indexRoutes: index(deployment("route"), summary: "route")
+        case .readRules, .updateRules: MailSchemas.rules
+        case .readNotification: MailSchemas.notification
+        case .indexNotifications: index(MailSchemas.notification, summary: "id")
         case .deleteSession, .deleteUser, .deleteApplication, .deleteRole, .deployService,
             .withdrawService, .deployRoute, .withdrawRoute:
             changed
