@@ -1,13 +1,12 @@
 """Backups, and restores from a backup or from the last node."""
 
 import copy
-import re
-import shutil
 
 import erasure
 import proofs
 import retention
 import values
+import writes
 from violations import Violation, brief, expect, expect_status
 
 
@@ -21,16 +20,7 @@ def back_up(world):
         world.command("backup", directory)
     world.record.checked.add("provable")
     key = ("--key", proofs.public_key(world)) if (directory / "checkpoint").exists() else ()
-    done = world.cluster.command("verify", directory, *key)
-    if done.returncode != 0:
-        sizes = re.findall(r"(\d+) bytes, the manifest says", done.stdout)
-        padded = len(sizes) == done.stdout.count("DAMAGED") > 0 and all(int(n) % 65_536 == 0 for n in sizes)
-        detail = brief(done.stdout + done.stderr, 1500)
-        world.report(Violation("provable", "a backup does not verify", detail, padded=padded))
-        shutil.rmtree(directory)
-        retention.await_erasures(world)
-        back_up(world)
-        return
+    world.cluster.succeed("verify", directory, *key, invariant="provable")
     world.backups[directory] = copy.deepcopy(world.model)
     erasure.check_files(world, [directory])
 
@@ -53,34 +43,33 @@ def restore_from_backup(world, truncate):
     directory = values.pick(world, world.backups)
     model = copy.deepcopy(world.backups[directory])
     world.cluster.stop_all()
-    restore(world, directory, model, draw_until(world, model) if truncate else None, from_node=False)
+    restore(world, directory, model, draw_until(world, model) if truncate else None)
 
 
 def restore_last_node(world):
     """All nodes die, and one directory is left. It has everything, so nothing may be missing."""
     cluster = world.cluster
     name = world.random.choice(cluster.running_nodes())
+    # A node that has this event has all entries before it, also those without a sequence.
+    writes.post_one(world, world.admin, writes.new_event(world, world.admin))
     retention.compare_log(world)
-    # A seal would change what is restored, and reads leave no entry: the status has to tell.
-    number = cluster.nodes.index(name) + 1
 
     def has_everything():
         status = world.status()
-        node = next(node for node in status["nodes"] if node["id"] == number)
-        through = status["compaction"]["done_through"]
-        return (
-            node["reachable"]
-            and node["applied"] >= status["commit"]
-            and node["compaction"]["swapped_through"] >= through
-        )
+        node = status["nodes"][cluster.nodes.index(name)]
+        is_current = node["reachable"] and node["next_sequence"] >= world.model.end
+        return is_current and node["lag_entries"] == 0 and status
 
-    world.wait(has_everything, Violation("alive", "a node does not catch up"))
+    status = world.wait(has_everything, Violation("alive", "a node does not catch up"))
     cluster.stop_all()
+    unconfirmed = {unique_id for unique_id, confirmed in world.model.erased.items() if not confirmed}
+    pending = unconfirmed if status["compaction"]["pending_erasures"] else set()
     until = draw_until(world, world.model) if world.random.random() < 0.25 else None
-    restore(world, cluster.node_directory(name), world.model, until, from_node=True)
+    restore(world, cluster.node_directory(name), world.model, until, pending)
 
 
-def restore(world, source, model, until, from_node):
+def restore(world, source, model, until, pending=frozenset()):
+    """`pending` are the erased ids whose bytes a node's directory may still have."""
     keep_tokens = world.random.random() < 0.75
     options = ["--keep-tokens"] if keep_tokens else []
     if until is not None:
@@ -89,24 +78,31 @@ def restore(world, source, model, until, from_node):
     world.note(f"daybook restore {source.relative_to(world.directory)} {' '.join(map(str, options))}")
     world.model, old_admin, end = model, model.credentials["admin"], model.end
     world.deleted_readers.clear()
-    for sink in model.sinks.values():
-        sink.checked = len(world.receiver.deliveries(sink.path))
-    pending = {unique_id for unique_id, confirmed in model.erased.items() if not confirmed}
     try:
         world.launch(world.cluster.settings, source, options)
         if not keep_tokens:
             expect_status(world.request(old_admin, "GET", "/v1/self"), 401)
             world.create_credentials()
         world.sync()
-        rows = world.get("/v1/events").lines
-        readable = {row.get("unique_id") for row in rows} & set(model.erased)
-        if readable:
-            facts = {"from_node": from_node, "only_pending_erasures": readable <= pending}
-            raise Violation("erased", "an erased event is readable after a restore", brief(readable), **facts)
+        check_erased(world, pending)
         retention.await_erasures(world)
     except Violation as violation:
-        if violation.problem != "a process exits":
+        if violation.problem not in ("a process exits", "`restore` crashes"):
             raise
-        facts = {"from_node": from_node, "only_pending_erasures": len(pending) > 1}
-        raise Violation("alive", "a restored node exits", violation.detail, **facts) from None
+        several = len(pending) > 1
+        raise Violation(
+            "alive", "a restored store crashes", violation.detail, only_pending_erasures=several
+        ) from None
     expect(model.log[end].row["action"], "cluster-restored", "a restored log does not say so")
+    for sink in model.sinks.values():
+        sink.checked = sink.before_restore = len(world.receiver.deliveries(sink.path))
+
+
+def check_erased(world, pending):
+    log = world.model.log
+    found = {row["sequence"] for row in world.get("/v1/events").lines if row.get("erased")}
+    if wrong := found ^ {entry.sequence for entry in log if entry.state == "erased"}:
+        # An erasure that does not find its event takes sequence 0.
+        explained = bool(pending) and all(n == 0 or log[n].unique_id in pending for n in wrong)
+        detail = f"sequences {brief(sorted(wrong))}"
+        raise Violation("erased", "a restore changes what is erased", detail, only_pending_erasures=explained)

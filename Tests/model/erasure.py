@@ -9,42 +9,45 @@ import values
 from conditions import Query
 from violations import Violation, brief, expect, expect_status
 
+QUOTING_ACTIONS = ("events/export", "events/subscribe", "sinks/create")
 
-def check_files(world, directories):
-    """No file has content whose erasure was confirmed."""
+
+def leftovers(world, directories):
+    """A violation for each text whose erasure was confirmed, and which a file still has."""
     model = world.model
-    world.record.checked.add("erased")
     ids = [unique_id for unique_id, confirmed in model.erased.items() if confirmed]
     texts = [*ids, *map(values.secret, ids), *model.deleted_users]
-    quotations = json.dumps([entry.row for entry in model.log if not entry.content], ensure_ascii=False)
+    requests = [entry.row["details"] for entry in model.log if entry.row.get("action") in QUOTING_ACTIONS]
+    quotations = json.dumps(requests, ensure_ascii=False)
+    found = {}
     for path in (path for directory in directories for path in sorted(directory.rglob("*"))):
         with contextlib.suppress(FileNotFoundError, IsADirectoryError):
             content = path.read_bytes().rstrip(b"\0")
-            for text in [text for text in texts if text.encode() in content]:
-                texts.remove(text)
-                quoted = text in ids and text in quotations
-                detail = f"{brief(text)} in {path.relative_to(world.directory)}"
-                world.report(
-                    Violation("erased", "erased content is still in a file", detail, quoted_by_request=quoted)
-                )
+            found |= {text: path.relative_to(world.directory) for text in texts if text.encode() in content}
+    problem = "erased content is still in a file"
+    return [
+        Violation("erased", problem, f"{brief(text)} in {path}", quoted_by_request=text in quotations)
+        for text, path in found.items()
+    ]
+
+
+def check_files(world, directories):
+    world.record.checked.add("erased")
+    for violation in leftovers(world, directories):
+        world.report(violation)
 
 
 def check_nodes(world):
-    """A node that has just come back removes the bytes when it has caught up."""
-
-    def have_caught_up():
-        status = world.status()
-        nodes = [node for node in status["nodes"] if node["reachable"]]
-        through = status["compaction"]["done_through"]
-        return len(nodes) == len(world.cluster.running_nodes()) and all(
-            node["compaction"]["settled"] and node["compaction"]["swapped_through"] >= through
-            for node in nodes
-        )
-
-    if world.node_restarted:
-        world.wait(have_caught_up, Violation("erased", "a node does not catch up with an erasure"))
     world.sync()
-    check_files(world, [world.cluster.data(name) for name in world.cluster.running_nodes()])
+    directories = [world.cluster.data(name) for name in world.cluster.running_nodes()]
+    if world.has_lost_node():
+        # A node that was away removes the bytes when it has caught up. The check below names what stays.
+        with contextlib.suppress(Violation):
+            world.wait(
+                lambda: all(found.facts["quoted_by_request"] for found in leftovers(world, directories)),
+                Violation("erased", "erased content stays"),
+            )
+    check_files(world, directories)
 
 
 def erase(world):

@@ -9,7 +9,7 @@ import proofs
 from conditions import Query
 from replays import resource_is_denied
 from rows import compare_rows, compare_sequences, select
-from violations import Violation, expect, expect_status
+from violations import expect, expect_status
 
 TABLE_COLUMNS = ("unique_id", "script_name", "host_name", "file_name", "start_time", "stop_time", "leaf_hash")
 
@@ -31,7 +31,7 @@ def check_export(world, read):
     world.sync()
     if form == "tar" and response.status in (404, 503):
         expect(
-            response.status == 404 and world.checkpoint_size > 0 and not world.node_restarted,
+            response.status == 404 and world.checkpoint_size > 0 and not world.has_lost_node(),
             False,
             "a tar finds no checkpoint",
         )
@@ -59,31 +59,15 @@ def check_export(world, read):
     optional += [sequence for sequence in required if sequence >= end_before]
     required = [sequence for sequence in required if sequence < end_before]
     if form == "csv":
-        *rows, last = csv.DictReader(io.StringIO(response.body.decode("utf-8-sig"), newline=""))
+        check_table(model, response.body, required, optional)
     else:
         *rows, last = response.lines if form == "ndjson" else (*response.json["events"], response.json)
-    if only_newest:
-        required = check_revised_later(world, rows, required)
-    if form == "csv":
-        check_table(model, rows, last, required, optional)
-    else:
         compare_rows(model, rows, required, optional)
         expect(last["export"]["rows"], len(rows), "an export has wrong totals")
 
 
-def check_revised_later(world, rows, required):
-    """Tells this way of losing rows from others. Returns the rest of the required sequences."""
-    model, found = world.model, {int(row["sequence"]) for row in rows}
-    absent = [model.log[sequence] for sequence in required if sequence not in found]
-    lost = [e.sequence for e in absent if e.content and model.events[e.unique_id][-1] is not e]
-    if lost:
-        world.report(
-            Violation("equal", "an export lacks events that were revised later", f"sequences {lost}")
-        )
-    return [sequence for sequence in required if sequence not in lost]
-
-
-def check_table(model, rows, last, required, optional):
+def check_table(model, body, required, optional):
+    *rows, last = csv.DictReader(io.StringIO(body.decode("utf-8-sig"), newline=""))
     compare_sequences([int(row["sequence"]) for row in rows], required, optional)
     expect(
         last["sequence"].split(" ")[:5], ["End", "of", "the", "export:", str(len(rows))], "a wrong last line"

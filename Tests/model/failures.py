@@ -13,7 +13,6 @@ def leader(world):
 
 def stop(world, name, number=signal.SIGKILL):
     world.note(f"{number.name} to {name}")
-    world.node_restarted |= name in world.cluster.nodes
     world.cluster.stop(name, number)
 
 
@@ -59,7 +58,6 @@ def kill_during_post(world):
     finally:
         if killer.ident:
             killer.join()
-    world.node_restarted = True
     world.clock.expire_leases()
     world.start_processes()
 

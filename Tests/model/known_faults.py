@@ -30,8 +30,8 @@ KNOWN_FAULTS = (
     KnownFault(
         "node-restore-undoes-erasures",
         "A restore from a node's directory loses pending erasures, or makes a store that crashes.",
-        ("an erased event is readable after a restore", "a restored node exits"),
-        lambda facts: facts["from_node"] and facts["only_pending_erasures"],
+        ("a restore changes what is erased", "a restored store crashes"),
+        lambda facts: facts["only_pending_erasures"],
     ),
     KnownFault(
         "restore-keeps-positions-beyond-end",
@@ -48,13 +48,17 @@ KNOWN_FAULTS = (
     KnownFault(
         "recreated-reader-inherits-position",
         "A sink or subscription that is deleted and created again can get the old position and lease.",
-        ("a sink passed an event without delivering it", "a subscription skips an event"),
+        (
+            "a sink passed an event without delivering it",
+            "a subscription skips an event",
+            "a reader loses its lease",
+        ),
         lambda facts: facts["passed_by_predecessor"],
     ),
     KnownFault(
         "leases-stall-after-clock-error",
         "While the log's time is ahead of the clocks, leases are neither renewed nor do they expire.",
-        ("a sink does not deliver", "a subscription stays in use"),
+        ("a sink does not deliver", "a subscription stays in use", "a reader loses its lease"),
         lambda facts: facts["log_ahead"],
     ),
     KnownFault(
@@ -67,7 +71,7 @@ KNOWN_FAULTS = (
         "only-last-skip-is-named",
         "Of several events that a receiver refused, the notification names only the last.",
         ("a skipped event is not reported",),
-        lambda facts: facts["later_skip_reported"],
+        lambda facts: facts["other_skip_reported"],
     ),
     KnownFault(
         "search-term-survives-erasure",
@@ -76,28 +80,16 @@ KNOWN_FAULTS = (
         lambda facts: facts["quoted_by_request"],
     ),
     KnownFault(
-        "newest-export-ignores-until",
-        "An export with `revisions=newest` leaves out events that were revised at or after `until`.",
-        ("an export lacks events that were revised later",),
-        lambda facts: True,
-    ),
-    KnownFault(
         "counts-ignore-unknown-attribute",
         "Counts accept an unknown name in `search.attributes`, which a search refuses.",
         ("counts accept an unknown attribute",),
         lambda facts: True,
     ),
     KnownFault(
-        "resumed-backup-pads-segments",
-        "A backup that starts over during a compaction pads fetched segments, and cannot be restored.",
-        ("a backup does not verify",),
-        lambda facts: facts["padded"],
-    ),
-    KnownFault(
         "checkpoint-shrinks-after-restart",
         "After a node stops or starts, /tlog/checkpoint can return an older checkpoint for a moment.",
         ("the checkpoint shrinks",),
-        lambda facts: facts["node_restarted"],
+        lambda facts: facts["node_lost"],
     ),
 )
 

@@ -41,7 +41,7 @@ def check_history(world, read):
 def check_holds(world, read):
     response = read.send(world)
     after = read.given.get("after", "").encode()
-    if refusals := read.refusals(invalid=len(after) > 255, denied=read.reader.application is not None):
+    if refusals := read.refusals(denied=read.reader.application is not None):
         expect_status(response, *refusals)
         return
     listed = [hold["unique_id"] for hold in expect_status(response, 200).json["holds"]]

@@ -84,6 +84,10 @@ class Reader:
     predecessor_end: int = 0
     cut_off: list[range] = field(default_factory=list)
 
+    def furthest(self, end):
+        """The position that the product can have for this reader, in a log that ends at `end`."""
+        return max(end, self.position, self.predecessor_end, *(cut.stop for cut in self.cut_off))
+
     def explanations(self, sequence):
         """The facts that known faults need about a skipped sequence."""
         return {

@@ -31,6 +31,7 @@ class Cluster:
         self.settings = settings
         self.timeout = timeout
         self.running = {}
+        self.node_was_stopped = False
         # Held by a thread that restarts a process.
         self.lock = threading.Lock()
         self.genesis = directory / "genesis"
@@ -131,6 +132,7 @@ class Cluster:
         except subprocess.TimeoutExpired:
             raise Violation("alive", "a process ignores SIGTERM", self.log_tail(name)) from None
         del self.running[name]
+        self.node_was_stopped |= name in self.nodes
         # libfaketime removes these only at an orderly exit.
         for leftover in (f"faketime_shm_{process.pid}", f"sem.faketime_sem_{process.pid}"):
             if os.path.exists(f"/dev/shm/{leftover}"):
@@ -160,6 +162,9 @@ class Cluster:
     def log_tail(self, name):
         lines = (self.directory / f"{name}.log").read_text(errors="replace").splitlines()
         return "\n".join("  " + re.sub(r"^\S+Z level=", "", line)[:200] for line in lines[-5:])
+
+    def lost_links(self):
+        return (self.directory / f"{self.gateway}.log").read_bytes().count(b"lost a node")
 
     def processor_seconds(self):
         self.check_alive()

@@ -26,23 +26,28 @@ def merkle_root(hashes):
     return hashlib.sha256(b"\1" + merkle_root(hashes[:split]) + merkle_root(hashes[split:])).digest()
 
 
-def check_checkpoint(world):
-    """Checkpoints only grow, and sign the leaves that the receipts named."""
+def checkpoint_size(world):
+    """The checkpoint has to sign the leaves that the receipts named."""
     response = expect_status(world.request(world.admin, "GET", "/tlog/checkpoint"), 200, 404)
-    size = 0
-    if response.status == 200:
-        world.record.checked.add("provable")
-        _, size, root = response.body.decode().splitlines()[:3]
-        size = int(size)
-        leaves = [bytes.fromhex(entry.row["leaf_hash"]) for entry in world.model.log[:size]]
-        expect(base64.b64decode(root), merkle_root(leaves), "a checkpoint signs other events", "provable")
-    if size < world.checkpoint_size:
-        detail = f"from {world.checkpoint_size} to {size}"
-        world.report(
-            Violation("provable", "the checkpoint shrinks", detail, node_restarted=world.node_restarted)
-        )
-    elif size > world.checkpoint_size:
-        world.checkpoint_size = size
+    if response.status == 404:
+        return 0
+    world.record.checked.add("provable")
+    _, size, root = response.body.decode().splitlines()[:3]
+    if int(size) > world.model.end:
+        world.sync()
+    leaves = [bytes.fromhex(entry.row["leaf_hash"]) for entry in world.model.log[: int(size)]]
+    expect(base64.b64decode(root), merkle_root(leaves), "a checkpoint signs other events", "provable")
+    return int(size)
+
+
+def check_checkpoint(world):
+    size, largest = checkpoint_size(world), world.checkpoint_size
+    if size < largest:
+        detail = f"from {largest} to {size}"
+        world.report(Violation("provable", "the checkpoint shrinks", detail, node_lost=world.has_lost_node()))
+        stays = Violation("provable", "the checkpoint stays smaller than it was", detail)
+        world.wait(lambda: checkpoint_size(world) >= largest, stays)
+    world.checkpoint_size = max(size, largest)
 
 
 def when_signed(world, reader, path):

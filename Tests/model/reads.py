@@ -107,7 +107,10 @@ def failure_of(world, read):
         except Violation as violation:
             if violation.invariant != "equal":
                 return violation
-            if not retention.compare_log(world) and time.monotonic() > deadline:
+            # The model may not have known of a scheduled compaction, or of a request that timed out.
+            end = world.model.end
+            was_outdated = retention.compare_log(world) or world.model.end != end
+            if not was_outdated and time.monotonic() > deadline:
                 return violation
             time.sleep(0.02)
 

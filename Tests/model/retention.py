@@ -19,15 +19,20 @@ def settle(world):
 
     def is_settled():
         status = world.status()
-        run = status["compaction"]["run"]
-        if run is None:
+        compaction = status["compaction"]
+        violation.detail = brief(status, 3000)
+        nodes = [node for node in status["nodes"] if node["reachable"]]
+        if len(nodes) != len(world.cluster.running_nodes()):
+            return False
+        if any(node["compaction"]["swapped_through"] < compaction["done_through"] for node in nodes):
+            return False
+        if (run := compaction["run"]) is None:
             return True
-        is_due = (
-            world.cluster.settings.schedule and times.parse(run["started_at"]) + PERIOD < world.clock.now()
-        )
-        return run["state"] in FINISHED and not is_due
+        is_due = times.parse(run["started_at"]) + PERIOD < world.clock.now()
+        return run["state"] in FINISHED and not (world.cluster.settings.schedule and is_due)
 
-    world.wait(is_settled, Violation("retained", "a compaction does not begin or does not end"))
+    violation = Violation("retained", "a compaction does not begin, end or reach every node")
+    world.wait(is_settled, violation)
 
 
 def compare_log(world, policy=None):
@@ -36,8 +41,7 @@ def compare_log(world, policy=None):
     A scheduled compaction comes when it likes, so the model learns of it by reading.
     """
     model, schedule = world.model, world.cluster.settings.schedule
-    if schedule:
-        settle(world)
+    settle(world)
     world.sync()
     rows = world.get(f"/v1/events?resource=all&until={model.end}").lines
     present = {row["sequence"] for row in rows}

@@ -89,11 +89,13 @@ class Report:
             print("\n".join(record.steps))
         for violation, steps, met_at in record.failures:
             fault = known_faults.match(violation)
-            title = violation.title + (f" [{fault.name}]" if fault else "")
+            tag = f" [{fault.name}]" if fault else ""
+            title = violation.title + tag
             if title not in self.findings:
                 self.findings[title] = (met_at - self.start, record.seed)
                 self.suite.failures.append((name, title))
                 print(textwrap.indent("\n".join((*steps, "", str(violation))), "    "))
+                print(f"    first met after {met_at - self.start:.0f} s{tag}")
                 print(f"    repeat with: --seed {record.seed} --steps {self.options.steps}\n", flush=True)
 
     def finish(self):

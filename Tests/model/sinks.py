@@ -29,6 +29,8 @@ class Sink(Reader):
     was_interrupted: bool = False
     # How many of the receiver's deliveries have been compared with the model.
     checked: int = 0
+    # How many had arrived when the cluster was restored.
+    before_restore: int = 0
 
 
 def listing(world, sink):
@@ -47,7 +49,7 @@ def delete(world, sink):
     expect_status(response, 200, *([404] if world.retries != retries else []))
     del world.model.sinks[sink.name]
     world.sync()
-    world.deleted_readers[sink.name] = world.model.end
+    world.deleted_readers[sink.name] = sink.furthest(world.model.end)
 
 
 def create_sink(world):
@@ -199,17 +201,23 @@ def check_skips_reported(world, sink):
     named = {row.get("sequence") for row in rows}
     named |= {int(number) for row in rows for number in re.findall(r"\d+", row["message"])}
     if unnamed := [sequence for sequence in refused if sequence not in named]:
-        later = any(sequence in named for sequence in refused if sequence > unnamed[-1])
+        skips = {row["sequence"] for _, status, row in world.receiver.deliveries(sink.path) if status == 400}
         detail = f"{unnamed} of {sink.name}; notifications: {brief(rows)}"
         world.report(
-            Violation("delivered", "a skipped event is not reported", detail, later_skip_reported=later)
+            Violation(
+                "delivered",
+                "a skipped event is not reported",
+                detail,
+                other_skip_reported=bool(skips & named),
+            )
         )
 
 
 def check_order(world, sink):
     """Events may come twice, but none comes for the first time after a later one."""
-    current = {entry.row["leaf_hash"] for entry in world.model.log[sink.position :]}
-    rows = [row for _, status, row in world.receiver.deliveries(sink.path) if row["leaf_hash"] in current]
+    deliveries = world.receiver.deliveries(sink.path)
+    earlier = {row["leaf_hash"] for _, _, row in deliveries[: sink.before_restore]}
+    rows = [row for _, _, row in deliveries if row["leaf_hash"] not in earlier]
     first_arrivals = list(dict.fromkeys(row["sequence"] for row in rows))
     expect(first_arrivals, sorted(first_arrivals), "a sink delivers out of order", "delivered")
 

@@ -35,7 +35,7 @@ def delete(world, subscription):
     expect_status(response, 200, *([404] if world.retries != retries else []))
     del world.model.subscriptions[subscription.name]
     world.sync()
-    world.deleted_readers[subscription.name] = world.model.end
+    world.deleted_readers[subscription.name] = subscription.furthest(world.model.end)
 
 
 def create_subscription(world):
@@ -119,12 +119,20 @@ def acknowledge(world, subscription, sequence):
     credential = world.model.credentials[subscription.credential]
     body = {"sequence": sequence, "lease": subscription.lease}
     response = world.change("POST", f"/v1/subscriptions/{subscription.name}/acknowledge", body, credential)
-    if sequence < world.model.end:
-        expect_status(response, 200)
-        subscription.position = max(subscription.position, sequence + 1)
-    elif expect_status(response, 200, 400).status == 200:
-        report_position(world, sequence + 1)
+    if response.status == 409:
+        facts = {
+            "log_ahead": world.clock.log_ahead,
+            "passed_by_predecessor": subscription.predecessor_end > 0,
+        }
+        world.report(Violation("delivered", "a reader loses its lease", brief(response.body), **facts))
         delete(world, subscription)
+        return
+    is_beyond_end = sequence >= world.model.end
+    if expect_status(response, 200, *([400] if is_beyond_end else [])).status == 200:
+        subscription.position = max(subscription.position, sequence + 1)
+        if is_beyond_end:
+            report_position(world, subscription.position)
+            delete(world, subscription)
 
 
 def consume(world):

@@ -75,6 +75,11 @@ def unique_id(world):
     return pick(world, world.model.events) or "unknown"
 
 
+def id_to_revise(world):
+    """Erased ids stay closed, even if a restore has cut their events off."""
+    return pick(world, {**dict.fromkeys(world.model.erased), **world.model.events}) or new_id(world)
+
+
 def text(world, name):
     if is_edge(world):
         return world.random.choice(("", "unknown", "x" * LIMITS[name], "x" * (LIMITS[name] + 1)))

@@ -51,8 +51,7 @@ class World:
         self.backups = {}
         self.open_search = None
         self.checkpoint_size = 0
-        self.node_restarted = False
-        # The end of the log when a sink or subscription of this name was deleted.
+        # How far the deleted sink or subscription of each name may have got.
         self.deleted_readers = {}
 
     def close(self):
@@ -80,17 +79,18 @@ class World:
         directory = self.directory / f"cluster-{self.next_number('cluster')}"
         self.note(f"{directory.name}: {settings}")
         self.cluster = Cluster(directory, self.port, self.clock, settings, self.timeout)
-        self.open_search, self.checkpoint_size, self.node_restarted = None, 0, False
+        self.open_search, self.checkpoint_size = None, 0
         self.cluster.create(source, options)
         self.start_processes()
 
     def start_processes(self):
-        stopped = self.cluster.stopped()
-        self.node_restarted |= any(name in self.cluster.nodes for name in stopped)
-        if self.cluster.gateway in stopped:
+        if self.cluster.gateway in self.cluster.stopped():
             self.clock.expire_leases()
         self.cluster.start()
         expect_status(self.request(None, "GET", "/health/ready"), 200)
+
+    def has_lost_node(self):
+        return self.cluster.node_was_stopped or self.cluster.lost_links() > 0
 
     def recover(self):
         """Continues after a crash or a hang."""
@@ -209,7 +209,7 @@ class World:
 
     def epoch(self):
         """Changes whenever a request may have been sent twice, by this client or by the gateway."""
-        return self.retries, self.status()["term"]
+        return self.retries, self.status()["term"], self.cluster.lost_links()
 
     def sync(self, posted=()):
         """Extends the model's log by the `posted` entries and by the administrative events around them."""

@@ -113,7 +113,7 @@ def post(world):
 def revise(world):
     for _ in range(world.random.randint(1, 4)):
         writer = world.any_credential()
-        event = addressed(world, writer, values.content(world, values.unique_id(world)))
+        event = addressed(world, writer, values.content(world, values.id_to_revise(world)))
         post_one(world, writer, with_expected_revision(world, event))
 
 
@@ -132,7 +132,7 @@ def bulk_post(world, meanwhile=None):
         if kind < 0.6 or not events:
             events.append(new_event(world, writer))
         elif kind < 0.9:
-            unique_id = world.random.choice((values.unique_id(world), events[-1]["unique_id"]))
+            unique_id = world.random.choice((values.id_to_revise(world), events[-1]["unique_id"]))
             events.append(addressed(world, writer, values.content(world, unique_id)))
         else:
             events.append(world.random.choice(events))
