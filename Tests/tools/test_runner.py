@@ -37,7 +37,7 @@ SWIFT = """
 ➜ Test "needs root" skipped: "no root"
 ✔ Test "adds" passed after 0.001 seconds.
 ✘ Test "splits" recorded an issue at A.swift:3:5: Expectation failed
-✘ Test "splits" with 3 test cases failed after 0.002 seconds with 1 issue.
+\x1b[91m✘\x1b[0m Test "splits" with 3 test cases failed after 0.002 seconds with 1 issue.
 ✘ Test run with 3 tests in 1 suite failed after 0.003 seconds with 1 issue.
 """
 

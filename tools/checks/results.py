@@ -69,7 +69,8 @@ def script_result(output: str, exit_code: int) -> Result:
 
 
 def swift_result(output: str, exit_code: int) -> Result:
-    """Reads the output of Swift Testing."""
+    """Reads the output of Swift Testing, which has colours when it goes through a pipe."""
+    output = re.sub(r"\x1b\[[\d;]*m", "", output)
     failures = SWIFT_FAILURE.findall(output)
     skips = tuple(Skip(*found) for found in SWIFT_SKIP.findall(output))
     summary = SWIFT_SUMMARY.search(output)
