@@ -75,6 +75,9 @@ def restore(world, source, model, until, pending=frozenset()):
     if until is not None:
         options += ["--until", until]
         model.truncate(until)
+        for unique_id in pending - set(model.events):
+            # No row can show whether this erasure came back, so the id is not used again.
+            del model.erased[unique_id]
     world.note(f"daybook restore {source.relative_to(world.directory)} {' '.join(map(str, options))}")
     world.model, old_admin, end = model, model.credentials["admin"], model.end
     world.deleted_readers.clear()
