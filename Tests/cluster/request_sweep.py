@@ -22,7 +22,7 @@ READS = [
     *(f"{API}/audit_events_fmp/{action}" for action in ("read", "history", "index", "counts")),
     *("GET /v1/events", "GET /v1/events/{unique_id}", "GET /v1/volume"),
 ]
-SESSION_ROUTES = ("/api/v1/users/client_register", "/api/v1/users/change_password")
+SESSION_ROUTES = ("/api/v1/users/client_register", "/api/v1/users/change_password", "/api/v1/sessions/read")
 LOGIN = {"email": "ada@example.com", "password": "a good password", "application": "planox2"}
 # The statuses from 500 that the reference documents for a well-formed request, by their text.
 DOCUMENTED = (b"The node does not answer.", b"is not signed yet", b"this gateway has no --sink-secrets")
@@ -75,7 +75,7 @@ class Sweep:
             "password": "a wrong password", "new_password": "another password", "application": "planox2",
             "first_name": "Ada", "last_name": "King", "reason": "a reason", "rules": "# none",
             "service": "notifications", "route": "alerts/read", "record_reads": False, "sequence": 1,
-            "kind": "webhook", "node": 2, "address": self.address, "tile": "0/000", "piece": "state",
+            "kind": "webhook", "node": 2, "address": self.address, "tile": "0/000",
         }
         wanted = [*operation.required, "application"]
         if operation.path == "/api/v1/sessions/create":
@@ -90,7 +90,10 @@ class Sweep:
         elif is_removal:
             values["id"] = "0" * 16
         elif operation.path == "/v1/cluster/files":
-            wanted.append("piece")
+            values |= {"node": 1, "piece": "manifest"}
+            wanted += ["node", "piece"]
+        elif operation.path == "/api/v1/users/read":
+            wanted.append("id")
         return {name: values[name] for name in wanted if name in operation.schemas}
 
     def send(self, request: Request) -> Answer:

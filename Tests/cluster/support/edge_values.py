@@ -107,8 +107,9 @@ class Operation:
 
     def requests(self, valid: Callable[[], Values]) -> Iterator[Request]:
         """Each parameter in turn takes its edge values, while the others are `valid`."""
-        for name, schema in self.schemas.items():
-            for value in edge_values(name, schema):
+        # These come last: failed logins throttle later ones, and another reader takes the lease.
+        for name in sorted(self.schemas, key=lambda name: name in ("email", "password", "lease")):
+            for value in edge_values(name, self.schemas[name]):
                 yield self.request(valid() | {name: value}, f"{name}={shortened(value)}")
 
     def combinations(self, valid: Values, choices: dict[str, list[Any]]) -> Iterator[Request]:
