@@ -54,19 +54,17 @@ class Cluster:
         if token:
             environment |= {"DAYBOOK_TO": f"http://127.0.0.1:{self.port}", "DAYBOOK_TOKEN": token}
         words = [str(argument) for argument in arguments]
-        try:
-            done = subprocess.run(
-                [BINARY, *words],
-                env=environment,
-                stdin=subprocess.DEVNULL,
-                capture_output=True,
-                text=True,
-                timeout=3 * self.timeout,
-                check=False,
-            )
-        except subprocess.TimeoutExpired:
-            self.check_alive()
-            raise Violation("alive", f"`{words[0]}` does not end", " ".join(words)) from None
+        pipes = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE}
+        with subprocess.Popen([BINARY, *words], env=environment, encoding="utf-8", **pipes) as process:
+            try:
+                output = process.communicate(timeout=3 * self.timeout)
+            except subprocess.TimeoutExpired:
+                self.check_alive()
+                raise Violation("alive", f"`{words[0]}` does not end", " ".join(words)) from None
+            finally:
+                process.kill()
+                self.clock.clean_up_after(process.pid)
+        done = subprocess.CompletedProcess(process.args, process.returncode, *output)
         if done.returncode < 0:
             raise Violation("alive", f"`{words[0]}` crashes", f"{' '.join(words)}\n{brief(done.stderr)}")
         return done
@@ -133,10 +131,7 @@ class Cluster:
             raise Violation("alive", "a process ignores SIGTERM", self.log_tail(name)) from None
         del self.running[name]
         self.node_was_stopped |= name in self.nodes
-        # libfaketime removes these only at an orderly exit.
-        for leftover in (f"faketime_shm_{process.pid}", f"sem.faketime_sem_{process.pid}"):
-            if os.path.exists(f"/dev/shm/{leftover}"):
-                os.unlink(f"/dev/shm/{leftover}")
+        self.clock.clean_up_after(process.pid)
 
     def stop_all(self):
         for name in list(self.running):
