@@ -83,6 +83,7 @@ AT_THE_END = (
     status.check_reports,
     erasure.check_nodes,
 )
+SEEDS_FOR_ALL = 8
 SEEDS = st.binary(min_size=8, max_size=8)
 
 
@@ -155,12 +156,19 @@ class Machine(RuleBasedStateMachine):
         if self.world is None:
             return
         try:
-            if not self.record.is_over and sys.exception() is None:
-                self.record.steps.append("at the end")
-                for check in AT_THE_END:
-                    self.attempt(check)
+            if sys.exception() is None:
+                self.finish()
         finally:
             self.world.close()
+
+    def finish(self):
+        # Hypothesis turns many rules off in each run. This way, consecutive seeds try every operation.
+        for operation in list(OPERATIONS)[self.record.seed % SEEDS_FOR_ALL :: SEEDS_FOR_ALL]:
+            self.step(operation, self.world.random.randbytes(8))
+            self.agrees_with_the_model()
+        self.record.steps.append("at the end")
+        for check in AT_THE_END:
+            self.attempt(check)
 
 
 def add_rule(name, operation):

@@ -28,7 +28,7 @@ from support.harness import BINARY, Suite
 from violations import Violation
 
 # Even seeds run against `serve`, odd ones against three nodes.
-FIXED_SEEDS = range(1, 9)
+FIXED_SEEDS = range(1, machine.SEEDS_FOR_ALL + 1)
 
 
 def parse_options():
@@ -37,7 +37,7 @@ def parse_options():
     add("--seed", type=int, action="append", help="run this seed instead of the fixed ones; repeated")
     add("--fresh", action="store_true", help="run random seeds")
     add("--seconds", type=int, default=600, help="how long --fresh runs (default: 600)")
-    add("--steps", type=int, default=60, help="operations for each seed (default: 60)")
+    add("--steps", type=int, default=50, help="drawn operations for each seed (default: 50)")
     add("--strict", action="store_true", help="count expected failures as failures")
     add("--keep-going", action="store_true", help="continue after failures, and list the distinct ones")
     add("--shrink", action="store_true", help="look for fewer steps that fail; takes minutes")
