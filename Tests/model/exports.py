@@ -6,6 +6,7 @@ import json
 import tarfile
 
 import proofs
+import times
 from conditions import Query
 from replays import resource_is_denied
 from rows import compare_rows, compare_sequences, select
@@ -25,7 +26,7 @@ def check_export(world, read):
         or (resource == "all" and form in ("csv", "tar"))
         or (only_newest and form == "tar")
     )
-    end_before = model.end
+    end_before, time_before = model.end, world.clock.now()
     # The period of a tar may never be signed; `proofs.export_period` waits for one that will be.
     response = read.send(world, accept=lambda _: form == "tar")
     world.sync()
@@ -38,6 +39,10 @@ def check_export(world, read):
         return
     if refusals := read.refusals(invalid=invalid, denied=resource_is_denied(read)):
         expect_status(response, *refusals)
+        return
+    ends_later = "recorded_until" in given and times.parse(given["recorded_until"]) > time_before
+    if form == "tar" and response.status == 400 and ends_later:
+        # A period that has not ended cannot be proven.
         return
     if form == "tar" and response.status == 400 and b"has to end after it begins" in response.body:
         required, _ = select(
