@@ -74,7 +74,7 @@ extension ClusterClient {
         _ payload: Range<Int>, _ bytes: Span<UInt8>, from node: NodeID
     ) throws(ByteDefect) {
         var rows = 0..<0
-        let head = try RowsHead(payload, bytes, rows: &rows)
+        var head = try RowsHead(payload, bytes, rows: &rows)
         guard let place = queries.firstIndex(where: { $0.query.id == head.id }) else { return }
         if head.outcome == .elsewhere {
             guard queries[place].node == node else { return }
@@ -92,7 +92,9 @@ extension ClusterClient {
             }
             // By who answers: somebody else may have been asked meanwhile.
             let query = queries[place].query
-            let isPage = nodes.first { $0.id == node }.map { query.spoken(to: $0) != query }
+            let sender = nodes.first { $0.id == node }
+            let isPage = sender.map { query.spoken(to: $0) != query }
+            if let sender { head.endIfStalled(query, on: sender) }
             let slice =
                 try isPage ?? false
                 ? Slice(head, page: bytes.copy(rows)) : Slice(head: head, rows, bytes)
@@ -120,6 +122,7 @@ extension ClusterClient {
 
     private mutating func refuseQuarantined(now: Instant) {
         quarantine.expire(nodes, now: now)
+        guard queries.contains(where: { $0.node == nil }) else { return }
         var allowed: [PendingQuery] = []
         for pending in queries {
             if pending.node == nil, let node = quarantine.node(crashedBy: pending.query.subject) {
