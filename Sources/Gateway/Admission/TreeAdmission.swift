@@ -52,8 +52,9 @@ extension GatewayCore {
         case .absent:
             problem(
                 404, "not-in-tree",
-                "No checkpoint reaches so far yet, or the nodes have no key to sign one: see "
-                    + "`daybook tlog create-key`.", requestID)
+                "No checkpoint reaches so far yet, or the nodes cannot sign one: they have no key "
+                    + "(see `daybook tlog create-key`), or their OpenSSL has no Ed25519 (see their "
+                    + "logs).", requestID)
         case .damaged, nil:
             refuse(
                 Refusal(.notReady, "The node that was asked cannot say it now."), on: .native,

@@ -36,14 +36,14 @@ enum LogKeyFile {
 
     /// That of a node: from systemd's credentials, or from its directory; nil where it has none.
     static func read(for directory: String) throws -> LogSigner? {
-        let folders = [Environment.value("CREDENTIALS_DIRECTORY"), directory].compactMap(\.self)
-        guard let path = folders.map({ "\($0)/\(name)" }).first(where: SmallFile.exists) else {
-            return nil
-        }
         guard Ed25519.isAvailable else {
             ServerLog(source: "node").write(
                 .warning, "OpenSSL has no Ed25519",
                 [("effect", "this node signs no checkpoints, and serves no proofs")])
+            return nil
+        }
+        let folders = [Environment.value("CREDENTIALS_DIRECTORY"), directory].compactMap(\.self)
+        guard let path = folders.map({ "\($0)/\(name)" }).first(where: SmallFile.exists) else {
             return nil
         }
         let text = String(decoding: try SmallFile.read(path, limit: limit), as: UTF8.self)
