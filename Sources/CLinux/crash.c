@@ -33,9 +33,12 @@ enum {
     LOCATION_LIMIT = 8,
     // A stack that overflowed has far more.
     FRAME_LIMIT = 200,
-    // After this the process ends, whatever the report or the hook waits for.
-    TIMEOUT_SECONDS = 5,
+    // For the hook, and again for the report.
+    TIMEOUT_SECONDS = 10,
     STDERR_TIMEOUT_MILLISECONDS = 500,
+    // After a hook: for other threads to send what it queued, and for peers to read that before the
+    // connection is reset.
+    LINGER_MILLISECONDS = 500,
 };
 
 struct text {
@@ -48,7 +51,7 @@ struct report {
     uintptr_t pc;
     char thread[16];
     uint64_t tag;
-    bool has_reached_pc, is_written;
+    bool is_traced, has_reached_pc, is_written;
     int frame_count, location_count;
     struct text why, location, callers;
 };
@@ -130,8 +133,16 @@ static void write_report(void) {
     while (write(STDERR_FILENO, line.bytes, line.count) < 0 && errno == EINTR) {}
 }
 
+/// Does what is left of the report. It is entered again if a step crashes or times out.
 static _Noreturn void finish(void) {
+    alarm(TIMEOUT_SECONDS);
+    if (!report.is_traced) {
+        report.is_traced = true;
+        struct backtrace_state *state = backtrace_create_state(NULL, 0, ignore_error, NULL);
+        if (state) backtrace_full(state, 0, add_frame, ignore_error, NULL);
+    }
     write_report();
+    if (thread_hook && report.tag) poll(NULL, 0, LINGER_MILLISECONDS);
     signal(report.signal, SIG_DFL);
     raise(report.signal);
     _exit(128 + report.signal);
@@ -165,11 +176,9 @@ static void handle(int number, siginfo_t *information, void *context) {
     report.tag = thread_tag;
     prctl(PR_GET_NAME, report.thread);
     signal(SIGPIPE, SIG_IGN);
-    signal(SIGALRM, time_out);
+    sigaction(SIGALRM, &(struct sigaction){.sa_handler = time_out, .sa_flags = SA_NODEFER}, NULL);
     alarm(TIMEOUT_SECONDS);
-    struct backtrace_state *state = backtrace_create_state(NULL, 0, ignore_error, NULL);
-    if (state) backtrace_full(state, 0, add_frame, ignore_error, NULL);
-    write_report();
+    // First, because reading the line tables can take longer than an election.
     if (thread_hook && report.tag) thread_hook(report.tag, thread_hook_context);
     finish();
 }

@@ -1,5 +1,4 @@
 internal import CLinux
-internal import Glibc
 
 /// What happens between a trap and the end of the process.
 package enum CrashReport {
@@ -16,8 +15,8 @@ package enum CrashReport {
     }
 
     /// Runs `body`. If the calling thread crashes meanwhile with a tag set, it runs `hook` with the
-    /// tag after the log line, inside the signal handler. The process ends when the hook returns,
-    /// crashes, or takes more than a few seconds.
+    /// tag at once, inside the signal handler. Other threads then get half a second to pass on what
+    /// the hook has sent. A hook that crashes or hangs does not prevent the log line.
     package static func withHook<Value, Failure: Error>(
         _ hook: @escaping (UInt32) -> Void, during body: () throws(Failure) -> Value
     ) throws(Failure) -> Value {
@@ -34,9 +33,6 @@ package enum CrashReport {
         }
         return try body()
     }
-
-    /// In a hook: gives other threads and the network time to pass on what it has sent.
-    package static func linger(milliseconds: UInt32) { usleep(milliseconds * 1_000) }
 }
 
 private final class HookBox {

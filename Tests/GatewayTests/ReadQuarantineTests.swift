@@ -50,6 +50,18 @@ struct ReadQuarantineTests {
         #expect(cluster.ask(Self.read(host: "a")) == [2])
     }
 
+    @Test func `a read that crashed twice gets no third try`() {
+        var cluster = afterCrash()
+        cluster.client.crashed(NodeID(2), in: ReadFingerprint(Self.read(host: "a")))
+        cluster.client.lost(NodeID(2))
+        for node in [NodeID(1), NodeID(2)] { cluster.client.opened(node) }
+        cluster.lead(3, term: 3)
+        _ = cluster.turn()
+        _ = cluster.turn(after: 100 * ReadQuarantine.recoveryNanoseconds)
+        #expect(cluster.ask(Self.read(host: "a")) == [])
+        #expect(cluster.delivered() == ["1 crashed node 2"])
+    }
+
     @Test func `removing the crashed member ends the quarantine`() {
         var cluster = afterCrash()
         cluster.client.follow([NodeID(2), NodeID(3)])

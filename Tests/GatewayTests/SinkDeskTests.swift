@@ -222,6 +222,17 @@ private struct Post {
         #expect(post.told.isEmpty && post.sent == [10, 11])
     }
 
+    @Test func `a read that crashed a node pauses the sink, and is not asked again`() throws {
+        var post = Post()
+        post.pass()
+        let exchange = try #require(post.questions.last).question.exchange
+        post.questions = []
+        post.desks[0].refuseRead(of: exchange, "crashed", now: post.now)
+        post.pass(seconds: 100)
+        #expect(post.sink?.sink?.pause == "crashed" && post.questions.isEmpty)
+        #expect(post.told.map(\.state) == ["sink-paused"])
+    }
+
     @Test func `a webhook gets one event at a time, and without a secret nobody delivers`() {
         var row = Post.row
         row.sink = Sink(.webhook, address: "https://example.com")

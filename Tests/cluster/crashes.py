@@ -65,12 +65,12 @@ def log_lines(suite, folder, preload):
         holds("signal=SIGSEGV" in crash_line(server.said()), server.said())
 
 
-def crashing_read(cluster, trigger, target):
-    """`trigger` makes the read of `target` crash every node that it is sent to."""
+def crashing_read(cluster, trigger, target, flags):
+    """`trigger` makes the read of `target`, which `flags` ask for too, crash every node that it is sent to."""
     for number in range(5):
         equal(record(cluster.token, f"e-{number}"), 200, "a post")
+    to = ("--to", f"http://127.0.0.1:{PORT}", "--token-file", f"{cluster.directory}/admin-token")
     with tempfile.TemporaryDirectory() as backup:
-        to = ("--to", f"http://127.0.0.1:{PORT}", "--token-file", f"{cluster.directory}/admin-token")
         equal(run("backup", f"{backup}/b", *to).returncode, 0, "the backup, which seals")
     # After a start nothing is cached.
     cluster.run("stop")
@@ -78,10 +78,12 @@ def crashing_read(cluster, trigger, target):
     cluster.leader(60)
     with trigger:
         for _ in range(4):
-            response = ask(PORT, "GET", target, headers=bearer(cluster.token), timeout=60)
+            response = ask(PORT, "GET", target, headers=bearer(cluster.admin_token), timeout=60)
             equal(response.status, 500, f"the status of {response.body[:300]!r}")
             holds(b"This read crashed node" in response.body, f"the message: {response.body!r}")
             cluster.until_ready(60)
+        done = run("replay", *to, *flags)
+        holds(done.returncode == 1 and "This read crashed node" in done.stderr, f"daybook replay: {done}")
     crashed = [node for node in (1, 2, 3) if CRASH_LINE.search(cluster.log(node))]
     equal(len(crashed), 1, "nodes that crashed")
     until(lambda: cluster.pid(crashed[0]) is None, 60, "the crashed node ends")
@@ -100,16 +102,16 @@ def armed(file, text):
 
 def crashing_reads(suite, folder, preload):
     file = folder / "trigger"
-    for name, trigger, target in (
-        ("the reader thread", "reader .segment", "/v1/events?follow=true"),
-        ("the node's loop", f"{Path(BINARY).name} .index", "/v1/events?unique_id=e-3"),
+    for name, trigger, target, flags in (
+        ("the reader thread", "reader .segment", "/v1/events?follow=true", ["--follow"]),
+        ("the node's loop", f"{Path(BINARY).name} .index", "/v1/events?unique_id=e-3", ["--filter", "unique_id:e-3"]),
     ):
         with (
             suite.check(f"a read that crashes {name} takes one node, however often it is repeated"),
             mock.patch.dict(os.environ, {**preload, "CRASH_TRIGGER": str(file)}),
             Cluster(PORT, suite=suite) as cluster,
         ):
-            crashing_read(cluster, armed(file, trigger), target)
+            crashing_read(cluster, armed(file, trigger), target, flags)
 
 
 def unusual_hosts(suite, folder, preload):

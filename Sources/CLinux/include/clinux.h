@@ -133,7 +133,7 @@ void daybook_crash_install(const char *version);
 void daybook_crash_prepare_thread(void);
 /// What the calling thread works on, for its hook; 0 for nothing.
 void daybook_crash_set_tag(uint64_t tag);
-/// `hook` runs after the log line if the calling thread crashes with a tag set; NULL for none.
+/// `hook` runs before the log line if the calling thread crashes with a tag set; NULL for none.
 void daybook_crash_set_hook(void (*hook)(uint64_t tag, void *context), void *context);
 
 // Tell ThreadSanitizer that a lock at `place` was taken or is about to be let go of. They do

@@ -1,7 +1,9 @@
 import PeerWire
 package import Records
 
-// Invariant: a read that crashed a node is sent to no other while that node is down.
+// Invariants:
+// - a read that crashed a node is sent to no other while that node is down
+// - a read that crashed twice is not sent again
 
 /// Reads that crashed a node. Every node runs the same code on the same log, so the next one would
 /// crash too, and a client that retries would take the majority.
@@ -18,6 +20,8 @@ struct ReadQuarantine {
         var wasLost = false
         /// Since when the node is linked again.
         var linkedAt: Instant?
+        /// The node has recovered, or is no member any more.
+        var isOver = false
     }
 
     private var crashes: [Crash] = []
@@ -36,34 +40,37 @@ struct ReadQuarantine {
         }
     }
 
-    /// Forgets the crashes of nodes that have recovered, or are no members any more.
+    /// Notes which nodes have recovered, or are no members any more.
     mutating func expire(_ nodes: [ClusterClient.Node], now: Instant) {
-        for index in crashes.indices where crashes[index].wasLost && crashes[index].linkedAt == nil
-        {
-            let isLinked = nodes.contains { $0.id == crashes[index].node && $0.isOpen }
-            if isLinked { crashes[index].linkedAt = now }
-        }
-        crashes.removeAll { crash in
-            !nodes.contains { $0.id == crash.node }
-                || now.nanoseconds(since: crash.linkedAt ?? now) >= Self.recoveryNanoseconds
+        for (index, crash) in crashes.enumerated() where !crash.isOver {
+            guard let node = nodes.first(where: { $0.id == crash.node }) else {
+                crashes[index].isOver = true
+                continue
+            }
+            guard crash.wasLost, node.isOpen else { continue }
+            let linkedAt = crash.linkedAt ?? now
+            crashes[index].linkedAt = linkedAt
+            crashes[index].isOver = now.nanoseconds(since: linkedAt) >= Self.recoveryNanoseconds
         }
     }
 
-    /// The node that this read crashed; nil when it may be sent.
+    /// The node that this read crashed last; nil when it may be sent.
     func node(crashedBy subject: Query.Subject) -> NodeID? {
         let read = ReadFingerprint(subject)
-        return crashes.last { $0.read == read }?.node
+        let own = crashes.filter { $0.read == read }
+        guard let last = own.last, own.count > 1 || !last.isOver else { return nil }
+        return last.node
     }
 }
 
 extension Refusal {
-    /// For a read in quarantine.
+    /// For a read in quarantine. Its parameter error tells programs that repeating does not help.
     package init(readCrashed node: NodeID) {
+        let message =
+            "This read crashed node \(node), which is a bug in Daybook. Reads with the same filters "
+            + "are refused to protect the other nodes. Change the filters, and report the line "
+            + "\"event=crashed\" of the node's log."
         self.init(
-            .applicationCrash,
-            "This read crashed node \(node), which is a bug in Daybook. To protect the other nodes, "
-                + "reads with the same filters are refused until that node has been back for a "
-                + "minute. Do not repeat it: change the filters, and report the line "
-                + "\"event=crashed\" of the node's log.")
+            .applicationCrash, message, faults: [ParameterFault("filters", .notAllowed, message)])
     }
 }

@@ -221,11 +221,11 @@ package struct SinkDesk: Sendable {
         lines[id]?.take(slice)
     }
 
-    /// A sink's read was refused: it shows the reason, and asks again after a pause.
-    package mutating func failRead(of exchange: ExchangeID, _ reason: String, now: Instant) {
+    /// A sink's read was refused: the sink is paused with the reason.
+    package mutating func refuseRead(of exchange: ExchangeID, _ reason: String, now: Instant) {
         guard let id = lines.first(where: { $0.value.question == exchange })?.key else { return }
         take(nil, of: exchange, now: now)
-        lines[id]?.fail(reason, seconds: nil, now: now)
+        lines[id]?.halt = reason
     }
 
     package mutating func finished(_ attempt: Attempt, _ outcome: SinkOutcome, now: Instant) {

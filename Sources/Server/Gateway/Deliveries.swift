@@ -212,7 +212,7 @@ extension GatewayServer {
     /// Ends a read that is not to be sent again, even that of a client who follows.
     private func refuseRead(_ exchange: ExchangeID, _ refusal: Refusal, now: Instant) {
         if SinkDesk.isOfSink(exchange) {
-            return sinks.desk.failRead(of: exchange, refusal.message, now: now)
+            return sinks.desk.refuseRead(of: exchange, refusal.message, now: now)
         }
         guard let connection = connection(exchange) else { return }
         guard case .replay(let replay) = connection.exchange else {

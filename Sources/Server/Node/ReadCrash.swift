@@ -4,18 +4,11 @@ import PeerWire
 /// Blames a crash on the read that caused it. To a gateway a crashed node looks like a killed one,
 /// and it would send the read to the next node.
 enum ReadCrash {
-    /// For the node's loop to send the report, and for gateways to read it before the link resets.
-    private static let lingerMilliseconds: UInt32 = 500
-
     /// Runs `body`; if this thread crashes in a read meanwhile, `send` gets the read's fingerprint.
     static func report<Value, Failure: Error>(
         by send: @escaping (ReadFingerprint) -> Void, during body: () throws(Failure) -> Value
     ) throws(Failure) -> Value {
-        try CrashReport.withHook(
-            { tag in
-                send(ReadFingerprint(value: tag))
-                CrashReport.linger(milliseconds: lingerMilliseconds)
-            }, during: body)
+        try CrashReport.withHook({ send(ReadFingerprint(value: $0)) }, during: body)
     }
 
     /// This thread works on `read` from now on; nil for none.

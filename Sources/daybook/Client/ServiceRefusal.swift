@@ -62,8 +62,9 @@ struct ServiceRefusal: Equatable, Sendable {
     var isTransient: Bool {
         switch code {
         case 408, 429, 502, 503, 504: true
-        // An internal error with nothing half done; a route that does not exist stays so.
-        case 500: slug == "application-crash" || slug == "identify-request-error"
+        // An internal error with nothing half done; a route that does not exist stays so, and a read
+        // whose parameters crashed a node.
+        case 500: slug == "application-crash" && faults.isEmpty || slug == "identify-request-error"
         default: false
         }
     }
