@@ -1,11 +1,16 @@
 """The frames of the nodes' port (docs/reference/peer-protocol.md), as far as bad ones need them."""
 
+import json
 import os
 import struct
+import subprocess
+
+from support.harness import BINARY
 
 HELLO, WELCOME, REFUSAL, SUBMIT = 1, 2, 3, 32
 GATEWAY, NODE = 2, 1
 MAGIC = 0x314B4244
+PROTOCOL = json.loads(subprocess.check_output([BINARY, "version", "--json"]))["protocol"]
 
 
 def _table():
@@ -41,7 +46,7 @@ def read(connection):
     return kind, connection.take(length)
 
 
-def hello(cluster_id, role=GATEWAY, node=0, versions=(3, 5), magic=MAGIC):
+def hello(cluster_id, role=GATEWAY, node=0, versions=(3, PROTOCOL), magic=MAGIC):
     return frame(HELLO, struct.pack("<IHHB", magic, *versions, role) + cluster_id
                  + struct.pack("<I", node) + bytes(16))
 
@@ -82,7 +87,7 @@ def refused(cluster, node):
     return [
         ("a gateway of another cluster", hello(bytes(15) + b"\1"), "of different clusters"),
         ("a node of another cluster", hello(b"\7" * 16, role=NODE, node=2), "of different clusters"),
-        ("another version of the protocol", hello(own, versions=(7, 9)), "protocol version"),
+        ("another version of the protocol", hello(own, versions=(PROTOCOL + 1, PROTOCOL + 3)), "protocol version"),
         ("a node that is no member", hello(own, role=NODE, node=9), "is no member"),
         ("a node with its own id", hello(own, role=NODE, node=node), "is mine"),
         ("a node without an id", hello(own, role=NODE), "without an id"),

@@ -5,7 +5,6 @@ import json
 import lzma
 import os
 import subprocess
-import tarfile
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -38,8 +37,8 @@ class Store:
         self.sink_secrets.mkdir(mode=0o700)
 
     def unpack(self, release: Path) -> None:
-        with tarfile.open(release / "store.tar.xz") as archive:
-            archive.extractall(self.directory, filter="data")
+        archive = release / "store.tar.xz"
+        subprocess.run(["tar", "--no-same-owner", "-xf", archive, "-C", self.directory], check=True)
 
     def path(self, name: str) -> str:
         return str(self.directory / name)
