@@ -19,7 +19,14 @@ class Webhook(BaseHTTPRequestHandler):
 
     def do_POST(self):
         arrived = time.monotonic()
-        events = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+        length = int(self.headers["Content-Length"])
+        body = self.rfile.read(length)
+        try:
+            events = json.loads(body)
+        except ValueError:
+            if len(body) == length:
+                self.server.malformed.append(body)
+            raise
         rows = [event["data"] for event in (events if isinstance(events, list) else [events])]
         self.send_response(self.server.receive(self.path, arrived, rows))
         self.send_header("Content-Length", "0")
@@ -36,6 +43,8 @@ class Receiver(ThreadingHTTPServer):
         super().__init__(("127.0.0.1", 0), Webhook)
         self.lock = threading.Lock()
         self.by_path = {}
+        # Complete bodies that are no JSON.
+        self.malformed = []
         # The statuses of the next responses for each path; 200 follows them.
         self.failures = {}
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()

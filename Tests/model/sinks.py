@@ -120,6 +120,8 @@ def fail_receiver(world):
 def check_received(world):
     """What has arrived is in the log, was asked for, and was not erased before."""
     model = world.model
+    if world.receiver.malformed:
+        raise Violation("delivered", "a sink sends invalid JSON", brief(world.receiver.malformed[0], 1500))
     for sink in model.sinks.values():
         deliveries = world.receiver.deliveries(sink.path)
         world.sync()
