@@ -56,6 +56,12 @@ KNOWN_FAULTS = (
         lambda facts: facts["passed_by_predecessor"],
     ),
     KnownFault(
+        "recreated-sink-joins-events",
+        "A batch sink that is created again without `batch` can join several events into invalid JSON.",
+        ("a sink sends invalid JSON",),
+        lambda facts: facts["joined_after_recreation"],
+    ),
+    KnownFault(
         "leases-stall-after-clock-error",
         "While the log's time is ahead of the clocks, leases are neither renewed nor do they expire.",
         ("a sink does not deliver", "a subscription stays in use", "a reader loses its lease"),

@@ -25,7 +25,7 @@ class Webhook(BaseHTTPRequestHandler):
             events = json.loads(body)
         except ValueError:
             if len(body) == length:
-                self.server.malformed.append(body)
+                self.server.malformed[self.path] = body
             raise
         rows = [event["data"] for event in (events if isinstance(events, list) else [events])]
         self.send_response(self.server.receive(self.path, arrived, rows))
@@ -43,8 +43,8 @@ class Receiver(ThreadingHTTPServer):
         super().__init__(("127.0.0.1", 0), Webhook)
         self.lock = threading.Lock()
         self.by_path = {}
-        # Complete bodies that are no JSON.
-        self.malformed = []
+        # For each path, a complete body that was no JSON.
+        self.malformed = {}
         # The statuses of the next responses for each path; 200 follows them.
         self.failures = {}
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()

@@ -117,12 +117,23 @@ def fail_receiver(world):
     return True
 
 
+def malformed_request(world, sink):
+    """A violation if the sink has sent something that is no JSON, or None."""
+    if (body := world.receiver.malformed.get(sink.path)) is None:
+        return None
+    is_joined = body.startswith(b"{") and body.count(b'{"specversion"') > 1
+    facts = {"joined_after_recreation": is_joined and sink.predecessor_end > 0}
+    return Violation("delivered", "a sink sends invalid JSON", brief(body, 3000), **facts)
+
+
 def check_received(world):
     """What has arrived is in the log, was asked for, and was not erased before."""
     model = world.model
-    if world.receiver.malformed:
-        raise Violation("delivered", "a sink sends invalid JSON", brief(world.receiver.malformed[0], 1500))
-    for sink in model.sinks.values():
+    for sink in list(model.sinks.values()):
+        if violation := malformed_request(world, sink):
+            world.report(violation)
+            delete(world, sink)
+            continue
         deliveries = world.receiver.deliveries(sink.path)
         world.sync()
         for arrived, _, row in deliveries[sink.checked :]:
@@ -163,6 +174,8 @@ def undelivered(world, sink):
 
 def await_deliveries(world, sink):
     def has_everything():
+        if violation := malformed_request(world, sink):
+            raise violation
         # The position first: whatever lies before it has reached the receiver by now.
         listed = listing(world, sink)
         missing, refused = undelivered(world, sink)
