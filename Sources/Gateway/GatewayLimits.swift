@@ -78,6 +78,8 @@ package struct GatewaySettings: Sendable {
     package var version = ""
     /// A part of the cluster's id, for cursors.
     package var clusterTag: UInt64 = 0
+    /// The value of the header `Daybook-Log`: the cluster's public name, which a restore changes.
+    package var logName: String = ""
     /// How long a request waits for a leader and a majority before it is `not-ready`.
     package var requestDeadlineNanoseconds: UInt64 = 5_000_000_000
     /// Seconds in `Retry-After`.

@@ -57,6 +57,8 @@ package struct HTTPConnection: ~Copyable, Sendable {
     /// Told as `Date` with each answer (RFC 9110 section 6.6.1); empty for none. The driver keeps it up
     /// to date.
     package var date = ""
+    /// Sent as `Daybook-Log` with every response; empty for none.
+    package var logName = ""
     /// Told as `traceparent` with the next answer; gone with it.
     package var traceParent: String?
     /// Whose pages may read the next answer (`Access-Control-Allow-Origin`); gone with it.

@@ -146,6 +146,7 @@ extension HTTPConnection {
     /// When it was made, the headers by which it is found again in logs, and whose pages may read it.
     private mutating func appendNames(now: Nanoseconds) {
         if !date.isEmpty { appendHeader("Date", date, now: now) }
+        if !logName.isEmpty { appendHeader("Daybook-Log", logName, now: now) }
         if !requestID.isEmpty { appendHeader("X-Request-Id", requestID, now: now) }
         if let traceParent { appendHeader("traceparent", traceParent, now: now) }
         if let allowedOrigin {

@@ -17,6 +17,8 @@ import Testing
         + #""sequence":1,"revision":2,"recorded_at":"2026-11-24T10:12:25.410000Z","#
         + #""leaf_hash":"84007ff29436f2c1e48a045a8dcc672713ae4dac88408f5fbf586f4a11be24e1","#
         + #""application":"planox2","written_by":"00112233445566aa"}"#
+    /// As Splunk and syslog get it.
+    private static let namedRow = String(row.dropLast()) + #","daybook_log":"\#(cluster)"}"#
     private static let time = Timestamp(microseconds: 1_795_515_145_000_000)
     private static let key = "whsec_AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8="
 
@@ -68,7 +70,8 @@ import Testing
         #expect(request.headers.contains("Authorization: Splunk T-1"))
         let event =
             #"{"time":1795515145.410,"host":"fms-01","source":"daybook:planox2","#
-            + #""sourcetype":"daybook:event","event":\#(Self.row),"fields":{"unique_id":"CASE-a1"}}"#
+            + #""sourcetype":"daybook:event","event":\#(Self.namedRow),"#
+            + #""fields":{"unique_id":"CASE-a1"}}"#
         #expect(String(decoding: request.body, as: UTF8.self) == event + event)
     }
 
@@ -101,13 +104,13 @@ import Testing
         throws
     {
         let message =
-            "<110>1 2026-11-24T10:12:25.410000Z fms-01 daybook - event - \(Self.row)"
+            "<110>1 2026-11-24T10:12:25.410000Z fms-01 daybook - event - \(Self.namedRow)"
         let short = try request(.syslog, "")
         #expect(String(decoding: short.body, as: UTF8.self) == "\(message.utf8.count) \(message)")
         let long = Self.row.replacing("Übung", with: String(repeating: "ü", count: 4_096))
             .replacing("fms-01", with: "a host")
         let cut = String(decoding: try request(.syslog, "", rows: [long]).body, as: UTF8.self)
-        #expect(cut.hasSuffix(#""written_by":"00112233445566aa","notes_cut":true}"#))
+        #expect(cut.hasSuffix(#"66aa","daybook_log":"\#(Self.cluster)","notes_cut":true}"#))
         #expect(cut.contains("Z - daybook - event - {") && !cut.contains("ü"))
         #expect(cut.utf8.count < SyslogForm.messageBytes)
     }
@@ -172,9 +175,9 @@ import Testing
 
     /// The request for `row`, as opentelemetry-proto of PyPI serialises it.
     private static let protobuf = """
-        0ace050a520a190a0c736572766963652e6e616d6512090a07706c616e6f78320a1e0a11736572766963652e
+        0a81060a520a190a0c736572766963652e6e616d6512090a07706c616e6f78320a1e0a11736572766963652e
         6e616d65737061636512090a07646179626f6f6b0a150a09686f73742e6e616d6512080a06666d732d303112
-        f7040a0e0a07646179626f6f6b1203302e3212e404098034fffe82f3ea1810091a04494e464f2a3d0a3b5374
+        aa050a0e0a07646179626f6f6b1203302e32129705098034fffe82f3ea1810091a04494e464f2a3d0a3b5374
         6172747570206f6e20666d732d303120696e20506c616e6f58322e666d7031323a2066696e69736865642061
         667465722035392e3837372073321d0a0e6c6f672e7265636f72642e756964120b0a09434153452d61312f32
         321e0a11646179626f6f6b2e756e697175655f696412090a07434153452d613132200a13646179626f6f6b2e
@@ -187,8 +190,9 @@ import Testing
         651202180132160a10646179626f6f6b2e7265766973696f6e1202180232280a12646179626f6f6b2e777269
         7474656e5f627912120a103030313132323333343435353636616132570a11646179626f6f6b2e6c6561665f
         6861736812420a40383430303766663239343336663263316534386130343561386463633637323731336165
-        34646163383834303866356662663538366634613131626532346531598034fffe82f3ea186216646179626f
-        6f6b2e6576656e742e7265636f72646564
+        3464616338383430386635666266353836663461313162653234653132310a0b646179626f6f6b2e6c6f6712
+        220a203030303130323033303430353036303730383039306130623063306430653066598034fffe82f3ea18
+        6216646179626f6f6b2e6576656e742e7265636f72646564
         """
 }
 

@@ -3,6 +3,7 @@
 import copy
 
 import erasure
+import log_names
 import proofs
 import retention
 import values
@@ -86,6 +87,7 @@ def restore(world, source, model, until, pending=frozenset()):
         if not keep_tokens:
             expect_status(world.request(old_admin, "GET", "/v1/self"), 401)
             world.create_credentials()
+        log_names.check_restored(world, old_admin)
         world.sync()
         check_erased(world, pending)
         retention.await_erasures(world)

@@ -49,6 +49,8 @@ class World:
         # Counts requests that were sent again, whose first attempt may have taken effect.
         self.retries = 0
         self.backups = {}
+        # The Daybook-Log of each cluster that was launched, oldest first.
+        self.log_names = []
         self.open_search = None
         self.checkpoint_size = 0
         # How far the deleted sink or subscription of each name may have got.
@@ -82,6 +84,7 @@ class World:
         self.open_search, self.checkpoint_size = None, 0
         self.cluster.create(source, options)
         self.start_processes()
+        self.log_names.append(self.request(None, "GET", "/health/live").header("daybook-log"))
 
     def start_processes(self):
         if self.cluster.gateway in self.cluster.stopped():

@@ -31,7 +31,7 @@ package enum CrossOrigin {
                 (
                     "Access-Control-Allow-Headers",
                     "Authorization, Content-Encoding, Content-Type, Idempotency-Key, X-Request-Id, "
-                        + "traceparent, Prefer"
+                        + "traceparent, Prefer, Daybook-Log, Last-Event-ID"
                 ),
                 ("Access-Control-Max-Age", "\(preflightSeconds)"),
             ])

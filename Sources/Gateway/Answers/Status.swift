@@ -25,6 +25,7 @@ package enum Status: CaseIterable, Sendable {
     case userRequiresRole
     case emailAlreadyRegistered
     case clientValidationFailed
+    case otherLog
 
     package var code: Int {
         switch self {
@@ -36,6 +37,7 @@ package enum Status: CaseIterable, Sendable {
         case .invalidToken, .sessionExpired, .clientRequired: 401
         case .permissionDenied: 403
         case .routeNotFound, .serviceNotFound: 404
+        case .otherLog: 409
         case .payloadTooLarge: 413
         case .rateLimitExceeded: 429
         case .applicationCrash, .mandrillEmailFailed, .routeNonExistent, .identifyRequestError: 500
@@ -70,6 +72,7 @@ package enum Status: CaseIterable, Sendable {
         case .userRequiresRole: "user-requires-role"
         case .emailAlreadyRegistered: "email-already-registered"
         case .clientValidationFailed: "client-validation-failed"
+        case .otherLog: "other-log"
         }
     }
 
@@ -108,6 +111,7 @@ package enum Status: CaseIterable, Sendable {
         case .userRequiresRole: "The user has no role in this application."
         case .emailAlreadyRegistered: "The user is registered as a client already."
         case .clientValidationFailed: "What was given does not make a client."
+        case .otherLog: "The gateway serves another log than the one that Daybook-Log names."
         }
     }
 }

@@ -6,7 +6,11 @@ package enum OpenAPIDocument {
     private static let description =
         "Paths match byte for byte. Under `/api/`, a path or method that no route takes is 500 "
         + "`route-non-existent`. Parameters of the compatible surface come from the JSON body and from "
-        + "the query string; the body wins, and unknown ones are ignored. Lengths count bytes of UTF-8."
+        + "the query string; the body wins, and unknown ones are ignored. Lengths count bytes of UTF-8. "
+        + logDescription
+    private static let logDescription: String =
+        "Every response names its log in the header `Daybook-Log`, and a restore makes a new log. "
+        + "Any request may send the header back, and gets 409 `other-log` from any other log."
 
     /// The document, as JSON.
     package static func json(version: String, routes: [Route] = RouteTable.routes) -> [UInt8] {
@@ -56,6 +60,10 @@ package enum OpenAPIDocument {
             schema.append(to: &output)
         }
         schemas.close(to: &output)
+        object.name("parameters", to: &output)
+        output.append(
+            contentsOf: ("{\"Daybook-Log\":{\"name\":\"Daybook-Log\",\"in\":\"header\","
+                + "\"description\":\"\(logDescription)\",\"schema\":{\"type\":\"string\"}}}").utf8)
         object.name("securitySchemes", to: &output)
         output.append(
             contentsOf: ("{\"bearer\":{\"type\":\"http\",\"scheme\":\"bearer\"},"
@@ -181,7 +189,7 @@ private struct Operation {
             object.name("\(code)", to: &output)
             var response = JSONObjectWriter(to: &output)
             response.member("description", Self.words(code), to: &output)
-            append(headers(code), &response, to: &output)
+            append([("Daybook-Log", true)] + headers(code), &response, to: &output)
             if method != .head {
                 response.name("content", to: &output)
                 append(content(code), to: &output)
@@ -208,7 +216,9 @@ private struct Operation {
     private func headers(_ code: Int) -> [(name: String, isRequired: Bool)] {
         switch code {
         case 200:
-            route.query.contains { "\($0.name)" == "stale" } ? [("Daybook-Stale-Age", false)] : []
+            [("stale", "Daybook-Stale-Age"), ("from", "Daybook-End")]
+                .filter { parameter, _ in route.query.contains { "\($0.name)" == parameter } }
+                .map { _, header in (header, false) }
         case 401: isCompatible ? [] : [("WWW-Authenticate", true)]
         case 429, 503: [("Retry-After", true)]
         default: []
@@ -219,7 +229,6 @@ private struct Operation {
         _ headers: [(name: String, isRequired: Bool)], _ response: inout JSONObjectWriter,
         to output: inout [UInt8]
     ) {
-        guard !headers.isEmpty else { return }
         response.name("headers", to: &output)
         var object = JSONObjectWriter(to: &output)
         for (name, isRequired) in headers {
@@ -247,8 +256,8 @@ extension Route {
 
     /// The statuses that its answers may have.
     var codes: [Int] {
-        // Those of HTTP itself: a request that is none, and too long a one.
-        var codes: Set = [200, 400, 414, 429, 431]
+        // Those of HTTP itself: a request that is none, and too long a one. 409: another log.
+        var codes: Set = [200, 400, 409, 414, 429, 431]
         if needsToken { codes.formUnion([401, 500, 503]) }
         if permission != nil { codes.formUnion([403, 404]) }
         if form != .none { codes.insert(413) }
@@ -256,10 +265,6 @@ extension Route {
         switch action {
         case .ready: codes.insert(503)
         case .checkpoint, .logKey, .inclusionProof, .tile: codes.insert(404)
-        case .transfer, .clusterFiles, .addMember, .moveMember, .promoteMember, .removeMember,
-            .compact,
-            .addHold, .removeHold, .eraseNative, .readSubscription, .acknowledge:
-            codes.insert(409)
         case .readSession, .deleteSession, .registerClient, .permissions: codes.insert(403)
         default: break
         }

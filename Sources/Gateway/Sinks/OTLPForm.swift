@@ -14,7 +14,7 @@ enum OTLPForm {
 
     static func request(
         _ rows: Span<UInt8>, _ lines: [Range<Int>], _ facts: inout EventFacts, _ secret: SinkSecret,
-        version: String
+        version: String, logName: String
     ) -> SinkRequest {
         // One ResourceLogs for each application and host, in the order in which they come.
         var groups: [(resource: [UInt8], records: [UInt8])] = []
@@ -24,7 +24,7 @@ enum OTLPForm {
             let place = groups.firstIndex { $0.resource == resource } ?? groups.count
             if place == groups.count { groups.append((resource, [])) }
             var record = ProtobufWriter()
-            append(line, facts, rows, to: &record)
+            append(line, facts, rows, logName: logName, to: &record)
             var field = ProtobufWriter()
             field.append(2, record)
             groups[place].records += field.bytes
@@ -58,7 +58,7 @@ enum OTLPForm {
     }
 
     private static func append(
-        _ line: Range<Int>, _ facts: EventFacts, _ rows: Span<UInt8>,
+        _ line: Range<Int>, _ facts: EventFacts, _ rows: Span<UInt8>, logName: String,
         to record: inout ProtobufWriter
     ) {
         let nanoseconds = UInt64(max(facts.recordedAt(rows).microseconds, 0)) * 1_000
@@ -94,6 +94,7 @@ enum OTLPForm {
         ] as [(String, StaticString)] {
             if let text = facts.text(member, rows) { record.append(attribute: name, text, 6) }
         }
+        record.append(attribute: "daybook.log", logName, 6)
         record.append(11, fixed: nanoseconds)
         let isEvent = facts.text("action", rows) == nil
         record.append(12, "daybook.\(isEvent ? "event" : "administration").recorded")

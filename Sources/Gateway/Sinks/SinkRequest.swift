@@ -77,6 +77,7 @@ package struct SinkForm: Sendable {
     ) -> SinkRequest {
         var rows = rows
         if sink.options.contains(.withoutNotes) { rows = facts.withoutNotes(rows.span) }
+        if sink.kind == .splunk || sink.kind == .syslog { rows = withLogName(rows.span) }
         let lines = Self.lines(of: rows.span)
         switch sink.kind {
         case .webhook:
@@ -84,10 +85,27 @@ package struct SinkForm: Sendable {
                 rows.span, lines, &events, secret, isBatch: sink.options.contains(.batches),
                 cluster: cluster, at: time)
         case .splunk: return SplunkForm.request(rows.span, lines, &facts, secret)
-        case .otlp: return OTLPForm.request(rows.span, lines, &facts, secret, version: version)
+        case .otlp:
+            return OTLPForm.request(
+                rows.span, lines, &facts, secret, version: version, logName: "\(cluster)")
         case .syslog:
             return SinkRequest(headers: [], body: SyslogForm.messages(rows.span, lines, &facts))
         }
+    }
+
+    /// The rows with the member `daybook_log`: a sequence is unique only within its log. It is not
+    /// called `log`, which is an object in Elastic's schema.
+    private func withLogName(_ rows: Span<UInt8>) -> [UInt8] {
+        let member: [UInt8] = Array(",\"daybook_log\":\"\(cluster)\"".utf8)
+        var output: [UInt8] = []
+        for line in Self.lines(of: rows) {
+            output.append(rows.extracting(line))
+            if line.count > 2, output.last == UInt8(ascii: "}") {
+                output.insert(contentsOf: member, at: output.count - 1)
+            }
+            output.append(0x0A)
+        }
+        return output
     }
 
     package func outcome(_ head: HTTPResponseHead, _ body: [UInt8]) -> SinkOutcome {

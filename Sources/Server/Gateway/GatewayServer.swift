@@ -140,6 +140,7 @@ package final class GatewayServer {
             incarnation: Identifier(high: 0, low: 0))
         var settings = configuration.settings
         settings.clusterTag = name.low
+        settings.logName = "\(name)"
         settings.version = configuration.version
         core = GatewayCore(
             settings: settings, zones: ZoneDatabase.read(configuration.zones, log),
@@ -356,6 +357,7 @@ package final class GatewayServer {
         nextClientToken += 1
         let connection = try ClientConnection(
             socket: socket, slot: slot, token: token, poller: unidentified, now: now)
+        connection.http.logName = core.settings.logName
         if freeSlots.popLast() == nil { slots.append(nil) }
         slots[slot] = connection
         slotOfToken[token] = slot

@@ -6,8 +6,8 @@ import Records
 // The beginning of a request: its id, its source and its line in the access log.
 
 extension GatewayServer {
-    /// Names the request whose head is there, and judges how often its source asks. False when it
-    /// was answered.
+    /// Names the request whose head is there, and judges how often its source asks and which log
+    /// it is for. False when it was answered.
     func beginRequest(_ connection: ClientConnection, now: Instant) -> Bool {
         let (head, bytes) = (connection.http.head, connection.http.bytes)
         if let chosen = RequestID.read(head, bytes.span) { connection.http.requestID = chosen }
@@ -27,7 +27,10 @@ extension GatewayServer {
             head, bytes.span, by: configuration.settings.allowedOrigins)
         connection.http.allowedOrigin = origin
         let preflight = origin.flatMap { _ in CrossOrigin.preflight(head, bytes.span) }
-        guard let answer = refusal ?? preflight else { return true }
+        let answer =
+            refusal ?? preflight
+            ?? core.refusalOfOtherLog(head, in: bytes.span, requestID: connection.requestID)
+        guard let answer else { return true }
         respond(answer, on: connection, now: now)
         return false
     }

@@ -29,6 +29,7 @@ extension CommandTable {
             details: "A lost connection is made again, and the rows go on behind the last one.",
             flags: Flag.connection + [
                 .value("from", "SEQ", "begin at this sequence"),
+                .value("log", "NAME", "the log that --from belongs to; fail on any other"),
                 .value("until", "SEQ", "end before this sequence"),
                 .value("newest", "N", "begin with the last N that match"),
                 .value("unique-id", "ID", "the revisions of this event alone"),

@@ -45,6 +45,9 @@ enum HTTPFailure: Error, Equatable, CustomStringConvertible {
 /// It may know several gateways of one cluster. The one that answered last is asked first; when it is gone
 /// or has no cluster behind it, the next one is.
 ///
+/// It stays with one log. Requests carry the `Daybook-Log` of the first successful response, so a
+/// cluster that is restored in between refuses them.
+///
 /// Each wait has an end: `connectNanoseconds` for a connection, `idleNanoseconds` for the next
 /// byte in either direction.
 final class HTTPClient {
@@ -53,6 +56,8 @@ final class HTTPClient {
     static let readBytes = 256 * 1_024
 
     let endpoints: [Endpoint]
+    /// The log that requests are for; nil until a gateway has named one.
+    var log: LogName?
     private let token: String?
     /// Of HTTPS; nil where all of them speak plain HTTP.
     private let security: TLSContext?
@@ -104,12 +109,16 @@ final class HTTPClient {
     ) throws(HTTPFailure) -> HTTPResponseHead {
         if connection?.isInBody == true { drop() }
         isWorthAnother = false
+        var request = request
+        if let log { request.headers.append(("Daybook-Log", log.description)) }
         // A kept connection may have been closed meanwhile, which says nothing of the service.
         var isReused = connection != nil
         var others = endpoints.count - 1
         while true {
             do throws(HTTPFailure) {
                 let head = try sendOnce(request, idleNanoseconds)
+                // A gateway without a cluster may still have the genesis from before a restore.
+                if log == nil, (200..<300).contains(head.status) { log = LogName(head) }
                 // Another gateway may reach the cluster that this one does not.
                 turnsAway = (502...504).contains(head.status)
                 isWorthAnother = turnsAway

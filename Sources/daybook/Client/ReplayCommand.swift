@@ -8,7 +8,14 @@ enum ReplayCommand {
         let query = try ReplayQuery(arguments)
         let now = Clock.monotonicNanoseconds()
         let wait = try arguments.number("wait", in: 0...86_400) ?? Patience.standardSeconds
+        let log: LogName? = try arguments.value("log").map { text throws(UsageError) in
+            guard let name = LogName(text) else {
+                throw UsageError("--log takes 32 hexadecimal digits, as in the header Daybook-Log")
+            }
+            return name
+        }
         let client = try HTTPClient(arguments)
+        client.log = log
         let output =
             try arguments.value("out").map { path throws(SystemError) in
                 try OutputFile(creating: path)
@@ -121,6 +128,7 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
     private var patience: Patience
     /// Whether the line came that ends an export.
     private var isWhole = false
+    private var hasWarned: Bool = false
 
     init(
         client: HTTPClient, query: ReplayQuery, output: consuming Output, patience: Patience
@@ -160,6 +168,7 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
             guard head.status == 200 else {
                 let body = try client.collectBody(limit: HTTPClient.answerLimit)
                 let refusal = ServiceRefusal(head, body)
+                if refusal.isOtherLog { throw otherLogFailure(refusal) }
                 guard refusal.isTransient else { throw refusal.failure }
                 return Interruption(
                     reason: refusal.description, retryAfterSeconds: refusal.retryAfterSeconds)
@@ -168,6 +177,7 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
                 query.until = until
                 output.expect(until: until)
             }
+            warnIfBeyondEnd(head)
             if query.isFollowing { patience.progress(now: Clock.monotonicNanoseconds()) }
             while try client.readBody(into: &bytes, idleNanoseconds: idle) {
                 try printWhole(&bytes)
@@ -215,10 +225,32 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
         patience.progress(now: Clock.monotonicNanoseconds())
     }
 
+    private mutating func warnIfBeyondEnd(_ head: HTTPResponseHead) {
+        guard !hasWarned, let from = query.from,
+            let end = head.value("daybook-end").flatMap({ UInt64($0) })
+        else { return }
+        hasWarned = true
+        StandardStream.error.write(
+            "warning: --from \(from) is beyond the end of the log, whose next sequence is \(end). "
+                + "If the log was restored, new events are skipped\n")
+    }
+
+    private func otherLogFailure(_ refusal: ServiceRefusal) -> CommandFailure {
+        let advice: String =
+            query.isFollowing || query.from != nil && !query.isExport
+            ? "A restored log reuses sequences from its event cluster-restored on: start again "
+                + "there, or at 0"
+            : "Run the command again"
+        return CommandFailure(.refused, "\(refusal.failure) \(advice)")
+    }
+
     private func giveUp(_ reason: String) -> CommandFailure {
         CommandFailure(.notReady, Printable.text("no progress for too long (\(reason))\(place)"))
     }
 
     /// Where a later run goes on.
-    private var place: String { query.from.map { "; go on with --from \($0)" } ?? "" }
+    private var place: String {
+        guard let from = query.from, !query.isExport else { return "" }
+        return "; go on with --from \(from)" + (client.log.map { " --log \($0)" } ?? "")
+    }
 }

@@ -1,4 +1,5 @@
 import EventFiles
+import HTTPWire
 import JSON
 import Linux
 
@@ -13,6 +14,8 @@ struct AppendCheckpoint {
         var nextLine: UInt64 = 1
         /// nil in checkpoints of release 0.1, which know the file by its name alone.
         var file: FilePlace? = FilePlace()
+        /// The log that has the events before this place; nil in checkpoints up to release 0.2.
+        var log: LogName?
     }
 
     let path: String
@@ -34,6 +37,31 @@ struct AppendCheckpoint {
         return written
     }
 
+    /// Where to start: at `saved`, or at line 1 if the gateway serves another log by now.
+    ///
+    /// It asks even if the file has no new events. Without a response the client keeps the saved
+    /// log, so that another one refuses its events.
+    func validate(_ saved: Place, with client: HTTPClient) -> Place {
+        guard written != nil else { return saved }
+        client.log = saved.log
+        defer { client.drop() }
+        let head: HTTPResponseHead? = try? client.send(HTTPRequest(target: "/v1/self"))
+        guard let log = saved.log else { return saved }
+        if let head, head.status == 409, let other = LogName(head), other != log {
+            client.log = nil
+            warn(
+                "is for the log \(log), but the gateway serves \(other): the cluster was restored, "
+                    + "or this is a different cluster. Reading from line 1")
+            return Place()
+        }
+        if head?.status != 200 { warn("could not be compared with the gateway's log") }
+        return saved
+    }
+
+    private func warn(_ text: String) {
+        StandardStream.error.write(Printable.text("the checkpoint \(path) \(text)") + "\n")
+    }
+
     /// Keeps `place`, unless it was done a moment ago. Durable on return when `isLast`.
     mutating func write(_ place: Place, now: UInt64, isLast: Bool) throws(SystemError) {
         guard place != written else { return }
@@ -52,6 +80,7 @@ struct AppendCheckpoint {
             object.member("text_bytes", file.offset, to: &text)
             object.member("text_crc32c", UInt64(file.checksum), to: &text)
         }
+        if let log = place.log { object.member("log", log.description, to: &text) }
         object.close(to: &text)
         return text + [0x0A]
     }
@@ -70,14 +99,20 @@ struct AppendCheckpoint {
             let name = document.member("input", of: document.root, in: bytes.span),
             let origin = document.string(name, from: bytes.span)
         else { throw CommandFailure(.local, "\(path) is no checkpoint") }
+        var log: LogName?
+        if let node = document.member("log", of: document.root, in: bytes.span) {
+            log = document.string(node, from: bytes.span).flatMap { LogName($0) }
+            guard log != nil else { throw CommandFailure(.local, "\(path) is no checkpoint") }
+        }
         if let offset = number("text_bytes"),
             let checksum = number("text_crc32c").flatMap(UInt32.init(exactly:))
         {
-            return Place(nextLine: line, file: FilePlace(offset: offset, checksum: checksum))
+            return Place(
+                nextLine: line, file: FilePlace(offset: offset, checksum: checksum), log: log)
         }
         guard origin == input else {
             throw CommandFailure(.local, "\(path) is the checkpoint of \(origin), not of \(input)")
         }
-        return Place(nextLine: line, file: nil)
+        return Place(nextLine: line, file: nil, log: log)
     }
 }

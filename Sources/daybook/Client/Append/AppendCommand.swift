@@ -19,6 +19,7 @@ enum AppendCommand {
         var start = try checkpoint?.read() ?? AppendCheckpoint.Place()
         if let fromLine { start = AppendCheckpoint.Place(nextLine: fromLine, file: nil) }
         let client = try HTTPClient(arguments)
+        if fromLine == nil, let checkpoint { start = checkpoint.validate(start, with: client) }
         let reader = try EventReader(input, options, from: start.file)
         let progress = ProgressLine(
             total: reader.size, isShown: StandardStream.error.isTerminal, now: now)

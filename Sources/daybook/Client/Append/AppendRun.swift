@@ -125,7 +125,10 @@ struct AppendRun: ~Copyable {
         progress.draw(events: totals.events, bytes: reader.consumedBytes, now: now)
         switch attempt {
         case .whole: break
-        case .refused(let refusal): throw refusal.failure
+        case .refused(let refusal):
+            // A restored log may lack events that were acknowledged.
+            if refusal.isOtherLog { place = AppendCheckpoint.Place() }
+            throw refusal.failure
         case .interrupted(let reason, let seconds):
             guard let pause = patience.pause(now: now, retryAfterSeconds: seconds) else {
                 throw CommandFailure(
@@ -209,6 +212,7 @@ struct AppendRun: ~Copyable {
     }
 
     private mutating func keepCheckpoint(isLast: Bool) throws(SystemError) {
+        place.log = client.log
         try checkpoint?.write(place, now: Clock.monotonicNanoseconds(), isLast: isLast)
     }
 

@@ -1,0 +1,24 @@
+import HTTPWire
+
+/// The name of a log, as in the header `Daybook-Log`: 32 hexadecimal digits.
+struct LogName: Equatable, Sendable, CustomStringConvertible {
+    let description: String
+
+    init?(_ text: String) {
+        guard text.utf8.count == 32, text.utf8.allSatisfy("0123456789abcdef".utf8.contains) else {
+            return nil
+        }
+        description = text
+    }
+
+    /// nil for the response of a proxy, or of a gateway of release 0.2.0 or earlier.
+    init?(_ head: HTTPResponseHead) {
+        guard let value = head.value("daybook-log") else { return nil }
+        self.init(value)
+    }
+}
+
+extension ServiceRefusal {
+    /// Whether the gateway serves another log than the request named.
+    var isOtherLog: Bool { code == 409 && slug == "other-log" }
+}
