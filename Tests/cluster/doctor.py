@@ -14,6 +14,7 @@ from support import harness
 from support.files import fill, flip, node_arguments, segments, small_disk, stop
 from support.harness import BINARY, Cluster, Daybook, Skip, Suite, is_ready, until
 from support.offline import daybook, snapshot
+from support.operations import transfer
 from support.ports import allocate
 from support.wire import Closed, ask, bearer, equal, event, holds, json_lines
 
@@ -176,6 +177,10 @@ def damage(suite: Suite, place: Place) -> None:
         until(lambda: "disk-damages" in place.found(), 60, "what was repaired is told")
 
 
+def acknowledged(node: dict[str, int], sequence: int) -> bool:
+    return node["next_sequence"] > sequence and node.get("lag_entries") == 0
+
+
 def old_disk(suite: Suite, place: Place) -> None:
     """Node 3 gets its directory of a while ago."""
     cluster = place.cluster
@@ -184,11 +189,14 @@ def old_disk(suite: Suite, place: Place) -> None:
         copy = place.directory / "before"
         shutil.copytree(cluster.data(3), copy)
         cluster.restart(3)
+        # Only the leader that received an acknowledgement knows of it, so node 3 must not lead.
+        until(lambda: transfer(cluster, 1).returncode == 0, 60, "node 1 leads")
         lines = json_lines(event(f"later-{number}") for number in range(50))
         kind = [("Content-Type", "application/x-ndjson")]
-        for _ in range(3):
-            ask(cluster.base, "POST", "/v1/events", lines, [*bearer(cluster.token), *kind])
-        cluster.until_equal()
+        posted = ask(cluster.base, "POST", "/v1/events", lines, [*bearer(cluster.token), *kind])
+        equal(posted.status, 200, "the status of the post")
+        last = posted.lines[-1]["data"]["sequence"]
+        until(lambda: acknowledged(cluster.view()[3], last), 60, "node 3 has acknowledged the events")
         stop(cluster, 3)
         shutil.rmtree(cluster.data(3))
         shutil.copytree(copy, cluster.data(3))
