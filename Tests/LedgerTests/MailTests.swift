@@ -263,6 +263,18 @@ import Testing
         return log.entry(.events, body, recordCount: events.count)
     }
 
+    @Test(arguments: LogRules.allCases)
+    func `two spellings of an id are watched apart from rules 4 on`(version: LogRules) throws {
+        var (ledger, log) = try TestLog.begin(rules: version)
+        try ledger.apply(log.directory(Self.command(.rules(Self.rules))))
+        try ledger.apply(Self.events([("\u{FC}", 1, false), ("u\u{308}", 1, false)], &log))
+        #expect(ledger.alerts.watches.count == (version >= .v4 ? 2 : 1))
+        try ledger.apply(Self.events([("u\u{308}", 2, true)], &log))
+        let watched = ledger.alerts.watches.map { Array($0.event.uniqueID.utf8) }
+        #expect(watched == (version >= .v4 ? [[0xC3, 0xBC]] : []))
+        #expect(try Self.again(ledger).alerts == ledger.alerts)
+    }
+
     @Test func `watches go with the rule that made them`() throws {
         var (ledger, log) = try Self.begin()
         try ledger.apply(log.events([("a", "watched", 1)]))

@@ -221,6 +221,7 @@ import Testing
                 MailOrder(recipient: "a@b.c", subject: .welcome(UserID(9))),
                 MailOrder(recipient: "a@b.c", subject: .alert(event)),
             ]),
+            .eraseExactly(uniqueID: "id-1"),
             .erase(uniqueID: "id-1"), .heldBack(rule: "r", until: Timestamp(microseconds: 10)),
         ]
         for change in changes {

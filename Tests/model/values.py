@@ -5,6 +5,7 @@ import times
 from model import APPLICATIONS
 
 EDGE_RATE = 0.12
+COMPOSED, DECOMPOSED = "\u00fc", "u\u0308"
 WORDS = {
     "script_name": ("Import", "import", "Nightly export", "Müller Straße"),
     "host_name": ("fms01", "fms02", "FMS01.example"),
@@ -39,14 +40,20 @@ def pick(world, items):
 
 def secret(unique_id):
     """A text that is in the notes of this event and in nothing else."""
-    return "secret" + unique_id[:10].replace("-", "")
+    return ("hidden" if unique_id.endswith(DECOMPOSED) else "secret") + unique_id[:10].replace("-", "")
 
 
 def new_id(world):
+    """Now and then the id of an existing event in another Unicode spelling, which is another id."""
+    known = {**dict.fromkeys(world.model.erased), **world.model.events}
+    twins = [name.replace(COMPOSED, DECOMPOSED) for name in known if name.endswith(COMPOSED)]
+    twins = [name for name in twins if name not in known]
+    if twins and world.random.random() < 0.1:
+        return world.random.choice(twins)
     name = f"run-{world.next_number('event'):05}-"
     if is_edge(world):
         return name + world.random.choice(("x" * (255 - len(name)), "ü/ +%?#", "a:b"))
-    return name + "a"
+    return name + (COMPOSED if world.random.random() < 0.1 else "a")
 
 
 def content(world, unique_id):

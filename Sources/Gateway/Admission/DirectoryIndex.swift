@@ -22,8 +22,8 @@ extension GatewayCore {
         let names = Self.attributes(route.action)
         beginFaults()
         let request = indexRequest(route, bytes, sorts: names, attributes: names)
-        let filters = request.filters.map { $0.split(separator: ":", maxSplits: 1) }
-        if filters.contains(where: { $0.count != 2 || !names.contains(String($0[0])) }) {
+        let filters = request.filters.map { $0.split(ascii: ":", maxSplits: 1) }
+        if filters.contains(where: { $0.count != 2 || !names.contains($0[0]) }) {
             fault(
                 .filters, .unrecognized,
                 "ATTRIBUTE:VALUE with one of \(names.joined(separator: ", "))")
@@ -37,7 +37,8 @@ extension GatewayCore {
         var found = rows(route.action, credential.authority).filter { row in
             (text.map { Self.matches(row, $0, in: request.attributes) } ?? true)
                 && filters.allSatisfy { filter in
-                    row.value(String(filter[0]))?.split(separator: ",").contains(filter[1]) ?? false
+                    let values = row.value(filter[0])?.split(ascii: ",") ?? []
+                    return values.contains { $0.hasSameBytes(as: filter[1]) }
                 }
         }
         if let name = request.sortBy {

@@ -57,7 +57,7 @@ package struct EventCondition: Sendable {
 
     /// The condition that `NAME` or `NAME:VALUE` names; nil for none.
     package static func named(in text: String) -> (condition: EventCondition, value: String?)? {
-        let parts = text.split(separator: ":", maxSplits: 1).map(String.init)
+        let parts = text.split(ascii: ":", maxSplits: 1)
         // The first releases had this name for searches.
         let name = parts.first == "until" ? "until_time" : parts.first
         guard let condition = all.first(where: { "\($0.name)" == name }),

@@ -61,7 +61,9 @@ extension GatewayCore {
             values.name(CountRequest.names[attribute], to: &output)
             var rest = sums.values[attribute].others
             let all = sums.values[attribute].all.sorted {
-                (request.order.weight($1.sum), $0.value) < (request.order.weight($0.sum), $1.value)
+                let (left, right) = (request.order.weight($0.sum), request.order.weight($1.sum))
+                return left == right
+                    ? $0.value.utf8.lexicographicallyPrecedes($1.value.utf8) : left > right
             }
             var array = JSONArrayWriter(to: &output)
             for (value, sum) in all.prefix(request.size) {

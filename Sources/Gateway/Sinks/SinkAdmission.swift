@@ -130,7 +130,12 @@ extension Sink.Options {
 extension SubscriptionRow {
     fileprivate func isSame(_ other: Sink, _ filters: [String], _ term: String) -> Bool {
         sink?.kind == other.kind && sink?.address == other.address
-            && sink?.options == other.options && self.filters == filters && self.term == term
+            && sink?.options == other.options && selects(filters, term)
+    }
+
+    /// Whether it was created with exactly these conditions.
+    func selects(_ filters: [String], _ term: String) -> Bool {
+        self.filters.hasSameBytes(as: filters) && self.term.hasSameBytes(as: term)
     }
 }
 

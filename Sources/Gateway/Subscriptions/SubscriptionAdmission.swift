@@ -53,7 +53,7 @@ extension GatewayCore {
         let (filters, term) = subscriptionFilters(route, bytes, credential.application)
         let from = number(.from, in: 0...Int64(Sequence.greatest.value), bytes)
         let known = directory?.subscription(name, of: credential.application)
-        if let known, known.filters != filters || known.term != term {
+        if let known, !known.selects(filters, term) {
             fault(.name, .conflict, "there is another one of this name")
         }
         try judgeFaults(inOrderOf: route)

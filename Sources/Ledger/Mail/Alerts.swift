@@ -25,7 +25,8 @@ struct AlertUse: Equatable, Sendable {
 struct Alerts: Equatable, Sendable {
     private(set) var watches: [AlertWatch] = []
     private(set) var uses: [AlertUse] = []
-    /// Watches of each unique_id, so that most events are passed by at once.
+    /// Watches of each unique_id, so that most events are passed by at once. All Unicode spellings
+    /// of an id share one count.
     private var watched: [String: Int] = [:]
 
     init() {}
@@ -39,13 +40,13 @@ struct Alerts: Equatable, Sendable {
         _ version: LogRules, at time: Timestamp, into changes: inout [MailChange]
     ) {
         if !watches.isEmpty, record.stopTime != nil {
-            end(String(decoding: bytes.copy(record.uniqueID), as: UTF8.self))
+            end(String(decoding: bytes.copy(record.uniqueID), as: UTF8.self), version)
         }
         for rule in rules.alerts where rule.matches(record, in: bytes, by: version) {
             let event = AlertedEvent(record, in: bytes, sequence: sequence, rule: rule)
             if let delay = rule.delay {
                 let end = time.advanced(byMicroseconds: delay)
-                watch(event, rule, until: end, at: time, into: &changes)
+                watch(event, rule, version, until: end, at: time, into: &changes)
             } else {
                 owe(event, to: rule.recipients, of: rule.text, at: time, into: &changes)
             }
@@ -61,10 +62,12 @@ struct Alerts: Equatable, Sendable {
     }
 
     /// The event has its stop_time, or is erased.
-    mutating func end(_ uniqueID: String) {
-        guard watched[uniqueID] != nil else { return }
-        watched[uniqueID] = nil
-        watches.removeAll { $0.event.uniqueID == uniqueID }
+    mutating func end(_ uniqueID: String, _ version: LogRules) {
+        guard let count = watched[uniqueID] else { return }
+        let before = watches.count
+        watches.removeAll { version.isSameID($0.event.uniqueID, uniqueID) }
+        let left = count - (before - watches.count)
+        watched[uniqueID] = left == 0 ? nil : left
     }
 
     /// Forgets what belongs to rules that are gone.
@@ -79,13 +82,15 @@ struct Alerts: Equatable, Sendable {
     mutating func restart() { self = Alerts() }
 
     private mutating func watch(
-        _ event: AlertedEvent, _ rule: AlertRule, until end: Timestamp, at time: Timestamp,
-        into changes: inout [MailChange]
+        _ event: AlertedEvent, _ rule: AlertRule, _ version: LogRules, until end: Timestamp,
+        at time: Timestamp, into changes: inout [MailChange]
     ) {
         // A later revision without a stop_time does not begin anew.
         let isKnown =
             watched[event.uniqueID] != nil
-            && watches.contains { $0.event.uniqueID == event.uniqueID && $0.rule == rule.text }
+            && watches.contains {
+                version.isSameID($0.event.uniqueID, event.uniqueID) && $0.rule == rule.text
+            }
         guard !isKnown else { return }
         guard watches.count < MailLimits.watches else {
             if count("", at: time) == 1 {
@@ -179,6 +184,13 @@ struct Alerts: Equatable, Sendable {
             bytes.append(littleEndian: use.since.microseconds)
             bytes.append(littleEndian: use.count)
         }
+    }
+}
+
+extension LogRules {
+    /// Whether alerts treat two unique_ids as one. Older rules ignored how an accent is spelled.
+    func isSameID(_ left: String, _ right: String) -> Bool {
+        self >= .v4 ? left.hasSameBytes(as: right) : left == right
     }
 }
 

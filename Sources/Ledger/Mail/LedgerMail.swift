@@ -35,11 +35,10 @@ extension Ledger {
     /// No trace of an erased event stays in mail.
     mutating func eraseMail(about uniqueID: [UInt8], at time: Timestamp) {
         let id = String(decoding: uniqueID, as: UTF8.self)
-        alerts.end(id)
-        let isOwed = directory.mail.owed.contains { mail in
-            guard case .alert(let event) = mail.order.subject else { return false }
-            return event.uniqueID == id
-        }
-        if isOwed { derive([.erase(uniqueID: id)], at: time) }
+        let version = rules.version
+        alerts.end(id, version)
+        let ids = directory.mail.owed.lazy.compactMap(\.eventID)
+        guard ids.contains(where: { version.isSameID($0, id) }) else { return }
+        derive([version >= .v4 ? .eraseExactly(uniqueID: id) : .erase(uniqueID: id)], at: time)
     }
 }

@@ -1,3 +1,4 @@
+import Bytes
 package import Records
 
 // Invariants:
@@ -35,6 +36,11 @@ package struct OwedMail: Equatable, Identifiable, Sendable {
     package internal(set) var dueAt: Timestamp
     /// A notification says that it is late.
     package internal(set) var isReported = false
+
+    /// The unique_id that an alert is about.
+    var eventID: String? {
+        if case .alert(let event) = order.subject { event.uniqueID } else { nil }
+    }
 }
 
 /// Which gateway delivers.
@@ -163,10 +169,9 @@ package struct MailBook: Equatable, Sendable {
             giveUp(at: time)
         case .owe(let orders): for order in orders { owe(order, at: time) }
         case .erase(let uniqueID):
-            owed.removeAll { mail in
-                guard case .alert(let event) = mail.order.subject else { return false }
-                return event.uniqueID == uniqueID
-            }
+            owed.removeAll { $0.eventID == uniqueID }
+        case .eraseExactly(let uniqueID):
+            owed.removeAll { $0.eventID?.hasSameBytes(as: uniqueID) ?? false }
         case .heldBack(let rule, let until):
             notify(.heldBack, at: time, reason: "no more mail before \(RFC3339.text(until))") {
                 $0.rule = rule

@@ -220,15 +220,18 @@ package enum MailChange: Equatable, Sendable {
     /// Bookkeeping. None at all: time has passed.
     case reports([MailReport])
     case owe([MailOrder])
-    /// The event of this unique_id was erased.
+    /// The event of this unique_id was erased. Applies to every Unicode spelling of the id, as
+    /// rules before `LogRules.v4` demand.
     case erase(uniqueID: String)
+    /// The event with exactly these bytes as its unique_id was erased.
+    case eraseExactly(uniqueID: String)
     /// So much mail came of one rule that no more is owed of it before this time.
     case heldBack(rule: String, until: Timestamp)
 
     /// Whether nobody may ask for it: the log's entries bring it about.
     package var isDerived: Bool {
         switch self {
-        case .owe, .erase, .heldBack: true
+        case .owe, .erase, .eraseExactly, .heldBack: true
         case .rules, .read, .reports: false
         }
     }
@@ -250,6 +253,7 @@ package enum MailChange: Equatable, Sendable {
             let rule = try cursor.text(bytes)
             self = .heldBack(
                 rule: rule, until: Timestamp(microseconds: try cursor.integer(bytes)))
+        case 7: self = .eraseExactly(uniqueID: try cursor.text(bytes))
         default: throw ByteDefect(offset: place)
         }
     }
@@ -276,6 +280,9 @@ package enum MailChange: Equatable, Sendable {
             bytes.append(6)
             bytes.append(counted: rule)
             bytes.append(littleEndian: until.microseconds)
+        case .eraseExactly(let uniqueID):
+            bytes.append(7)
+            bytes.append(counted: uniqueID)
         }
     }
 }

@@ -135,8 +135,8 @@ enum EraseCommand {
                 "erased \(Counted.text(erased, "unique_id")): "
                     + "\(Counted.text(events, "event is", "events are")) hidden\(end)\n")
         }
-        let kept = Set(refused)
-        try saveReceipt(of: ids.filter { !kept.contains($0) }, client, arguments)
+        let kept = Set(refused.map { Array($0.utf8) })
+        try saveReceipt(of: ids.filter { !kept.contains(Array($0.utf8)) }, client, arguments)
         return refused.isEmpty ? .done : .refused
     }
 }
@@ -147,7 +147,7 @@ final class MatchedEvents {
     static let limit = 1_000_000
 
     private(set) var ids: [String] = []
-    private var known: Set<String> = []
+    private var known: Set<[UInt8]> = []
     private var revisions = 0
 
     func take(_ row: [UInt8]) {
@@ -160,7 +160,7 @@ final class MatchedEvents {
             }), !answer.isTrue("erased", root)
         else { return }
         revisions += 1
-        if known.insert(id).inserted { ids.append(id) }
+        if known.insert(Array(id.utf8)).inserted { ids.append(id) }
     }
 
     var text: String {

@@ -1,3 +1,5 @@
+import Bytes
+
 /// Words of a command that can be pasted into a shell.
 enum ShellWord {
     /// `text` as one word: in single quotes where a shell would read it otherwise.
@@ -14,7 +16,7 @@ enum ShellWord {
             }
         guard !isPlain else { return text }
         return "'"
-            + text.split(separator: "'", omittingEmptySubsequences: false)
+            + text.split(ascii: "'", omittingEmptySubsequences: false)
             .joined(separator: "'\\''") + "'"
     }
 }
