@@ -1,3 +1,4 @@
+import Bytes
 import Linux
 import Records
 
@@ -91,6 +92,10 @@ struct Arguments: Sendable {
     private(set) var origins: [String: FlagOrigin] = [:]
     /// What is wrong with variables and the file, if that is collected.
     private(set) var problems: [String] = []
+    /// Settings of a server that probably do not mean what their author meant.
+    private(set) var warnings: [String] = []
+    /// What clients print about their cluster.
+    var notice = ClusterNotice()
 
     /// Reads `words` by `flags`; a flag that is missing there is looked up in `environment` by its
     /// variable's name, and an empty variable counts as none. Then comes the file that `--config` names,
@@ -155,11 +160,11 @@ struct Arguments: Sendable {
     private mutating func take(
         _ word: String, _ words: [String], _ place: inout Int, _ flags: [Flag]
     ) throws(UsageError) {
-        let parts = word.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
-        let inline = parts.count == 2 ? String(parts[1]) : nil
+        let parts = word.split(ascii: "=", maxSplits: 1, omittingEmptySubsequences: false)
+        let inline = parts.count == 2 ? parts[1] : nil
         guard word.hasPrefix("--"),
             let flag = flags.first(where: { $0.name == parts[0].dropFirst(2) })
-        else { throw Self.unknown(String(parts[0]), flags) }
+        else { throw Self.unknown(parts[0], flags) }
         switch flag.form {
         case .toggle:
             values[flag.name] = [try Self.toggle(inline ?? "true", "--\(flag.name)")]
@@ -188,11 +193,16 @@ struct Arguments: Sendable {
     ) throws(UsageError) {
         for flag in flags where values[flag.name] == nil {
             guard let text = environment(flag.variable), !text.isEmpty else { continue }
+            if flags.contains(where: { $0.name == ConfigurationFile.flagName }),
+                ConfigurationFile.commentStart(in: text[...]) != nil
+            {
+                warnings.append("\(flag.variable) is \"\(text)\": \(ConfigurationFile.systemdHint)")
+            }
             do throws(UsageError) {
                 switch flag.form {
                 case .toggle: values[flag.name] = [try Self.toggle(text, flag.variable)]
                 case .value: values[flag.name] = [text]
-                case .repeated: values[flag.name] = text.split(separator: ",").map(String.init)
+                case .repeated: values[flag.name] = text.split(ascii: ",")
                 }
                 origins[flag.name] = .variable(flag.variable)
             } catch {
@@ -225,6 +235,7 @@ struct Arguments: Sendable {
         else { return }
         let file = try ConfigurationFile(path, flags: flags)
         problems += file.problems
+        warnings += file.warnings
         for flag in flags where values[flag.name] == nil {
             let settings = file.values(of: flag)
             guard let last = settings.last else { continue }
@@ -243,9 +254,9 @@ struct Arguments: Sendable {
     }
 
     private static func toggle(_ text: String, _ name: String) throws(UsageError) -> String {
-        switch text {
-        case "true", "1", "yes": return "true"
-        case "false", "0", "no": return "false"
+        switch text.lowercased() {
+        case "true", "1", "yes", "on": return "true"
+        case "false", "0", "no", "off": return "false"
         default: throw UsageError("\(name) is true or false, not \"\(text)\"")
         }
     }

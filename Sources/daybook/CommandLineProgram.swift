@@ -37,7 +37,7 @@ enum CommandLineProgram {
             }
             throw unknown(words)
         }
-        let arguments = try Arguments(
+        var arguments = try Arguments(
             Array(words.dropFirst(command.words.count)), flags: command.flags,
             collectsProblems: command.collectsProblems)
         if arguments.asksForHelp {
@@ -45,6 +45,10 @@ enum CommandLineProgram {
             return .done
         }
         try checkOperands(command, arguments)
+        for warning in arguments.warnings {
+            _ = StandardStream.error.offer("daybook: warning: \(Printable.text(warning))\n")
+        }
+        arguments.notice = ClusterNotice(command, arguments)
         return try command.run(arguments)
     }
 

@@ -8,7 +8,9 @@ extension Flag {
     /// The flags of every command that talks to a gateway.
     static let connection =
         gateway + [
-            .value("as", "NAME", "a connection that `login` keeps, in place of these three")
+            .value(
+                "as", "NAME",
+                "a connection that `login` keeps, for those of these three that are not given")
         ]
     static let gateway: [Flag] = [
         .value(
@@ -47,31 +49,6 @@ enum TokenSource {
     }
 }
 
-/// Where a command's requests go, and the token that they have.
-struct Gateways {
-    let endpoints: [Endpoint]
-    let token: String
-    private let authority: String?
-
-    init(_ arguments: Arguments) throws {
-        if let saved = try SavedConnections.chosen(arguments) {
-            endpoints = try Endpoint.list(saved.to)
-            token = saved.token
-            authority = saved.authority
-        } else {
-            endpoints = try Endpoint.list(arguments.value("to") ?? Endpoint.standard)
-            token = try TokenSource.read(arguments)
-            authority = arguments.value("ca")
-        }
-    }
-
-    /// What HTTPS needs; nil where no gateway speaks it.
-    func security() throws -> TLSContext? {
-        guard endpoints.contains(where: \.isSecure) else { return nil }
-        return try TLSContext.client(authority: authority)
-    }
-}
-
 extension HTTPClient {
     /// Largest answer that is held in memory.
     static let answerLimit = 64 * 1_024 * 1_024
@@ -81,6 +58,7 @@ extension HTTPClient {
         let gateways = try Gateways(arguments)
         try self.init(
             gateways.endpoints, token: gateways.token, security: try gateways.security())
+        try arguments.notice.printOnce(for: self, gateways)
     }
 
     /// One exchange; any status but 2xx is a failure. Gateways that cannot serve are passed over while

@@ -106,10 +106,9 @@ enum LoginCommand {
             throw UsageError("NAME has 1 to 64 bytes and begins with no dash")
         }
         let to = arguments.value("to") ?? Endpoint.standard
-        let authority = arguments.value("ca")
-        guard authority?.hasPrefix("/") ?? true else {
-            throw UsageError(
-                "--ca is to be a whole path here: it is read from other directories, too")
+        // The login is used from other directories too.
+        let authority = try arguments.value("ca").map { path throws(SystemError) in
+            try Paths.absolute(path)
         }
         let connection = SavedConnection(
             name: name, to: to, token: try TokenSource.read(arguments),

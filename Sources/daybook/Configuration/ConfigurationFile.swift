@@ -5,7 +5,7 @@ import Records
 /// variable's.
 ///
 /// Empty lines and lines that begin with `#` mean nothing. A name may come again where the flag may; of
-/// others the last line counts.
+/// others the last line counts. After a value, white space and `#` begin a comment, except in quotes.
 struct ConfigurationFile: Equatable {
     struct Setting: Equatable {
         /// Of the flag.
@@ -18,10 +18,13 @@ struct ConfigurationFile: Equatable {
     static let limit = 64 * 1_024
     /// The flag that names the file, which no file can set.
     static let flagName = "config"
+    static let systemdHint =
+        "systemd takes a comment after a value as part of the value, so put it on a line of its own"
 
     private(set) var settings: [Setting] = []
     /// What cannot be, each with its line.
     private(set) var problems: [String] = []
+    private(set) var warnings: [String] = []
 
     /// Reads the file at `path`.
     init(_ path: String, flags: [Flag]) throws(UsageError) {
@@ -40,27 +43,21 @@ struct ConfigurationFile: Equatable {
             let line = Self.trimmed(line)
             guard let first = line.first, first != "#" else { continue }
             do throws(UsageError) {
-                settings.append(try Self.setting(line, place + 1, flags))
+                settings.append(try setting(line, place + 1, of: path, flags))
             } catch {
                 problems.append("\(path):\(place + 1): \(error)")
             }
         }
     }
 
-    private static func setting(
-        _ line: Substring, _ number: Int, _ flags: [Flag]
+    private mutating func setting(
+        _ line: Substring, _ number: Int, of path: String, _ flags: [Flag]
     ) throws(UsageError) -> Setting {
         guard let sign = line.firstIndex(of: "=") else {
             throw UsageError("write name = value")
         }
-        let name = trimmed(line[..<sign])
-        var value = trimmed(line[line.index(after: sign)...])
-        // As in files that set variables.
-        for quote in ["\"", "'"]
-        where value.count > 1 && value.hasPrefix(quote) && value.hasSuffix(quote) {
-            value = value.dropFirst().dropLast()
-        }
-        guard name != flagName else { throw UsageError("a file cannot name another one") }
+        let name = Self.trimmed(line[..<sign])
+        guard name != Self.flagName else { throw UsageError("a file cannot name another one") }
         guard let flag = flags.first(where: { $0.name == name || $0.variable == name }) else {
             let isVariable = name.hasPrefix("DAYBOOK_")
             let names = flags.map { isVariable ? $0.variable : $0.name }
@@ -68,7 +65,43 @@ struct ConfigurationFile: Equatable {
             throw UsageError(
                 "there is no setting \(name)" + (near.map { "; did you mean \($0)?" } ?? ""))
         }
+        let text = Self.trimmed(line[line.index(after: sign)...])
+        var (value, hasComment) = Self.value(in: line[line.index(after: sign)...])
+        if hasComment, SmallFile.exists(String(text)) {
+            // Earlier releases took the comment into the name. Without it a server would start empty.
+            value = text
+            warnings.append(
+                "\(path):\(number): \"\(text)\" exists, so its # begins no comment: put the name "
+                    + "in quotes, or rename it")
+        } else if hasComment, name == flag.variable {
+            warnings.append("\(path):\(number): \(Self.systemdHint)")
+        }
         return Setting(name: flag.name, value: String(value), line: number)
+    }
+
+    /// The value in what follows the equals sign, without quotes and comment.
+    private static func value(in rest: Substring) -> (value: Substring, hasComment: Bool) {
+        let text = trimmed(rest)
+        if let quote = text.first, quote == "\"" || quote == "'" {
+            let inner = text.dropFirst()
+            if let end = inner.firstIndex(of: quote),
+                trimmed(inner[end...].dropFirst()).first == "#"
+            {
+                return (inner[..<end], true)
+            }
+            if inner.last == quote { return (inner.dropLast(), false) }
+        }
+        // `name = #x` has a value, and `name = # x` has none.
+        let isAllComment = text == "#" || text.hasPrefix("# ")
+        guard let start = isAllComment ? text.startIndex : commentStart(in: text) else {
+            return (text, false)
+        }
+        return (trimmed(text[..<start]), true)
+    }
+
+    /// The first `#` after white space.
+    static func commentStart(in text: Substring) -> Substring.Index? {
+        zip(text, text.indices.dropFirst()).first { $0.isWhitespace && text[$1] == "#" }?.1
     }
 
     private static func trimmed(_ text: Substring) -> Substring {

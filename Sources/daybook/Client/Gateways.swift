@@ -1,0 +1,74 @@
+import Linux
+
+/// Where a command's requests go, and the token that they have.
+///
+/// A flag beats a saved login, which beats the other variables. A login's token goes to the login's
+/// own gateways and to no others.
+struct Gateways {
+    let endpoints: [Endpoint]
+    let token: String
+    private let authority: String?
+    let usesLogin: Bool
+    /// Set if DAYBOOK_AS and DAYBOOK_TO name different gateways; the login is used then.
+    private(set) var ambiguity: String?
+
+    init(_ arguments: Arguments) throws {
+        func flag(_ name: String) -> String? {
+            arguments.origins[name] == .flag ? arguments.value(name) : nil
+        }
+        let named = try flag("to").map { text throws(UsageError) in try Endpoint.list(text) }
+        guard let login = try Self.login(arguments, for: named) else {
+            usesLogin = false
+            endpoints = try Endpoint.list(arguments.value("to") ?? Endpoint.standard)
+            authority = arguments.value("ca")
+            do {
+                token = try TokenSource.read(arguments)
+            } catch let error as UsageError where arguments.value("as") != nil {
+                throw UsageError("\(error). The login in DAYBOOK_AS is not for this --to")
+            }
+            return
+        }
+        usesLogin = true
+        endpoints = try named ?? Endpoint.list(login.to)
+        token = try flag("token-file") == nil ? login.token : TokenSource.read(arguments)
+        authority = flag("ca") ?? login.authority
+        if flag("as") == nil, named == nil, let other = arguments.value("to"),
+            !((try? login.covers(Endpoint.list(other))) ?? false)
+        {
+            ambiguity = "DAYBOOK_AS names \(login.to), and DAYBOOK_TO names \(other)"
+        }
+    }
+
+    /// The login that applies. `named`: the gateways of the flag `--to`.
+    private static func login(
+        _ arguments: Arguments, for named: [Endpoint]?
+    ) throws -> SavedConnection? {
+        guard let named else { return try SavedConnections.chosen(arguments) }
+        guard arguments.origins["as"] == .flag else {
+            // A variable that the flag overrides need not be valid.
+            guard let login = try? SavedConnections.chosen(arguments) else { return nil }
+            return try login.covers(named) ? login : nil
+        }
+        guard let login = try SavedConnections.chosen(arguments) else { return nil }
+        guard try login.covers(named) else {
+            throw UsageError(
+                "--as \(login.name) is \(login.to), and --to names another gateway: give one of them"
+            )
+        }
+        return login
+    }
+
+    /// What HTTPS needs; nil where no gateway speaks it.
+    func security() throws -> TLSContext? {
+        guard endpoints.contains(where: \.isSecure) else { return nil }
+        return try TLSContext.client(authority: authority)
+    }
+}
+
+extension SavedConnection {
+    /// Whether all of `endpoints` are its own, with the same scheme.
+    fileprivate func covers(_ endpoints: [Endpoint]) throws(UsageError) -> Bool {
+        let own = try Endpoint.list(to).map { $0.url.lowercased() }
+        return endpoints.allSatisfy { own.contains($0.url.lowercased()) }
+    }
+}
