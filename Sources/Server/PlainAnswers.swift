@@ -26,9 +26,18 @@ extension [CertificateRow] {
     /// Each holder and file once.
     init(_ certificates: [TLSCertificate]) {
         self.init()
-        for known in certificates
-        where !contains(where: { $0.holder == known.name && $0.file == known.file }) {
-            append(CertificateRow(holder: known.name, file: known.file, end: known.end))
+        for known in certificates {
+            // Public certificates may have no common name.
+            let holder = known.name.isEmpty ? known.hosts.first ?? "" : known.name
+            guard !contains(where: { $0.holder == holder && $0.file == known.file }) else {
+                continue
+            }
+            let external = CertificateRow.ExternalIssuer(
+                name: known.issuer, warningTime: certificates.warningTime(of: known))
+            append(
+                CertificateRow(
+                    holder: holder, file: known.file, end: known.end,
+                    external: certificates.isExternal(known) ? external : nil))
         }
     }
 }

@@ -217,6 +217,7 @@ groups:
       - alert: DaybookCertificateRunsOut
         expr: |
           min without (instance) (daybook_certificate_expiry_timestamp_seconds) - time() < 21 * 86400
+          unless min without (instance) (daybook_certificate_warning_timestamp_seconds) > time()
         for: 1h
         labels: {severity: warning}
         annotations:

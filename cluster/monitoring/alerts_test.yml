@@ -213,6 +213,11 @@ tests:
         values: '1000000x70'
       - series: 'daybook_certificate_expiry_timestamp_seconds{instance="a", holder="node 2"}'
         values: '9000000x70'
+      # A short-lived public certificate whose renewal is not overdue.
+      - series: 'daybook_certificate_expiry_timestamp_seconds{instance="a", holder="web"}'
+        values: '500000x70'
+      - series: 'daybook_certificate_warning_timestamp_seconds{instance="a", holder="web"}'
+        values: '370000x70'
     alert_rule_test:
       - {alertname: DaybookCertificateRunsOut, eval_time: 59m}
       - alertname: DaybookCertificateRunsOut

@@ -10,10 +10,25 @@ package struct CertificateRow: Equatable, Sendable {
     /// When it runs out, in seconds since 1970.
     package let end: Int64
 
-    package init(holder: String, file: String, end: Int64) {
+    /// Set if Daybook did not issue it, so `daybook tls renew` leaves it alone.
+    package let external: ExternalIssuer?
+
+    package struct ExternalIssuer: Equatable, Sendable {
+        package let name: String
+        /// When its renewal is overdue, in seconds since 1970.
+        package let warningTime: Int64
+
+        package init(name: String, warningTime: Int64) {
+            self.name = name
+            self.warningTime = warningTime
+        }
+    }
+
+    package init(holder: String, file: String, end: Int64, external: ExternalIssuer? = nil) {
         self.holder = holder
         self.file = file
         self.end = end
+        self.external = external
     }
 }
 
@@ -31,6 +46,11 @@ extension [CertificateRow] {
                 to: &output)
             let days = (row.end - time.microseconds / 1_000_000) / 86_400
             object.member("days_left", days, to: &output)
+            if let external = row.external {
+                object.member("external_issuer", external.name, to: &output)
+                let isOverdue = time.microseconds / 1_000_000 >= external.warningTime
+                object.member("renewal_overdue", isOverdue, to: &output)
+            }
             object.close(to: &output)
         }
         array.close(to: &output)
@@ -43,11 +63,21 @@ extension [CertificateRow] {
         text.metric(
             "daybook_certificate_expiry_timestamp_seconds", "gauge",
             "When the certificate runs out, in seconds since 1970.")
-        for row in self {
-            let file = row.file.isEmpty ? "" : ",file=\"\(Self.escaped(row.file))\""
-            text.sample("{holder=\"\(Self.escaped(row.holder))\"\(file)}", row.end)
+        for row in self { text.sample(Self.labels(row), row.end) }
+        let warnings = compactMap { row in row.external.map { (Self.labels(row), $0.warningTime) } }
+        if !warnings.isEmpty {
+            text.metric(
+                "daybook_certificate_warning_timestamp_seconds", "gauge",
+                "When the renewal of another issuer's certificate is overdue, in seconds since 1970."
+            )
+            for (labels, time) in warnings { text.sample(labels, time) }
         }
         output.append(contentsOf: text.text.utf8)
+    }
+
+    private static func labels(_ row: CertificateRow) -> String {
+        let file = row.file.isEmpty ? "" : ",file=\"\(escaped(row.file))\""
+        return "{holder=\"\(escaped(row.holder))\"\(file)}"
     }
 
     private static func escaped(_ value: String) -> String {

@@ -10,21 +10,15 @@ package struct TLSCertificate: Equatable, Sendable {
     package let issuer: String
     /// DNS names and addresses that it is for.
     package let hosts: [String]
+    /// When it becomes valid, in seconds since 1970.
+    package let start: Int64
     /// When it runs out, in seconds since 1970.
     package let end: Int64
-
-    package init(file: String, name: String, issuer: String, hosts: [String], end: Int64) {
-        self.file = file
-        self.name = name
-        self.issuer = issuer
-        self.hosts = hosts
-        self.end = end
-    }
 
     /// The first certificate in a file in PEM, which is the holder's own.
     package init(reading file: String) throws(TLSFailure) {
         guard let first = try Self.all(in: file).first else {
-            throw TLSFailure("certificate \(file)")
+            throw TLSFailure(loading: .certificate, file)
         }
         self = first
     }
@@ -33,7 +27,7 @@ package struct TLSCertificate: Equatable, Sendable {
     static func all(in file: String) throws(TLSFailure) -> [TLSCertificate] {
         ERR_clear_error()
         guard let bio = unsafe BIO_new_file(file, "r") else {
-            throw TLSFailure("certificate \(file)")
+            throw TLSFailure(loading: .certificate, file)
         }
         defer { unsafe BIO_free(bio) }
         var found: [TLSCertificate] = []
@@ -51,11 +45,16 @@ package struct TLSCertificate: Equatable, Sendable {
         name = unsafe Self.commonName(in: X509_get_subject_name(certificate))
         issuer = unsafe Self.commonName(in: X509_get_issuer_name(certificate))
         hosts = unsafe Self.hosts(of: certificate)
+        start = unsafe Self.seconds(X509_get0_notBefore(certificate))
+        end = unsafe Self.seconds(X509_get0_notAfter(certificate))
+    }
+
+    private static func seconds(_ time: UnsafePointer<ASN1_TIME>?) -> Int64 {
         let epoch = unsafe ASN1_TIME_set(nil, 0)
         defer { unsafe ASN1_TIME_free(epoch) }
         var (days, seconds): (Int32, Int32) = (0, 0)
-        _ = unsafe ASN1_TIME_diff(&days, &seconds, epoch, X509_get0_notAfter(certificate))
-        end = Int64(days) * 86_400 + Int64(seconds)
+        _ = unsafe ASN1_TIME_diff(&days, &seconds, epoch, time)
+        return Int64(days) * 86_400 + Int64(seconds)
     }
 
     private static func commonName(in name: OpaquePointer?) -> String {

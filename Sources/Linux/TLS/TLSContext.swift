@@ -42,6 +42,8 @@ package struct TLSFiles: Equatable, Sendable {
     let pointer: OpaquePointer
     /// What it presents, and the authority inside a cluster; set before the context is handed out.
     package private(set) var certificates: [TLSCertificate] = []
+    /// The file of the authorities that it trusts; nil for those of the system.
+    private(set) var authority: String?
 
     private init() throws(TLSFailure) {
         // A write to a connection that is gone is an error of that write (TLS writes by write(2)).
@@ -88,12 +90,20 @@ package struct TLSFiles: Equatable, Sendable {
     }
 
     private func present(_ files: TLSFiles) throws(TLSFailure) {
-        guard unsafe SSL_CTX_use_certificate_chain_file(pointer, files.certificate) == 1 else {
-            throw TLSFailure("certificate \(files.certificate)")
+        ERR_clear_error()
+        // Without a terminal, nobody can answer OpenSSL's prompt for a passphrase.
+        if !StandardStream.input.isTerminal {
+            unsafe SSL_CTX_set_default_passwd_cb(pointer) { _, _, _, _ in -1 }
         }
-        guard unsafe SSL_CTX_use_PrivateKey_file(pointer, files.key, SSL_FILETYPE_PEM) == 1,
-            unsafe SSL_CTX_check_private_key(pointer) == 1
-        else { throw TLSFailure("key \(files.key)") }
+        guard unsafe SSL_CTX_use_certificate_chain_file(pointer, files.certificate) == 1 else {
+            throw TLSFailure(loading: .certificate, files.certificate)
+        }
+        guard unsafe SSL_CTX_use_PrivateKey_file(pointer, files.key, SSL_FILETYPE_PEM) == 1 else {
+            throw TLSFailure(loading: .key, files.key)
+        }
+        guard unsafe SSL_CTX_check_private_key(pointer) == 1 else {
+            throw TLSFailure("key \(files.key) does not belong to \(files.certificate)")
+        }
         if let own = unsafe SSL_CTX_get0_certificate(pointer) {
             unsafe certificates.append(TLSCertificate(own, file: files.certificate))
         }
@@ -101,7 +111,8 @@ package struct TLSFiles: Equatable, Sendable {
 
     private func trust(_ authority: String) throws(TLSFailure) {
         guard unsafe SSL_CTX_load_verify_locations(pointer, authority, nil) == 1 else {
-            throw TLSFailure("authority \(authority)")
+            throw TLSFailure(loading: .authority, authority)
         }
+        self.authority = authority
     }
 }

@@ -5,6 +5,8 @@ internal import COpenSSL
 /// Sendable to be handed over with its socket: it is used by one thread at a time, as that is.
 @safe final class TLSSession: @unchecked Sendable {
     private let pointer: OpaquePointer
+    /// The file of the trusted authorities; nil for those of the system.
+    private let authority: String?
     /// The last write could not go on before the peer has said something.
     private(set) var writeAwaitsPeer = false
     /// Why the connection ended, when TLS ended it.
@@ -17,6 +19,7 @@ internal import COpenSSL
     ) throws(TLSFailure) {
         guard let pointer = unsafe SSL_new(context.pointer) else { throw TLSFailure("no session") }
         unsafe self.pointer = pointer
+        authority = context.authority
         guard unsafe SSL_set_fd(pointer, descriptor) == 1 else { throw TLSFailure("no session") }
         if let name, unsafe daybook_tls_expect_name(pointer, name) != 1 {
             throw TLSFailure("the name \(name)")
@@ -89,10 +92,30 @@ internal import COpenSSL
         switch unsafe SSL_get_error(pointer, result) {
         case SSL_ERROR_WANT_READ, SSL_ERROR_WANT_WRITE: return .wouldBlock
         case SSL_ERROR_SSL:
-            failure = TLSFailure.lastReason()
+            failure = TLSFailure.lastReason() + verificationError
             return .closed
         default: return .closed
         }
+    }
+
+    /// Why the peer's certificate was rejected, after a colon; empty if it was not.
+    private var verificationError: String {
+        let code = unsafe SSL_get_verify_result(pointer)
+        guard code != X509_V_OK, let text = unsafe X509_verify_cert_error_string(code) else {
+            return ""
+        }
+        let reason = unsafe ": " + String(cString: text)
+        let unknownIssuer = [
+            X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY, X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT,
+            X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN, X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE,
+        ]
+        guard unknownIssuer.contains(Int32(clamping: code)),
+            let chain = unsafe SSL_get_peer_cert_chain(pointer),
+            let last = unsafe OPENSSL_sk_value(chain, OPENSSL_sk_num(chain) - 1)
+        else { return reason }
+        let issuer = unsafe TLSCertificate(OpaquePointer(last), file: "").issuer
+        return "\(reason) (the issuer \"\(issuer)\" is not "
+            + (authority.map { "in \($0))" } ?? "among the system's authorities)")
     }
 
     /// Tells the peer that nothing more comes.

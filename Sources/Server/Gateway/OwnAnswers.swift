@@ -18,7 +18,8 @@ extension GatewayServer {
             clusterID: configuration.clusterID,
             version: configuration.version, mail: core.directory?.mail,
             access: tellsAccess ? core.directory : nil, doubts: doubts,
-            certificates: certificates, at: Self.wall, to: &body)
+            certificates: certificates, sendsMail: configuration.mail != nil,
+            at: Self.wall, to: &body)
         return Answer(
             status: 200, contentType: "application/json; charset=utf-8", body: body,
             isPackable: true)

@@ -3,6 +3,8 @@ import Linux
 /// `daybook config`: what a server would run with, and what its settings mean.
 enum ConfigCommand {
     private static let exampleColumns = 90
+    /// Whom the packaged services run as.
+    private static let serviceUser = "daybook"
 
     /// Prints the settings of `server`, or an example of its file.
     static func run(_ server: Command, _ arguments: Arguments) throws -> ExitCode {
@@ -11,11 +13,45 @@ enum ConfigCommand {
             return .done
         }
         StandardStream.output.write(settings(of: server, arguments))
-        let problems = arguments.problems + ServerSettings.problems(of: server, arguments)
+        ServerSettings.warn(of: server.name, arguments)
+        var problems = arguments.problems + ServerSettings.problems(of: server, arguments)
+        if let name = arguments.value("user") {
+            guard let user = SystemUser(name) else { throw UsageError("there is no user \(name)") }
+            problems += try unreadableFiles(of: server, arguments, by: user)
+        } else if SystemUser.isRoot, let user = SystemUser(serviceUser) {
+            // A warning only: the server may not run as the packaged service.
+            for problem in (try? unreadableFiles(of: server, arguments, by: user)) ?? [] {
+                StandardStream.error.write("warning: \(Printable.text(problem))\n")
+            }
+        }
         for problem in problems {
             StandardStream.error.write("wrong: \(Printable.text(problem))\n")
         }
         return problems.isEmpty ? .done : .usage
+    }
+
+    /// The server's input files that this process can read and `user` cannot, a sentence each.
+    private static func unreadableFiles(
+        of server: Command, _ arguments: Arguments, by user: SystemUser
+    ) throws(SystemError) -> [String] {
+        let skipped = [ConfigurationFile.flagName, "access-log", "founding"]
+        let files = server.flags.compactMap { flag -> (flag: String, path: String)? in
+            guard flag.form == .value("FILE"), !skipped.contains(flag.name),
+                arguments.origins[flag.name] != .credential, let path = arguments.value(flag.name),
+                let resolved = try? Paths.resolved(path)
+            else { return nil }
+            // The services give their user access to this directory when they start.
+            let isGranted =
+                user.name == serviceUser && resolved.hasPrefix(HostFiles.directory + "/")
+            return isGranted ? nil : (flag.name, path)
+        }
+        return try user.impersonate {
+            files.compactMap { flag, path in
+                SystemUser.readError(of: path).map {
+                    "--\(flag): the user \(user.name) cannot read \(path): \($0.text) (\($0.name))"
+                }
+            }
+        }
     }
 
     /// A row for each setting. Secrets are in files, of which only the names are shown.
@@ -79,6 +115,7 @@ extension CommandTable {
             flag.isRequired = false
             return flag
         }
+        flags.append(.value("user", "NAME", "as root: fail if this user cannot read the files"))
         flags.append(.toggle("example", "print a file with all settings, explained"))
         return Command(
             words: ["config", server.name],

@@ -38,8 +38,10 @@ extension ClusterExamination {
                     problem: "\(title(node)) had other events than the majority, first at sequence "
                         + "\(number("differed_from", node)), and has replaced its log.",
                     meaning:
-                        "No event is lost. Its checksums were right, so somebody may have changed its "
-                        + "files. A restart of the node ends this report.",
+                        "The majority's events are intact. What only this node had from there on is "
+                        + "gone. Its checksums were right, so its files were changed, or restored from "
+                        + "another backup than the others: keep that backup. A restart of the node ends "
+                        + "this report.",
                     host: host(node), command: "journalctl -u daybook-node --grep majority"))
         }
         for node in reachable {
@@ -98,12 +100,21 @@ extension ClusterExamination {
     }
 
     mutating func lookAtCertificates() {
-        findings += StatusCommand.expiring(answer).map {
-            Finding(
-                name: "certificate-runs-out", problem: "The \($0).",
-                meaning: "From then on new connections fail. No event is lost. Renew it where the "
-                    + "authority's key is kept.",
-                command: "daybook tls renew --dir setup")
+        findings += ExpiringCertificate.all(in: answer).map { certificate in
+            let name = "certificate-runs-out"
+            let problem = "The \(certificate.summary)."
+            let effect = "From then on new connections fail. No event is lost. "
+            guard let issuer = certificate.externalIssuer else {
+                return Finding(
+                    name: name, problem: problem,
+                    meaning: effect + "Renew it where the authority's key is kept.",
+                    command: "daybook tls renew --dir setup")
+            }
+            return Finding(
+                name: name, problem: problem,
+                meaning: effect + "Get a new one from its issuer, \"\(issuer)\", and reload the "
+                    + "gateway. The command is for certbot; docs/guides/tls.md has the others.",
+                host: "the host of the gateway", command: "certbot renew")
         }
     }
 

@@ -24,6 +24,8 @@ struct Diagnosis: Sendable {
     /// What could not be seen, and why.
     var unseen: [String] = []
     var findings: [Finding] = []
+    /// Risks that may be intended. They do not change the exit code.
+    var warnings: [String] = []
 
     var code: ExitCode { !serves ? .notReady : findings.isEmpty ? .done : .refused }
 
@@ -32,14 +34,18 @@ struct Diagnosis: Sendable {
         lookedAt += other.lookedAt
         unseen += other.unseen
         findings += other.findings
+        warnings += other.warnings
     }
 
     /// One line when all is well; otherwise a paragraph for each finding, the gravest first.
     var text: String {
         let seen = "Looked at \(lookedAt.joined(separator: "; "))."
-        let rest = unseen.map { "Not seen: \($0).\n" }.joined()
+        let rest =
+            warnings.map { "Warning: \($0)\n" }.joined()
+            + unseen.map { "Not seen: \($0).\n" }.joined()
         guard !findings.isEmpty else {
-            return Printable.lines("All is well. \(seen)\n" + rest)
+            let verdict = warnings.isEmpty ? "All is well." : "No failures, but see the warnings."
+            return Printable.lines("\(verdict) \(seen)\n" + rest)
         }
         let parts = findings.enumerated().map { place, finding in
             let number = "\(place + 1). "
@@ -77,6 +83,7 @@ struct Diagnosis: Sendable {
         object.member("state", state, to: &output)
         object.member("looked_at", lookedAt, to: &output)
         object.member("not_seen", unseen, to: &output)
+        object.member("warnings", warnings, to: &output)
         object.name("findings", to: &output)
         var array = JSONArrayWriter(to: &output)
         for finding in findings {

@@ -27,7 +27,10 @@ struct GatewayVisit {
 
     /// The flags that name the gateway in further commands, with a space in front.
     static func flags(_ arguments: Arguments) -> String {
-        let names = arguments.value("as") == nil ? ["to", "token-file", "ca"] : ["as"]
+        let overrides = ["to", "token-file", "ca"]
+        let names =
+            (try? Gateways(arguments))?.usesLogin ?? false
+            ? ["as"] + overrides.filter { arguments.origins[$0] == .flag } : overrides
         return names.compactMap { name in
             arguments.value(name).map { " --\(name) \(ShellWord.quoted($0))" }
         }.joined()
@@ -35,7 +38,7 @@ struct GatewayVisit {
 
     mutating func diagnosis() throws -> Diagnosis {
         let endpoints = gateways.endpoints
-        let states = endpoints.map { ($0, state(of: $0)) }
+        let states = endpoints.map { ($0, Self.state(of: $0, security)) }
         let silent = states.compactMap { endpoint, state -> Finding? in
             guard case .silent(let reason) = state else { return nil }
             return Self.silence(of: endpoint, reason, isOnly: endpoints.count == 1)
@@ -73,11 +76,53 @@ struct GatewayVisit {
         let rate = try? growth(client)
         examination.look(atGrowth: rate)
         if rate == nil { diagnosis.lookedAt.append("days until disks are full: not known yet") }
+        diagnosis.warnings += mailWarnings(examination) + backupWarnings(client, examination)
+        diagnosis.lookedAt.append("backups: not checked, `daybook doctor BACKUP` does that")
         do {
             examination.look(atTokens: try administratorTokens())
         } catch let failure as CommandFailure {
             diagnosis.unseen.append("tokens (\(failure))")
         }
+    }
+
+    // MARK: Warnings
+
+    /// Mail rules without a gateway to send their mail. Gateways that were not named are unknown.
+    private func mailWarnings(_ examination: ClusterExamination) -> [String] {
+        let status = examination.answer
+        guard let mail = status.member("mail", examination.root),
+            examination.number("alerts", mail) > 0 || status.isTrue("welcome", mail),
+            gateways.endpoints.allSatisfy(lacksMailServer)
+        else { return [] }
+        return [
+            "Mail rules are set, and no gateway that was asked has a mail server. Unless another "
+                + "one has, no alert is sent: set --smtp-server (docs/guides/alerts.md)."
+        ]
+    }
+
+    /// False if the gateway does not say.
+    private func lacksMailServer(_ endpoint: Endpoint) -> Bool {
+        guard let client = try? HTTPClient([endpoint], token: gateways.token, security: security),
+            let status = try? JSONAnswer(client.answer(to: HTTPRequest(target: "/v1/cluster")))
+        else { return false }
+        return status.text("gateway_sends_mail", status.document.root) == "false"
+    }
+
+    /// The cluster keeps no record of backups. But each one seals the log, so a log without a
+    /// sealed segment has never had one.
+    private func backupWarnings(_ client: HTTPClient, _ examination: ClusterExamination) -> [String]
+    {
+        let isUnsealed = examination.nodes.filter(examination.isReachable).allSatisfy {
+            examination.answer.text("archived_through", $0) == "0"
+        }
+        guard isUnsealed,
+            let newest = try? client.answer(to: HTTPRequest(target: "/v1/events?newest=1")),
+            !newest.isEmpty
+        else { return [] }
+        return [
+            "The cluster has events, and no backup was ever made: run `daybook backup DIR` "
+                + "(docs/guides/backup.md)."
+        ]
     }
 
     // MARK: Gateways
@@ -90,7 +135,7 @@ struct GatewayVisit {
     }
 
     /// What the gateway says without a token.
-    private func state(of endpoint: Endpoint) -> State {
+    private static func state(of endpoint: Endpoint, _ security: TLSContext?) -> State {
         do {
             let client = try HTTPClient([endpoint], token: nil, security: security)
             let head = try client.send(
@@ -104,7 +149,19 @@ struct GatewayVisit {
     }
 
     private static func silence(of endpoint: Endpoint, _ reason: String, isOnly: Bool) -> Finding {
-        Finding(
+        let remedy = TLSRemedy(reason, at: endpoint) {
+            guard let system = try? TLSContext.client(authority: nil) else { return false }
+            if case .silent = state(of: endpoint, system) { return false }
+            return true
+        }
+        if let remedy {
+            return Finding(
+                name: "gateway-silent",
+                problem:
+                    "The gateway \(endpoint.url) accepts connections, but TLS fails: \(reason).",
+                meaning: remedy.advice, host: remedy.host, command: remedy.command)
+        }
+        return Finding(
             name: "gateway-silent",
             problem: "The gateway \(endpoint.url) does not answer: \(reason).",
             meaning: isOnly

@@ -1,0 +1,52 @@
+/// What helps when a gateway accepts connections and TLS fails. A restart does not.
+struct TLSRemedy {
+    let advice: String
+    /// Where the command runs; nil for here.
+    let host: String?
+    let command: String
+
+    /// nil unless `reason` is a failure of TLS. `isTrustedBySystem` connects without `--ca`.
+    init?(_ reason: String, at endpoint: Endpoint, isTrustedBySystem: () -> Bool) {
+        guard reason.contains(": TLS: ") else { return nil }
+        let url = ShellWord.quoted(endpoint.url)
+        let inspect = "openssl s_client -connect \(ShellWord.quoted(endpoint.authority)) </dev/null"
+        host = reason.contains("has expired") ? endpoint.host : nil
+        if reason.contains("has expired") {
+            advice =
+                "Renew its certificate, with `daybook tls renew` or from its issuer "
+                + "(docs/guides/tls.md), and then reload it. If the certificate is valid, the "
+                + "clock of this host is wrong."
+            command = "systemctl reload daybook-gateway"
+        } else if reason.contains("not yet valid") {
+            advice = "The clock of this host, or of the one that issued the certificate, is wrong."
+            command = "timedatectl"
+        } else if reason.contains("mismatch") {
+            advice =
+                "Its certificate is for other names than \(endpoint.host). Use one of them in "
+                + "--to; the command lists them."
+            command = inspect + " | openssl x509 -noout -ext subjectAltName"
+        } else if reason.contains("wrong version number") {
+            advice = "It does not speak TLS on this port. Use http://, or give it a certificate."
+            command = "daybook doctor --to \(ShellWord.quoted("http://" + endpoint.authority))"
+        } else if reason.contains("(the issuer"), isTrustedBySystem() {
+            advice =
+                "Its certificate is from an authority that the system trusts, and --ca replaces "
+                + "those. Leave out --ca and DAYBOOK_CA, also in backup.conf and saved logins."
+            command = "DAYBOOK_CA= daybook doctor --to \(url)"
+        } else if reason.contains("(the issuer \"daybook ") {
+            advice =
+                "Its certificate is from a cluster's own authority. Name that cluster's ca.pem "
+                + "with --ca."
+            command = "daybook doctor --to \(url) --ca setup/ca.pem"
+        } else if reason.contains("(the issuer") {
+            advice =
+                "If that issuer is an intermediate authority, the gateway's --tls-certificate "
+                + "lacks the chain: use fullchain.pem. If it is a private authority, name its "
+                + "certificate with --ca. The command shows the chain that the gateway sends."
+            command = inspect
+        } else {
+            advice = "The command shows the handshake."
+            command = inspect
+        }
+    }
+}
