@@ -33,13 +33,17 @@ int daybook_write_at(int descriptor, struct iovec *parts, int count, int64_t off
     return 0;
 }
 
+static int write_back_error(void) {
+    return errno == ENOSYS || errno == EOPNOTSUPP ? 0 : -errno;
+}
+
 int daybook_write_back(int descriptor, int64_t offset, int64_t end) {
-    // A count of 0 would mean all that follows.
+    // A count of 0 would mean all that follows. These are hints, so a host may lack the call.
     if (end > offset
         && sync_file_range(descriptor, offset, end - offset, SYNC_FILE_RANGE_WRITE) < 0)
-        return -errno;
+        return write_back_error();
     if (offset > 0 && sync_file_range(descriptor, 0, offset, SYNC_FILE_RANGE_WAIT_BEFORE) < 0)
-        return -errno;
+        return write_back_error();
     return 0;
 }
 

@@ -286,7 +286,7 @@ package final class DirectoryDisk: Disk {
     }
 
     private func syncDirectory(_ operation: String, _ name: String) throws(DiskError) {
-        _ = try checkErrno(fsync(directory.number), operation, name)
+        _ = try checkErrno(DirectorySync.sync(directory.number), operation, name)
     }
 
     private func check<Number: SignedInteger & FixedWidthInteger>(

@@ -36,12 +36,16 @@ package enum Links {
         _ = try checkedByErrno(unsafe unlink(path), "remove \(path)")
     }
 
-    /// Removes a directory that holds files alone.
-    package static func removeDirectory(_ path: String) throws(SystemError) {
-        for name in try SmallFile.names(in: path) {
-            try remove(path + "/" + name)
-        }
+    package static func removeEmptyDirectory(_ path: String) throws(SystemError) {
         _ = try checkedByErrno(unsafe rmdir(path), "remove \(path)")
+    }
+
+    /// Removes a file, or a directory with all that it holds. Symbolic links are not followed.
+    package static func removeTree(_ path: String) throws(SystemError) {
+        if unsafe unlink(path) == 0 { return }
+        guard errno == EISDIR else { throw SystemError(call: "remove \(path)", code: errno) }
+        for name in try SmallFile.names(in: path) { try removeTree(path + "/" + name) }
+        try removeEmptyDirectory(path)
     }
 
     /// Whether both names are those of one file.

@@ -22,7 +22,7 @@ struct BackupMetrics {
         let rows: [(name: String, help: String, value: String?)] = [
             (
                 "last_success_timestamp_seconds", "When the last good backup was made.",
-                madeAt.map { "\($0.microseconds / 1_000_000)" }
+                madeAt.map { "\($0.microseconds / 1_000_000)" } ?? previousSuccess
             ),
             (
                 "last_run_succeeded", "Whether the last run made a backup.",
@@ -35,7 +35,27 @@ struct BackupMetrics {
             ("events", "Events in the last good backup.", last.map { "\($0.nextSequence)" }),
             ("count", "Backups that are kept.", "\(count)"),
         ]
-        let label = directory.reduce(into: "") { text, character in
+        return rows.map { name, help, value in
+            guard let value else { return "" }
+            let name = "daybook_backup_\(name)"
+            return "# HELP \(name) \(help)\n# TYPE \(name) gauge\n"
+                + "\(name){directory=\"\(label)\"} \(value)\n"
+        }.joined()
+    }
+
+    /// The time of the last good backup in this directory, as the file says it. It outlasts a
+    /// directory that is gone, for example with its disk.
+    var previousSuccess: String? {
+        let start = Array(
+            "daybook_backup_last_success_timestamp_seconds{directory=\"\(label)\"} ".utf8)
+        let lines = ((try? SmallFile.read(file, limit: 1 << 20)) ?? []).split(separator: 0x0A)
+        return lines.first { $0.starts(with: start) }
+            .flatMap { Int(String(decoding: $0.dropFirst(start.count), as: UTF8.self)) }
+            .map { "\($0)" }
+    }
+
+    private var label: String {
+        directory.reduce(into: "") { text, character in
             switch character {
             case "\\": text += "\\\\"
             case "\"": text += "\\\""
@@ -43,11 +63,5 @@ struct BackupMetrics {
             default: text.append(character)
             }
         }
-        return rows.map { name, help, value in
-            guard let value else { return "" }
-            let name = "daybook_backup_\(name)"
-            return "# HELP \(name) \(help)\n# TYPE \(name) gauge\n"
-                + "\(name){directory=\"\(label)\"} \(value)\n"
-        }.joined()
     }
 }

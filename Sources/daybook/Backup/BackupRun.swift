@@ -16,16 +16,18 @@ struct BackupRun {
         var generation: String?
         var generations = 1
         var removedGenerations = 0
+        /// Backups that are too old by the clock, and stay because it may have jumped.
+        var heldGenerations = 0
     }
 
     let source: BackupSource
 
     /// Brings the one backup in the directory up to date.
     func update(_ path: String, verifies: Bool) throws -> Result {
-        let (marker, copied) = try copy(to: path)
+        let (marker, copied) = try copy(to: path, named: path)
         var result = Result(marker: marker, copied: copied)
         if verifies {
-            try verify(path, &result) { _ in
+            try verify(path, named: path, &result) { _ in
             } mended: { _ in
             }
         }
@@ -36,10 +38,10 @@ struct BackupRun {
     func add(to path: String, _ keeping: Keeping) throws -> Result {
         var generations = try Generations(path)
         let place = try generations.begin()
-        let (marker, copied) = try copy(to: place)
+        let (marker, copied) = try copy(to: place, named: path)
         var result = Result(marker: marker, copied: copied)
         var shared: [(name: String, generations: [Generation])] = []
-        try verify(place, &result) { name in
+        try verify(place, named: path, &result) { name in
             shared.append((name, generations.sharing(name)))
         } mended: { name in
             for file in shared where file.name == name {
@@ -49,24 +51,27 @@ struct BackupRun {
         result.generation = try generations.finish(now: Founding.now).name
         result.removedGenerations = try generations.prune(keeping, now: Founding.now)
         result.generations = generations.all.count
+        result.heldGenerations = keeping.superfluous(generations.all, now: Founding.now).count
         return result
     }
 
-    private func copy(to path: String) throws -> (BackupMarker, BackupTarget.Copied) {
-        var target = try BackupTarget(path)
+    private func copy(
+        to path: String, named name: String, replacing damaged: [String] = []
+    ) throws -> (BackupMarker, BackupTarget.Copied) {
+        var target = try BackupTarget(path, named: name, replacing: damaged)
         // In front of the SEAL: the backup has all of its events.
         let checkpoint = try source.checkpoint()
         let sealed = try source.seal()
-        try target.take(from: source, through: sealed)
+        try target.take(from: source, through: sealed, checkpoint: checkpoint)
         let marker = try target.finish(checkpoint)
         return (marker, target.copied)
     }
 
-    /// Reads every byte. What is damaged is copied anew, once.
+    /// Reads every byte. What is damaged is copied anew, once, and stays until its replacement is there.
     ///
     /// `removing` and `mended` are told the names of damaged files that others may share, before and behind that.
     private func verify(
-        _ path: String, _ result: inout Result, removing: (String) -> Void,
+        _ path: String, named name: String, _ result: inout Result, removing: (String) -> Void,
         mended: (String) throws -> Void
     ) throws {
         let damaged = try VerifyCommand.damage(ofBackup: path)
@@ -75,18 +80,18 @@ struct BackupRun {
         let shared = damaged.map(\.file).filter {
             FileName.segment(named: $0) != nil || $0.hasSuffix(".state")
         }
-        let trees = try SmallFile.names(in: path).filter { $0.hasPrefix(FileName.treeHead) }
-        for name in shared {
-            removing(name)
-            // One that is missing is damaged too.
-            if SmallFile.exists("\(path)/\(name)") { try Links.remove("\(path)/\(name)") }
+        shared.forEach(removing)
+        // A damaged tree is made again from the segments. Small files are written by each run.
+        if damaged.contains(where: { BackupFiles.isTree($0.file) }) {
+            for file in try SmallFile.names(in: path) where BackupFiles.isTree(file) {
+                try Links.remove("\(path)/\(file)")
+            }
         }
-        // Made again from the segments. Small files are written by each run.
-        for name in trees { try Links.remove("\(path)/\(name)") }
-        let again = try copy(to: path)
+        let again = try copy(to: path, named: name, replacing: shared)
         result.marker = again.0
         result.copied.segments += again.1.segments
         result.copied.bytes += again.1.bytes
+        result.copied.refusedNodes += again.1.refusedNodes
         if let still = try VerifyCommand.damage(ofBackup: path).first {
             throw CommandFailure(
                 .refused,
@@ -116,6 +121,11 @@ extension BackupRun.Result {
         if generation != nil {
             text += "\(Counted.text(generations, "backup")) kept, \(removedGenerations) removed\n"
         }
+        if heldGenerations > 0 {
+            text +=
+                "\(Counted.text(heldGenerations, "older backup")) held back: the clock jumped, or "
+                + "runs were missed. Later runs remove them\n"
+        }
         return text
     }
 
@@ -130,10 +140,15 @@ extension BackupRun.Result {
         object.member("segments_kept", UInt64(copied.kept), to: &output)
         object.member("segments_removed", UInt64(copied.removed), to: &output)
         if let repaired { object.member("repaired", repaired, to: &output) }
+        if !copied.refusedNodes.isEmpty {
+            object.member(
+                "nodes_refused", Set(copied.refusedNodes).sorted().map { "\($0)" }, to: &output)
+        }
         if let generation {
             object.member("backup", generation, to: &output)
             object.member("backups_kept", UInt64(generations), to: &output)
             object.member("backups_removed", UInt64(removedGenerations), to: &output)
+            object.member("backups_held_back", UInt64(heldGenerations), to: &output)
         }
         object.close(to: &output)
         return output + [0x0A]

@@ -40,23 +40,28 @@ struct BackupSource {
     }
 
     /// The newest signed checkpoint and the log's key; nil where none is signed.
-    func checkpoint() throws -> (note: [UInt8], key: [UInt8])? {
+    func checkpoint() throws -> SignedNote? {
         do {
-            return (
-                try repeating { try send(HTTPRequest(target: "/tlog/checkpoint")) },
-                try repeating { try send(HTTPRequest(target: "/tlog/vkey")) }
-            )
+            return SignedNote(
+                note: try repeating { try send(HTTPRequest(target: "/tlog/checkpoint")) },
+                key: try repeating { try send(HTTPRequest(target: "/tlog/vkey")) })
         } catch let refusal as Refused where refusal.status == 404 {
             return nil
         }
     }
 
-    /// The node to copy from: one that has archived through `index`, the leader last.
-    func node(archivedThrough index: UInt64) throws -> Node {
+    /// The node to copy from: one that has archived through `index`, the leader last, and another one
+    /// for each `attempt`. nil if only `excluded` nodes are reachable.
+    func node(
+        archivedThrough index: UInt64, excluding excluded: [UInt64], attempt: Int
+    ) throws -> Node? {
         let start = Clock.monotonicNanoseconds()
         while true {
-            let nodes = try nodes().filter { $0.archivedThrough >= index }
-            if let node = nodes.first(where: { !$0.isLeader }) ?? nodes.first { return node }
+            let allowed = try nodes().filter { !excluded.contains($0.id) }
+            if allowed.isEmpty, !excluded.isEmpty { return nil }
+            let ready = allowed.filter { $0.archivedThrough >= index }
+            let nodes = ready.filter { !$0.isLeader } + ready.filter(\.isLeader)
+            if !nodes.isEmpty { return nodes[attempt % nodes.count] }
             guard Clock.monotonicNanoseconds() - start < patienceSeconds * 1_000_000_000 else {
                 throw CommandFailure(
                     .notReady, "no node has archived its log through entry \(index) in time")
@@ -160,6 +165,7 @@ struct BackupSource {
         let body = try client.collectBody(limit: Self.pieceLimit)
         guard (200..<300).contains(head.status) else {
             let refusal = ServiceRefusal(head, body)
+            if refusal.isOtherLog { throw refusal.failure }
             throw Refused(
                 status: head.status, isTransient: refusal.isTransient, failure: refusal.failure)
         }

@@ -29,8 +29,35 @@ enum Keeping: Equatable, Sendable {
         case .days(let count):
             let end = RFC3339.text(
                 now.advanced(byMicroseconds: -count * 86_400 * 1_000_000))
-            return generations.dropLast().filter { $0.marker.createdAt < end }
+            // A backup is at least as old as those that continue it, whatever the clock said then.
+            let last = generations.lastIndex { $0.marker.createdAt < end }
+            return Array(generations.dropLast().prefix(last.map { $0 + 1 } ?? 0))
         }
+    }
+
+    /// Those of `superfluous` that are also too old if the clock has jumped forward.
+    ///
+    /// Age is summed over the gaps between backups. A gap counts for at most twice the usual one, or
+    /// for two days if that is more (half of the days to keep, if those are fewer than four).
+    func expired(_ generations: [Generation], now: Timestamp) -> [Generation] {
+        let candidates = superfluous(generations, now: now)
+        guard case .days(let count) = self else { return candidates }
+        let day = 86_400 * 1_000_000
+        let times = generations.map {
+            Int((EventTimes.moment($0.marker.createdAt) ?? now).microseconds)
+        }
+        let gaps = zip(times, times.dropFirst() + [Int(now.microseconds)]).map { max(0, $1 - $0) }
+        // The longest gap may be the jump, and the last one ends now, not with a backup.
+        let usual = gaps.dropLast().sorted().dropLast()
+        let limit = max(
+            usual.isEmpty ? 0 : 2 * usual[usual.count / 2], min(2 * day, count * day / 2))
+        var age = gaps.reduce(0) { $0 + min($1, limit) }
+        var expired = 0
+        while expired < candidates.count, age >= count * day {
+            age -= min(gaps[expired], limit)
+            expired += 1
+        }
+        return Array(candidates.prefix(expired))
     }
 }
 
@@ -64,18 +91,20 @@ struct Generations: ~Copyable {
         }
         try SmallFile.createDirectory(path)
         let names = try SmallFile.names(in: path)
-        let known = names.filter { Self.isDated($0) || $0.hasSuffix(Self.removed) }
-        let own = [Self.latest, Self.latest + ".new", Self.unfinished, "lock", "lost+found"]
-        let others = names.filter {
-            !known.contains($0) && !own.contains($0) && !$0.hasPrefix(".")
+        let known = names.filter {
+            Self.isDated($0.hasSuffix(Self.removed) ? String($0.dropLast(Self.removed.count)) : $0)
         }
-        guard others.isEmpty else {
+        let own = [Self.latest, Self.latest + ".new", Self.unfinished, BackupFiles.lock]
+        let others = names.filter {
+            !known.contains($0) && !own.contains($0) && !BackupFiles.isSystemFile($0)
+        }
+        guard others.isEmpty || !Self.list(path).isEmpty else {
             throw CommandFailure(
                 .local, "\(path) holds something else (\(others[0])); give a directory of its own")
         }
         let lock = try FileLock(path + "/lock")
         for name in known where name.hasSuffix(Self.removed) {
-            try Links.removeDirectory("\(path)/\(name)")
+            try BackupFiles.remove("\(path)/\(name)")
         }
         self.path = path
         all = Self.list(path)
@@ -88,6 +117,17 @@ struct Generations: ~Copyable {
         return names.filter(isDated).compactMap { name in
             BackupMarker(in: "\(path)/\(name)").map { Generation(name: name, marker: $0) }
         }.sorted { ($0.marker.lastIndex, $0.name) < ($1.marker.lastIndex, $1.name) }
+    }
+
+    /// The name of the newest backup in the directory. A later one whose marker is missing or
+    /// damaged counts too, so that nobody gets an older state without being told.
+    static func newest(in path: String) -> String? {
+        let whole = list(path).map(\.name)
+        let broken = ((try? SmallFile.names(in: path)) ?? []).last { name in
+            isDated(name) && name > whole.last ?? "" && !whole.contains(name)
+                && SmallFile.exists("\(path)/\(name)/\(FileName.manifest(0))")
+        }
+        return broken ?? whole.last
     }
 
     /// `2026-12-21T020000Z`
@@ -109,12 +149,12 @@ struct Generations: ~Copyable {
             return place
         }
         // What a crash left while the links were made.
-        if SmallFile.exists(place) { try Links.removeDirectory(place) }
         try SmallFile.createDirectory(place)
+        try BackupFiles.removeOwn(in: place)
         let source = "\(path)/\(newest.name)"
         // The marker last: without it an attempt counts for nothing.
         let names = try SmallFile.names(in: source).filter {
-            $0 != "lock" && $0 != BackupMarker.name
+            BackupFiles.isOwn($0) && $0 != BackupFiles.lock && $0 != BackupMarker.name
         }
         for name in names + [BackupMarker.name] {
             let (old, new) = ("\(source)/\(name)", "\(place)/\(name)")
@@ -133,7 +173,7 @@ struct Generations: ~Copyable {
         return place
     }
 
-    /// Gives what was made its date. It is the newest from now on, also by the name `latest`.
+    /// Gives what was made its date. It is the newest from now on.
     mutating func finish(now: Timestamp) throws -> Generation {
         var time = now
         while SmallFile.exists("\(path)/\(Self.name(at: time))") {
@@ -141,7 +181,12 @@ struct Generations: ~Copyable {
         }
         let name = Self.name(at: time)
         try Links.rename("\(path)/\(Self.unfinished)", to: "\(path)/\(name)")
-        try Links.point("\(path)/\(Self.latest)", at: name)
+        do throws(SystemError) {
+            try Links.point("\(path)/\(Self.latest)", at: name)
+        } catch {
+            // The link is a convenience that not all file systems have. It must not be stale.
+            for link in [Self.latest, Self.latest + ".new"] { try? Links.remove("\(path)/\(link)") }
+        }
         guard let marker = BackupMarker(in: "\(path)/\(name)") else {
             throw CommandFailure(.local, "\(path)/\(name) is not readable")
         }
@@ -149,7 +194,7 @@ struct Generations: ~Copyable {
         // The newest alone has the tree, which covers the older ones.
         for older in all {
             let place = "\(path)/\(older.name)"
-            for name in try SmallFile.names(in: place) where name.hasPrefix(FileName.treeHead) {
+            for name in try SmallFile.names(in: place) where BackupFiles.isTree(name) {
                 try Links.remove("\(place)/\(name)")
             }
         }
@@ -159,12 +204,12 @@ struct Generations: ~Copyable {
 
     /// Removes what need not stay; how many went.
     mutating func prune(_ keeping: Keeping, now: Timestamp) throws(SystemError) -> Int {
-        let superfluous = keeping.superfluous(all, now: now)
+        let superfluous = keeping.expired(all, now: now)
         for generation in superfluous {
             let place = "\(path)/\(generation.name)"
             // Half of a backup must not pass for one.
             try Links.rename(place, to: place + Self.removed)
-            try Links.removeDirectory(place + Self.removed)
+            try BackupFiles.remove(place + Self.removed)
         }
         all.removeAll { superfluous.contains($0) }
         return superfluous.count

@@ -50,7 +50,9 @@ enum TreeCheck {
         _ directory: InspectedDirectory, _ arguments: Arguments
     ) throws -> ExitCode {
         let key = try LogKey(flag: arguments.value("key") ?? "")
-        let tree = try arguments.value("tree").map(InspectedDirectory.init) ?? directory
+        let other = try arguments.value("tree").map { try OpenedBackup($0) }
+        defer { other?.close() }
+        let tree = other?.directory ?? directory
         let path =
             arguments.value("checkpoint") ?? "\(tree.path)/\(tree.prefix)\(checkpointName)"
         let note = try SmallFile.read(path, limit: Checkpoint.longestNote)
@@ -90,12 +92,17 @@ enum TreeCheck {
     }
 
     private static func text(_ changed: [Range<UInt64>]) -> String {
+        list(changed).map { "  " + $0 }.joined(separator: "\n")
+    }
+
+    /// The first of these ranges of sequences in words, and how many follow.
+    static func list(_ changed: [Range<UInt64>]) -> [String] {
         let shown = changed.prefix(shownRanges).map { range in
             range.count == 1
-                ? "  \(range.lowerBound)" : "  \(range.lowerBound) to \(range.upperBound - 1)"
+                ? "\(range.lowerBound)" : "\(range.lowerBound) to \(range.upperBound - 1)"
         }
         let left = changed.count - shown.count
-        return (shown + (left > 0 ? ["  and \(left) more places"] : [])).joined(separator: "\n")
+        return shown + (left > 0 ? ["and \(left) more places"] : [])
     }
 
     private static func refuse(_ reason: String) -> ExitCode {

@@ -7,9 +7,14 @@ import SegmentLog
 /// `daybook verify PATH`: whether a backup, a node's directory or a proof is as it was written.
 enum VerifyCommand {
     static func run(_ arguments: Arguments) throws -> ExitCode {
-        if let code = try ProofCheck.run(arguments.positional[0], arguments) { return code }
-        if let code = try ExportCheck.run(arguments.positional[0], arguments) { return code }
-        let directory = try InspectedDirectory(arguments.positional[0])
+        let path = arguments.positional[0]
+        if let code = try ProofCheck.run(path, arguments) { return code }
+        if !BackupTar.isBackup(path), let code = try ExportCheck.run(path, arguments) {
+            return code
+        }
+        let backup = try OpenedBackup(path)
+        defer { backup.close() }
+        let directory = backup.directory
         let isJSON = arguments.isSet("json")
         let marker = try marker(of: directory)
         var damaged: [FileReport] = []
@@ -30,10 +35,17 @@ enum VerifyCommand {
                     SegmentVerifyCommand.json(report, prefix: directory.prefix))
             }
         }
+        for report in try contradictions(in: directory, isNode: marker == nil, besides: damaged) {
+            damaged.append(report)
+            if isJSON {
+                StandardStream.output.write(
+                    SegmentVerifyCommand.json(report, prefix: directory.prefix))
+            }
+        }
         if !isJSON {
             StandardStream.output.write(
                 text(
-                    directory, marker, damaged, count: count, speed: progress.speed()))
+                    backup, marker, damaged, count: count, speed: progress.speed()))
         }
         guard arguments.value("key") != nil else { return damaged.isEmpty ? .done : .refused }
         let code = try TreeCheck.run(directory, arguments)
@@ -51,7 +63,23 @@ enum VerifyCommand {
             (_, damaged, _) = try verify(directory, isNode: false, false)
         } catch { throw directory.failure(error) }
         if let report = try shortfall(of: directory, marker) { damaged.append(report) }
-        return damaged + (try TreeCheck.reports(of: directory)).filter { !$0.damage.isEmpty }
+        damaged += try TreeCheck.reports(of: directory).filter { !$0.damage.isEmpty }
+        return damaged + (try contradictions(in: directory, isNode: false, besides: damaged))
+    }
+
+    /// Files whose events contradict the tree or the checkpoint, and are not among `damaged` yet.
+    private static func contradictions(
+        in directory: InspectedDirectory, isNode: Bool, besides damaged: [FileReport]
+    ) throws(CommandFailure) -> [FileReport] {
+        let validation: EventValidation
+        do throws(DiskError) {
+            validation = try EventValidation(directory.disk, isNode: isNode)
+        } catch { throw directory.failure(error) }
+        var reports = validation.reports
+        if let error = validation.unreadable {
+            reports.append(FileReport(error.file, 0, "segment", [Damage(0..<0, error.reason)]))
+        }
+        return reports.filter { report in !damaged.contains { $0.file == report.file } }
     }
 
     private enum Marker {
@@ -82,6 +110,7 @@ enum VerifyCommand {
         try verification.run {
             progress.add($0)
         } report: { report in
+            guard isNode || BackupFiles.isOwn(report.file) else { return }
             count += 1
             if !report.damage.isEmpty { damaged.append(report) }
             if isJSON {
@@ -118,10 +147,11 @@ enum VerifyCommand {
     }
 
     private static func text(
-        _ directory: InspectedDirectory, _ marker: Marker?, _ damaged: [FileReport], count: Int,
+        _ backup: OpenedBackup, _ marker: Marker?, _ damaged: [FileReport], count: Int,
         speed: String
     ) -> String {
-        var text = directory.path + ": "
+        let directory = backup.directory
+        var text = backup.name + ": "
         switch marker {
         case nil: text += "a node's directory\n"
         case .damaged: text += "a backup\n"
@@ -142,8 +172,7 @@ enum VerifyCommand {
             marker == nil
             ? "The node's archive is the same on every node of its cluster; see "
                 + "docs/guides/troubleshooting.md, \"A damaged segment\"."
-            : "Remove what is damaged and run `daybook backup` again while the cluster is there: it "
-                + "copies what is missing."
+            : "Run `daybook backup --verify` while the cluster is there: it copies damaged files anew."
         return text + "\n" + advice + "\n"
     }
 }

@@ -22,9 +22,17 @@ struct BackupExamination {
     }
 
     func diagnosis(now: Timestamp) throws(CommandFailure) -> Diagnosis {
-        let newest = generations.last.map { "\(path)/\($0.name)" } ?? path
+        let newest = Generations.newest(in: path).map { "\(path)/\($0)" } ?? path
         let word = ShellWord.quoted(newest)
         var findings: [Finding] = []
+        if let failure = LastFailure(in: path) {
+            findings.append(
+                Finding(
+                    name: "backup-failed",
+                    problem: "The last backup run, at \(failure.time), failed: \(failure.reason).",
+                    meaning: "This backup, or its copy elsewhere, lacks the newest events.",
+                    command: "journalctl -u daybook-backup -n 50"))
+        }
         if marker.createdAt < RFC3339.text(now.advanced(byMicroseconds: -Self.lateMicroseconds)) {
             findings.append(
                 Finding(

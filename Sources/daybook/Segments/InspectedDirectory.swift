@@ -15,8 +15,8 @@ struct InspectedDirectory {
         guard SmallFile.exists(path) else {
             throw CommandFailure(.local, "there is no directory \(path)")
         }
-        for prefix in ["", "node/", "\(Generations.latest)/"]
-        where Self.holdsLog("\(path)/\(prefix)") {
+        let newest = Generations.newest(in: path) ?? Generations.latest
+        for prefix in ["", "node/", "\(newest)/"] where Self.holdsLog("\(path)/\(prefix)") {
             self.prefix = prefix
             do throws(SystemError) {
                 let directory = prefix.isEmpty ? path : "\(path)/\(prefix.dropLast())"

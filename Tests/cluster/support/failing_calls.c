@@ -1,4 +1,4 @@
-// Loaded before the program by crashes.py: makes library calls fail as they do on unusual hosts, or crash.
+// Loaded before the program by the tests: makes library calls fail as they do on unusual hosts, or crash.
 //
 // FAILING_CALLS names the faults. CRASH_TRIGGER is a file with the name of a thread and the suffix of a file
 // name: while it exists, that thread crashes when it reads such a file.
@@ -6,12 +6,16 @@
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <openssl/evp.h>
+#include <openssl/kdf.h>
+#include <openssl/rand.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/prctl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define NEXT(name) ((__typeof__(name) *)dlsym(RTLD_NEXT, #name))
@@ -44,6 +48,32 @@ int epoll_pwait2(
     int epoll, struct epoll_event *events, int count, const struct timespec *timeout, const sigset_t *mask) {
     if (!fails("epoll_pwait2")) return NEXT(epoll_pwait2)(epoll, events, count, timeout, mask);
     errno = EPERM;
+    return -1;
+}
+
+int symlink(const char *target, const char *path) {
+    if (!fails("links")) return NEXT(symlink)(target, path);
+    errno = EIO;
+    return -1;
+}
+
+int link(const char *target, const char *path) {
+    if (!fails("links")) return NEXT(link)(target, path);
+    errno = EPERM;
+    return -1;
+}
+
+int sync_file_range(int descriptor, off64_t offset, off64_t count, unsigned flags) {
+    if (!fails("sync_file_range")) return NEXT(sync_file_range)(descriptor, offset, count, flags);
+    errno = ENOSYS;
+    return -1;
+}
+
+int fsync(int descriptor) {
+    struct stat status;
+    if (!fails("directory_sync") || fstat(descriptor, &status) < 0 || !S_ISDIR(status.st_mode))
+        return NEXT(fsync)(descriptor);
+    errno = EINVAL;
     return -1;
 }
 

@@ -1,0 +1,85 @@
+import Linux
+
+/// Keeps a backup off the disk that lies under a missing mount.
+enum BackupLocation {
+    /// Bytes of a mount table. A longer one is not consulted.
+    private static let tableLimit = 16 << 20
+
+    /// Refuses `path` if its disk seems not to be mounted.
+    ///
+    /// `hadBackup`: an earlier run is known to have made a backup there.
+    static func validate(_ path: String, hadBackup: Bool) throws(CommandFailure) {
+        var existing = path
+        var missing: [String] = []
+        while !SmallFile.exists(existing), existing != SmallFile.parent(of: existing) {
+            missing.insert(String(existing.split(separator: "/").last ?? ""), at: 0)
+            existing = SmallFile.parent(of: existing)
+        }
+        // Listing the directory triggers an automount, so it comes before the table is read.
+        let isEmpty = (try? SmallFile.names(in: existing))?.isEmpty ?? false
+        let resolved = (try? Paths.resolved(existing)) ?? existing
+        let mounted = mountPoints(in: "/proc/self/mounts")
+        if !mounted.isEmpty, let absent = absentMount(for: resolved, missing, mounted) {
+            throw CommandFailure(
+                .local,
+                "\(path) is below \(absent), which /etc/fstab lists and is not mounted. No backup "
+                    + "was made: mount it first")
+        }
+        let advice =
+            "Is its disk mounted? No backup was made. To start a new backup there, create the "
+            + "directory for the user who runs this: mkdir -p " + ShellWord.quoted(path)
+        if hadBackup, !missing.isEmpty {
+            throw CommandFailure(.local, "\(path) held a backup before, and is gone. \(advice)")
+        }
+        let holdsMounts =
+            ["/mnt", "/media"].contains(resolved)
+            || ["/media", "/run/media"].contains(SmallFile.parent(of: resolved))
+        if missing.count > 1, existing != ".", isEmpty || holdsMounts, !mounted.contains(resolved) {
+            throw CommandFailure(
+                .local,
+                "\(SmallFile.parent(of: path)) does not exist, and \(existing) looks like a place "
+                    + "for a mount. \(advice)")
+        }
+    }
+
+    /// The innermost mount point of /etc/fstab that holds the path, unless something is mounted there.
+    private static func absentMount(
+        for resolved: String, _ missing: [String], _ mounted: [String]
+    ) -> String? {
+        let full = ([resolved == "/" ? "" : resolved] + missing).joined(separator: "/") + "/"
+        let holders =
+            (mountPoints(in: "/etc/fstab").map { (try? Paths.resolved($0)) ?? $0 } + mounted)
+            .filter { $0 != "/" && full.hasPrefix($0 + "/") }
+        return holders.max { $0.count < $1.count }.flatMap { mounted.contains($0) ? nil : $0 }
+    }
+
+    /// The second column of a table in the format of fstab(5).
+    private static func mountPoints(in file: String) -> [String] {
+        let bytes = (try? SmallFile.read(file, limit: tableLimit)) ?? []
+        return bytes.split(separator: 0x0A).compactMap { line in
+            let fields = line.split { $0 == 0x20 || $0 == 0x09 }
+            guard fields.count > 2, fields[0].first != UInt8(ascii: "#"),
+                fields[1].first == UInt8(ascii: "/")
+            else { return nil }
+            let parts = String(decoding: unescaped(fields[1]), as: UTF8.self).split(separator: "/")
+            return "/" + parts.joined(separator: "/")
+        }
+    }
+
+    /// Replaces octal escapes, such as `\040` for a space.
+    private static func unescaped(_ field: ArraySlice<UInt8>) -> [UInt8] {
+        var bytes: [UInt8] = []
+        var rest = field
+        while let byte = rest.popFirst() {
+            if byte == UInt8(ascii: "\\"),
+                let value = UInt8(String(decoding: rest.prefix(3), as: UTF8.self), radix: 8)
+            {
+                bytes.append(value)
+                rest = rest.dropFirst(3)
+            } else {
+                bytes.append(byte)
+            }
+        }
+        return bytes
+    }
+}

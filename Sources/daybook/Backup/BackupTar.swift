@@ -1,0 +1,111 @@
+import Gateway
+import Linux
+import SegmentLog
+
+/// Reads the tar that `backup --pipe` writes.
+///
+/// Only regular files with a backup's own names are unpacked, and without their directories, so
+/// no member can write anywhere else.
+struct BackupTar: ~Copyable {
+    private struct Member {
+        let directory: String
+        let name: String
+        let byteCount: Int
+        let isRegular: Bool
+
+        var isOfBackup: Bool {
+            isRegular && BackupFiles.isOwn(name)
+                && !directory.split(separator: "/").suffix(1).contains { $0.hasPrefix("@") }
+        }
+    }
+
+    private static let bufferBytes = 1 << 20
+    private static let typeOffset = 156
+
+    private let path: String
+    private var input: InputFile
+
+    private init(_ path: String) throws(SystemError) {
+        self.path = path
+        input = try InputFile(path)
+    }
+
+    /// Whether the file is a tar of a backup, rather than an export or anything else.
+    static func isBackup(_ path: String) -> Bool {
+        do {
+            var tar = try BackupTar(path)
+            guard tar.input.size != nil else { return false }
+            // Standard input shares its offset with whoever reads it next.
+            defer { try? tar.input.rewind() }
+            while let member = try tar.next(), member.name != ProofArchive.proofName {
+                if member.isOfBackup { return true }
+                try tar.read(member) { _ in }
+            }
+        } catch {}
+        return false
+    }
+
+    /// Unpacks into an empty directory. The files are not synced.
+    static func unpack(_ path: String, into directory: String) throws {
+        var tar = try BackupTar(path)
+        var source: String?
+        while let member = try tar.next() {
+            guard member.isOfBackup, member.name != BackupFiles.lock else {
+                try tar.read(member) { _ in }
+                continue
+            }
+            let file = "\(directory)/\(member.name)"
+            guard source ?? member.directory == member.directory, !SmallFile.exists(file) else {
+                throw CommandFailure(
+                    .local, "\(path) holds more than one backup: unpack it, and name one of them")
+            }
+            source = member.directory
+            var output = try OutputFile(creating: file)
+            try tar.read(member) { try output.write($0, 0..<$0.count) }
+        }
+        let required = [BackupMarker.name, FileName.manifest(0)]
+        if let absent = required.first(where: { !SmallFile.exists("\(directory)/\($0)") }) {
+            throw CommandFailure(.local, "\(path) is no tar of a backup: it has no `\(absent)`")
+        }
+    }
+
+    /// The next header; nil at the end of the archive.
+    private mutating func next() throws -> Member? {
+        var header: [UInt8] = []
+        while header.count < TarFile.blockBytes,
+            try input.read(into: &header, limit: TarFile.blockBytes - header.count)
+        {}
+        if header.count == TarFile.blockBytes, header.allSatisfy({ $0 == 0 }) { return nil }
+        guard let (_, byteCount) = TarFile.read(header.span) else {
+            throw CommandFailure(
+                .local,
+                "\(path) is no backup directory and no complete tar. If it is compressed or "
+                    + "encrypted, undo that first")
+        }
+        let name = String(decoding: header.prefix(100).prefix { $0 != 0 }, as: UTF8.self)
+        let parts = name.split(separator: "/")
+        return Member(
+            directory: parts.dropLast().joined(separator: "/"), name: String(parts.last ?? ""),
+            byteCount: byteCount,
+            isRegular: [0, UInt8(ascii: "0")].contains(header[Self.typeOffset]))
+    }
+
+    /// Passes the member's contents to `consume` in pieces, and skips its padding.
+    private mutating func read(_ member: Member, _ consume: ([UInt8]) throws -> Void) throws {
+        try read(member.byteCount, consume)
+        try read(TarFile.padding(behind: member.byteCount)) { _ in }
+    }
+
+    private mutating func read(_ byteCount: Int, _ consume: ([UInt8]) throws -> Void) throws {
+        var remaining = byteCount
+        var buffer: [UInt8] = []
+        while remaining > 0 {
+            buffer.removeAll(keepingCapacity: true)
+            guard try input.read(into: &buffer, limit: min(remaining, Self.bufferBytes)) else {
+                throw CommandFailure(.refused, "\(path) is cut off: the copy is not complete")
+            }
+            remaining -= buffer.count
+            try consume(buffer)
+        }
+    }
+}

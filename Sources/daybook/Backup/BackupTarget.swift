@@ -1,0 +1,259 @@
+import Bytes
+import Crypto
+import Linux
+import Records
+import SegmentLog
+import TreeFiles
+
+/// The directory of a backup while it is brought up to date.
+///
+/// What is copied lies beside the backup under names of its own until it is whole and verified; then
+/// the manifest is replaced, which is the one step that counts. Cut short before it, the backup is
+/// the one that was there; behind it, it is the new one.
+struct BackupTarget {
+    /// How often the node's manifest may change while it is copied from.
+    static let attempts = 5
+    /// Chunks that are written at once.
+    private static let writtenChunks = 64
+
+    struct Copied {
+        var segments = 0
+        var bytes = 0
+        var kept = 0
+        var removed = 0
+        /// Nodes whose files contradict the backup or a checkpoint.
+        var refusedNodes: [UInt64] = []
+    }
+
+    private let path: String
+    /// The directory that the user named.
+    private let name: String
+    private let disk: DirectoryDisk
+    private let lock: DirectoryLock
+    private let hash = SHA256()
+    private var manifest: Manifest?
+    /// Segments that are copied again, although they seem to be there.
+    private var damaged: Set<String>
+    private(set) var copied = Copied()
+
+    init(_ path: String, named name: String, replacing damaged: [String]) throws(CommandFailure) {
+        self.path = path
+        self.name = name
+        self.damaged = Set(damaged)
+        do throws(SystemError) {
+            try SmallFile.createDirectory(path)
+            disk = try DirectoryDisk(path: path)
+        } catch { throw .local(error) }
+        let names: [String]
+        do throws(DiskError) {
+            names = try disk.list()
+            manifest = try Manifest.load(from: disk, hash)
+        } catch { throw Self.failure(error, path) }
+        let isBackup =
+            names.contains(BackupMarker.name)
+            || names.allSatisfy { BackupFiles.isOwn($0) || BackupFiles.isSystemFile($0) }
+        guard isBackup, !names.contains(FileName.identity) else {
+            throw CommandFailure(
+                .local, "\(path) is not empty and holds no backup; give a directory of its own")
+        }
+        do throws(SystemError) {
+            lock = try DirectoryLock(path)
+        } catch { throw .local(error) }
+    }
+
+    /// Copies what is not there yet, from a node whose events agree with the backup and `checkpoint`.
+    mutating func take(
+        from source: BackupSource, through sealed: UInt64, checkpoint: SignedNote?
+    ) throws {
+        var refused: [(node: UInt64, reason: String)] = []
+        var conflict: HistoryConflict?
+        var attempt = 0
+        while attempt < Self.attempts {
+            guard
+                let node = try source.node(
+                    archivedThrough: sealed, excluding: refused.map(\.node), attempt: attempt)
+            else {
+                throw conflict ?? noNodeAgrees(refused.map(\.reason))
+            }
+            do {
+                try take(from: source, node, checkpoint)
+                for (_, reason) in refused {
+                    StandardStream.error.write(
+                        "warning: copied from node \(node.id), and not from \(reason). Somebody may "
+                            + "have changed its files: run `daybook verify` on its directory\n")
+                }
+                copied.refusedNodes = refused.map(\.node)
+                return
+            } catch let failure as BackupSource.Failure {
+                if case .failed(let failure) = failure { throw failure }
+                attempt += 1
+            } catch let error as FetchValidation.BadNode {
+                refused.append((node.id, "node \(node.id): \(error.reason)"))
+            } catch let error as HistoryConflict {
+                conflict = error
+                refused.append((node.id, "node \(node.id): its log does not continue the backup's"))
+            } catch let error as EventHashes.Unreadable {
+                guard !FetchedFiles.isName(error.file), damaged.insert(error.file).inserted else {
+                    throw CommandFailure(.local, "\(path)/\(error.file): \(error.reason)")
+                }
+            } catch let error as DiskError {
+                throw Self.failure(error, path)
+            }
+        }
+        throw CommandFailure(
+            .notReady, "the cluster's files changed \(Self.attempts) times meanwhile: try again")
+    }
+
+    private func noNodeAgrees(_ reasons: [String]) -> HistoryConflict {
+        HistoryConflict(
+            reason: "no node has events that agree with \(name) and the checkpoints ("
+                + reasons.joined(separator: "; ")
+                + "). Nothing was changed. Keep this backup, and run `daybook verify` on it and on "
+                + "the nodes' directories")
+    }
+
+    private mutating func take(
+        from source: BackupSource, _ node: BackupSource.Node, _ checkpoint: SignedNote?
+    ) throws {
+        let next = try source.manifest(of: node, hash)
+        let validation = try FetchValidation(
+            name, on: disk, known: manifest, checkpoint: checkpoint)
+        try validation.validateHistory(next)
+        guard let last = next.segments.last else { throw BackupSource.Failure.absent }
+        copied = Copied()
+        let missing = try missing(of: next)
+        copied.kept = next.segments.count - missing.count
+        var progress = ScanProgress(
+            "copying", total: missing.reduce(0) { $0 + $1.byteCount })
+        defer { progress.clear() }
+        for segment in missing {
+            try copy(segment, from: source, node, &progress)
+            copied.segments += 1
+            copied.bytes += segment.byteCount
+        }
+        let state = try source.state(of: last, on: node, hash)
+        do {
+            try validation.validateEvents(next, fetched: missing)
+        } catch let error as FetchValidation.BadNode {
+            try disk.remove(missing.map(FetchedFiles.name(of:)))
+            throw error
+        }
+        try FetchedFiles.verify(missing, on: disk)
+        try state.store(on: disk)
+        try next.store(on: disk, hash)
+        try FetchedFiles.adopt(next.segments, on: disk)
+        manifest = next
+    }
+
+    /// The segments that are not there in this generation and with this digest.
+    private func missing(of next: Manifest) throws(DiskError) -> [SegmentDescriptor] {
+        let known = manifest?.segments ?? []
+        var missing: [SegmentDescriptor] = []
+        for (place, segment) in next.segments.enumerated() {
+            if place < known.count, known[place].digest == segment.digest,
+                known[place].file == segment.file, !damaged.contains(segment.file),
+                try disk.byteCount(of: segment.file) == segment.byteCount
+            {
+                continue
+            }
+            missing.append(segment)
+        }
+        return missing
+    }
+
+    /// Copies a segment chunk by chunk; goes on where an earlier attempt was cut short.
+    private func copy(
+        _ segment: SegmentDescriptor, from source: BackupSource, _ node: BackupSource.Node,
+        _ progress: inout ScanProgress
+    ) throws {
+        let digests = try source.digests(of: segment, on: node, hash)
+        let name = FetchedFiles.name(of: segment)
+        var have = 0
+        if let bytes = try disk.contents(of: name) {
+            while have < digests.chunks.count,
+                case let range = digests.range(of: have), range.upperBound <= bytes.count,
+                ChunkDigests.digest(bytes.span, in: range, hash) == digests.chunks[have]
+            {
+                have += 1
+            }
+            try disk.resize(name, byteCount: min(have * ChunkDigests.chunkBytes, segment.byteCount))
+        } else {
+            try disk.create(name, byteCount: 0)
+        }
+        progress.add(min(have * ChunkDigests.chunkBytes, segment.byteCount))
+        while have < digests.chunks.count {
+            let end = min(have + Self.writtenChunks, digests.chunks.count)
+            var chunks: [[UInt8]] = []
+            for number in have..<end {
+                chunks.append(
+                    try source.chunk(number, of: segment, digests, on: node, hash))
+                progress.add(digests.range(of: number).count)
+            }
+            try disk.write(chunks, to: name, at: digests.range(of: have).lowerBound)
+            have = end
+        }
+    }
+
+    /// Says through which entry the backup goes, and removes what is no longer part of it.
+    ///
+    /// `checkpoint`: for later checks of the events (`TreeCheck`), with the tree over them.
+    mutating func finish(_ checkpoint: SignedNote?) throws(CommandFailure) -> BackupMarker {
+        guard let manifest else { preconditionFailure("a backup without its manifest") }
+        try makeTree(of: manifest)
+        let marker = BackupMarker(of: manifest, createdAt: Founding.now)
+        do throws(DiskError) {
+            if let checkpoint {
+                try disk.replace(TreeCheck.keyName, with: checkpoint.key)
+                try disk.replace(TreeCheck.checkpointName, with: checkpoint.note)
+            }
+            try disk.replace(BackupMarker.name, with: marker.encoded)
+            var kept = Set(manifest.segments.map(\.file))
+            kept.formUnion([
+                BackupMarker.name, TreeCheck.checkpointName, TreeCheck.keyName, "lock",
+                FileName.manifest(0),
+                FileName.manifest(1),
+            ])
+            if let last = manifest.segments.last { kept.insert(FileName.state(last.lastIndex)) }
+            for name in try disk.list()
+            where BackupFiles.isOwn(name) && !kept.contains(name) && !BackupFiles.isTree(name) {
+                if FileName.segment(named: name) != nil { copied.removed += 1 }
+                try disk.remove(name)
+            }
+        } catch { throw Self.failure(error, path) }
+        return marker
+    }
+
+    /// Takes what was copied into the tree over all events.
+    private func makeTree(of manifest: Manifest) throws(CommandFailure) {
+        do throws(ReadFailure) {
+            var tree: EventTree
+            do { tree = try EventTree(on: disk, hash) } catch { throw .disk(error) }
+            while try tree.appendNext(of: manifest, on: disk) {}
+            guard tree.lastIndex == manifest.lastIndex, tree.size == manifest.nextSequence.value
+            else { throw .foreignTree }
+            try tree.store(on: disk)
+        } catch .disk(let error) {
+            throw Self.failure(error, path)
+        } catch ReadFailure.foreignTree {
+            throw FetchValidation.foreignTree(path)
+        } catch {
+            throw CommandFailure(.local, "\(path): \(error)")
+        }
+    }
+
+    private static func failure(_ error: DiskError, _ path: String) -> CommandFailure {
+        let cause = SystemError(
+            call: "\(error.operation) \(path)/\(error.file)", code: error.code)
+        return CommandFailure(
+            .local, "\(cause). The backup that was there before is as it was; run this again")
+    }
+}
+
+/// One backup at a time into a directory.
+final class DirectoryLock {
+    private let lock: FileLock
+
+    init(_ path: String) throws(SystemError) {
+        lock = try FileLock(path + "/lock")
+    }
+}

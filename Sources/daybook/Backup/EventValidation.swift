@@ -1,0 +1,103 @@
+import Bytes
+import Crypto
+import Linux
+import Records
+import SegmentInspection
+import SegmentLog
+import Transparency
+import TreeFiles
+
+/// A signed checkpoint and the log's key, as a backup stores them.
+struct SignedNote {
+    let note: [UInt8]
+    let key: [UInt8]
+
+    /// nil if the backup has none.
+    static func load(from disk: DirectoryDisk) throws(DiskError) -> SignedNote? {
+        guard let note = try disk.contents(of: TreeCheck.checkpointName) else { return nil }
+        return SignedNote(note: note, key: try disk.contents(of: TreeCheck.keyName) ?? [])
+    }
+
+    /// nil if the note or the key is damaged. A host without Ed25519 takes the note at its word.
+    var checkpoint: Checkpoint? {
+        let text = String(decoding: note, as: UTF8.self)
+        guard let key = LogKey(String(decoding: key.prefix { $0 != 0x0A }, as: UTF8.self)) else {
+            return nil
+        }
+        do throws(Checkpoint.Defect) {
+            return try Checkpoint(note: text, signedBy: key)
+        } catch {
+            let lines = text.split(separator: "\n")
+            guard error == .unverifiable, lines.count > 2, let size = UInt64(lines[1]),
+                let hash = Base64.decode(String(lines[2])), hash.count == Digest.byteCount
+            else { return nil }
+            return Checkpoint(
+                origin: String(lines[0]), root: TreeRoot(size: size, hash: Digest(hash)))
+        }
+    }
+}
+
+/// Compares the events in a directory with its own tree and checkpoint.
+struct EventValidation {
+    /// Files that contradict the tree or the checkpoint.
+    private(set) var reports: [FileReport] = []
+    /// A damaged segment that prevented the comparison with the roots.
+    private(set) var unreadable: EventHashes.Unreadable?
+    /// If something is wrong: the events before this sequence are known to be unchanged.
+    private(set) var intactEnd: UInt64 = 0
+
+    /// Reads all archived segments. Tree and checkpoint are read before the manifest, so that a
+    /// running node or backup cannot get them ahead of it.
+    init(_ disk: DirectoryDisk, isNode: Bool) throws(DiskError) {
+        let signed = isNode ? nil : try SignedNote.load(from: disk)?.checkpoint?.root
+        let tree = try EventHashes.storedRoot(on: disk)
+        guard let manifest = try Manifest.load(from: disk, SHA256()) else { return }
+        let hashes = try EventHashes(manifest, on: disk)
+        guard !isNode else {
+            // A node's tree also covers the tail, so its root says nothing about the archive.
+            if let tree { try compareLeaves(hashes, with: tree, on: disk) }
+            return
+        }
+        var contradicted: [TreeRoot] = []
+        do throws(EventHashes.Unreadable) {
+            contradicted = try hashes.contradicted([signed, tree].compactMap { $0 })
+            if contradicted.isEmpty { return }
+        } catch { unreadable = error }
+        if let tree, Self.isSigned(tree, by: signed, on: disk) {
+            try compareLeaves(hashes, with: tree, on: disk)
+        }
+        if let unreadable { intactEnd = min(intactEnd, unreadable.segment.firstSequence.value) }
+        guard reports.isEmpty, let first = contradicted.first else { return }
+        let isSigned = signed.map(contradicted.contains) ?? false
+        let size = isSigned ? signed?.size ?? 0 : first.size
+        intactEnd = isSigned ? 0 : signed?.size ?? 0
+        let reason = "the backup's first \(size) events do not lead to this root"
+        reports = [
+            FileReport(
+                isSigned ? TreeCheck.checkpointName : FileName.treeHead, 0,
+                isSigned ? "what was signed" : "the tree over all events", [Damage(0..<0, reason)])
+        ]
+    }
+
+    private static func isSigned(
+        _ tree: TreeRoot, by signed: TreeRoot?, on disk: DirectoryDisk
+    ) -> Bool {
+        guard let signed else { return true }
+        var hash = TreeHash()
+        return signed.size <= tree.size
+            && (try? StoredHashes(disk).root(size: signed.size, &hash)) == signed.hash
+    }
+
+    private mutating func compareLeaves(
+        _ hashes: EventHashes, with tree: TreeRoot, on disk: DirectoryDisk
+    ) throws(DiskError) {
+        guard try TreeFileCheck(on: disk).damaged.isEmpty else { return }
+        let differences = hashes.differencesFromTree(before: tree.size)
+        intactEnd = differences.first?.sequences.first?.lowerBound ?? tree.size
+        reports = differences.map { file, sequences in
+            let list = TreeCheck.list(sequences).joined(separator: ", ")
+            let reason = "these events differ from the tree over all events: \(list)"
+            return FileReport(file, 0, "segment", [Damage(0..<0, reason)])
+        }
+    }
+}
