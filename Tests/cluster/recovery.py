@@ -1,0 +1,175 @@
+#!/usr/bin/env python3
+"""docs/guides/recovery.md, command by command: three hosts, real rclone, and MinIO with Object Lock."""
+
+import contextlib
+import datetime
+import json
+import os
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+from collections.abc import Iterator
+from pathlib import Path
+
+from support.harness import ROOT, Suite, until
+from support.loopback_site import HOSTS, Site
+from support.ports import allocate
+from support.three_hosts import guide
+from support.wire import Closed, ask, equal, event, holds
+
+PORT = allocate(10)
+S3_PORT = PORT + 5
+PATH = f"{ROOT}/.build/s3/bin:{os.environ['PATH']}"
+KEY, SECRET = "recovery-test", "recovery-test-secret"
+BUCKET = "offsite:daybook-backups"
+RCLONE = "rclone --config rclone.conf --retries 1 --low-level-retries 1"
+# What the reader of the guide fills in.
+ENVIRONMENT = {
+    "PATH": PATH,
+    "S3_ENDPOINT": f"http://127.0.0.1:{S3_PORT}",
+    "S3_REGION": "us-east-1",
+    "S3_KEY": KEY,
+    "S3_SECRET": SECRET,
+    "AWS_EC2_METADATA_DISABLED": "true",
+}
+
+
+def step(words):
+    return guide(words, "recovery")
+
+
+@contextlib.contextmanager
+def minio(directory: Path) -> Iterator[None]:
+    def is_ready():
+        with contextlib.suppress(OSError, Closed):
+            return ask(S3_PORT, "GET", "/minio/health/cluster").status == 200
+        return False
+
+    settings = {"MINIO_ROOT_USER": KEY, "MINIO_ROOT_PASSWORD": SECRET, "HOME": str(directory.parent)}
+    settings |= {"MINIO_UPDATE": "off", "MINIO_BROWSER": "off", "PATH": PATH}
+    command = ["minio", "server", "--quiet", "--address", f"127.0.0.1:{S3_PORT}", str(directory)]
+    with subprocess.Popen(command, env=settings, stdout=subprocess.DEVNULL) as server:
+        try:
+            until(is_ready, 120, "MinIO serves", 0.1)
+            yield
+        finally:
+            server.kill()
+
+
+def client(host, token="setup/admin-token"):
+    return f"--to https://{host}:7400 --ca setup/ca.pem --token-file {token}"
+
+
+def until_done(site, script):
+    until(lambda: site.attempt(script).returncode == 0, 120, script, 0.2)
+
+
+def append(site, host, names):
+    (site.desk / "events.ndjson").write_text("".join(json.dumps(event(name)) + "\n" for name in names))
+    site.run(f"daybook append events.ndjson {client(host, 'token')}")
+
+
+def rows(site, host):
+    site.run(f"daybook replay --resource all {client(host)} > rows")
+    found = [json.loads(line) for line in (site.desk / "rows").read_text().splitlines()]
+    return [{name: value for name, value in row.items() if name != "written_by_name"} for row in found]
+
+
+def until_serving(site, status):
+    for host in HOSTS:
+        until_done(site, status.replace("db1.example.com", host))
+
+
+def send_off_site(site):
+    """Returns the events that the newest backup must have."""
+    site.run(guide("setup --hosts db1"))
+    for host in HOSTS:
+        site.run(guide("scp setup/db1.example.com.tar").replace("db1.example.com", host))
+    until_serving(site, guide("status --to https://db1"))
+    site.run(f"daybook token create --application planox2 --out token {client('db1.example.com')}")
+    append(site, "db1.example.com", [f"monday-{number}" for number in range(300)])
+    until_done(site, step("-o log.vkey"))
+    until_done(site, step("-o log.vkey").replace("log.vkey", "note").replace("/vkey", "/checkpoint"))
+    site.run(guide("daybook-backup.timer"))
+    site.run(step("COMPLIANCE"))
+    site.run(step("DAYBOOK_PIPE"))
+    append(site, "db2.example.com", [f"tuesday-{number}" for number in range(300)])
+    expected = rows(site, "db3.example.com")
+    first = site.run(f"{RCLONE} lsf {BUCKET}").strip()
+    until(lambda: f"{now():%Y-%m-%dT%H%M%SZ}.tar" > first, 60, "the next backup gets another name")
+    site.run("ssh root@db3.example.com 'systemctl start daybook-backup'")
+    equal(len(site.run(f"{RCLONE} lsf {BUCKET}").split()), 2, "objects in the bucket")
+    return expected
+
+
+def now():
+    return datetime.datetime.now(datetime.UTC)
+
+
+def destroy_copies(site):
+    """With the owner's key: overwrites one copy, hides all, and tries to remove their versions."""
+    s3 = step("COMPLIANCE").partition("}\n")[0] + "}\n"
+    listing = site.run(f'{s3}s3 "$S3_ENDPOINT/daybook-backups?versions="')
+    versions = re.findall(r"<Version>.*?<Key>(.*?)</Key>.*?<VersionId>(.*?)</VersionId>", listing)
+    equal(len(versions), 2, f"versions in {listing}")
+    site.run(f"echo garbage | {RCLONE} rcat {BUCKET}/{max(versions)[0]}; {RCLONE} delete {BUCKET}")
+    equal(site.run(f"{RCLONE} lsf {BUCKET}"), "", "what the bucket shows")
+    for name, version in versions:
+        url = f"$S3_ENDPOINT/daybook-backups/{name}?versionId={version}"
+        done = site.attempt(f"{s3}s3 -X DELETE -H 'x-amz-bypass-governance-retention: true' \"{url}\"")
+        holds(done.returncode != 0 and "WORM protected" in done.stdout, done.stdout)
+    holds(site.attempt(f"{RCLONE} purge {BUCKET}").returncode != 0, "the bucket was purged")
+
+
+def recover(site, before, expected):
+    # The application keeps its token.
+    saved = {name: (site.desk / name).read_bytes() for name in ("rclone.conf", "log.vkey", "token")}
+    site.replace_everything()
+    for name, contents in saved.items():
+        (site.desk / name).write_bytes(contents)
+    output = site.run(f"BEFORE={before:%Y-%m-%dT%H:%M:%SZ}\n" + step("copyto"))
+    holds("All of it is as it was written" in output and "signed" in output, output)
+    output = site.run(step("setup --restore"))
+    holds("Not restored" in output, output)
+    site.run(step("restored.tar"))
+    until_serving(site, step("daybook status"))
+    for host in HOSTS:
+        found = rows(site, host)
+        equal(found[: len(expected)], expected, f"the events at {host}")
+        equal(found[len(expected)]["action"], "cluster-restored", "the first new event")
+    append(site, "db3.example.com", ["tuesday-7", "wednesday"])
+    names = [row.get("unique_id") for row in rows(site, "db1.example.com")]
+    equal((names.count("tuesday-7"), names.count("wednesday")), (1, 1), "a repeated event and a new one")
+
+
+def main() -> int:
+    suite = Suite()
+    if not all(shutil.which(name, path=PATH) for name in ("rclone", "minio")):
+        suite.skip("recovery from S3", "rclone and MinIO are not installed: run tools/setup --checks")
+        return int(suite.finish())
+    with tempfile.TemporaryDirectory(prefix="daybook-recovery-") as root, minio(Path(root, "s3")):
+        site = Site(Path(root), PORT, ENVIRONMENT)
+        with site.servers:
+            with suite.check("the guide sends each backup to a locked bucket"):
+                expected = send_off_site(site)
+            if suite.failures:
+                return int(suite.finish())
+            before = now().replace(microsecond=0) + datetime.timedelta(seconds=1)
+            until(lambda: now() > before + datetime.timedelta(seconds=1), 60, "the incident is later")
+            with suite.check("the owner's key can hide the copies, and cannot remove them"):
+                destroy_copies(site)
+            with suite.check("three new hosts serve all events again, from the bucket alone"):
+                recover(site, before, expected)
+            with suite.check("the new cluster is backed up to the same bucket"):
+                site.run(guide("daybook-backup.timer"))
+                known = set(site.run(f"{RCLONE} lsf {BUCKET}").split())
+                site.run(step("DAYBOOK_PIPE"))
+                (new,) = set(site.run(f"{RCLONE} lsf {BUCKET}").split()) - known
+                site.run(f"{RCLONE} copyto {BUCKET}/{new} new.tar; daybook verify new.tar")
+    return int(suite.finish())
+
+
+if __name__ == "__main__":
+    sys.exit(main())
