@@ -42,7 +42,7 @@ package struct Compactor {
     private var nextErased: Int
     private var nextErasedSequence: Sequence
     private var hasher = ChunkHasher()
-    private var tally = SegmentTally()
+    private(set) var tally = SegmentTally()
     /// Where the entries of the output are, as far as it is made; of no use in a plan.
     package private(set) var catalogue: SegmentCatalogue
 

@@ -52,6 +52,13 @@ package struct SegmentCompaction<D: Disk> {
         return try compactor.finish()
     }
 
+    /// The same for a segment that may still grow: reads `byteCount` bytes, and expects no SEAL.
+    package func planPrefix() throws(ReadFailure) -> SegmentTally {
+        var compactor = compactor(.plan)
+        try read(into: &compactor, limit: input.byteCount) { _ throws(ReadFailure) in true }
+        return compactor.tally
+    }
+
     /// Writes the output, unless it would be the input. It is durable once its file is synced.
     package func run() throws(ReadFailure) -> Output {
         var search = compactor(.plan)
@@ -107,7 +114,7 @@ package struct SegmentCompaction<D: Disk> {
 
     /// Brings the file to `compactor`, piece by piece, as long as `goOn` says so behind each.
     private func read(
-        into compactor: inout Compactor,
+        into compactor: inout Compactor, limit: Int = .max,
         goOn: (inout Compactor) throws(ReadFailure) -> Bool
     ) throws(ReadFailure) {
         var offset = 0
@@ -117,7 +124,7 @@ package struct SegmentCompaction<D: Disk> {
                 Self.pieceBytes, compactor.neededByteCount + EntryHeader.encodedSize)
             let piece: [UInt8]
             do {
-                piece = try disk.read(input.file, at: offset, count: count)
+                piece = try disk.read(input.file, at: offset, count: min(count, limit - offset))
             } catch { throw .disk(error) }
             // The end of a file that was cut.
             guard piece.count >= compactor.neededByteCount else {

@@ -175,25 +175,30 @@ package struct Retention: Equatable, Sendable {
     // MARK: - Applying commands
 
     mutating func sealed(_ header: EntryHeader) {
+        sealed(at: header.index, before: header.nextSequence)
+    }
+
+    mutating func sealed(at index: LogIndex, before sequence: Sequence) {
         sealCount += 1
         previousSeal = lastSeal
-        lastSeal = header.index
-        sealedSequence = header.nextSequence
+        lastSeal = index
+        sealedSequence = sequence
     }
 
     mutating func begin(_ order: CompactionOrder, at header: EntryHeader) {
-        let bound: Timestamp =
-            order.policy == .newerThan
-            ? header.timestamp.advanced(byMicroseconds: -Int(order.keptMicroseconds))
-            : Timestamp(microseconds: .max)
+        run = makeRun(order, at: header.index, time: header.timestamp)
+        endRunIfComplete(at: header.timestamp)
+    }
+
+    /// The run that a command with this index and time begins.
+    func makeRun(_ order: CompactionOrder, at index: LogIndex, time: Timestamp) -> CompactionRun {
         // The newest sealed segment stays, so that followers just behind it need no files. An order
         // that seals first has another SEAL behind itself.
-        let needsSeal = order.sealsFirst && lastSeal.next == header.index
+        let needsSeal = order.sealsFirst && lastSeal.next == index
         let count = needsSeal ? sealCount : max(sealCount, 1) - 1
-        run = CompactionRun(
-            index: header.index, startedAt: header.timestamp, policy: order.policy,
-            cut: sealedSequence, timeBound: bound, segmentCount: count, needsSeal: needsSeal)
-        endRunIfComplete(at: header.timestamp)
+        return CompactionRun(
+            index: index, startedAt: time, policy: order.policy, cut: sealedSequence,
+            timeBound: order.timeBound(at: time), segmentCount: count, needsSeal: needsSeal)
     }
 
     mutating func addHold(
@@ -271,8 +276,17 @@ package struct Retention: Equatable, Sendable {
         _ compaction: Compaction, at header: EntryHeader, users: [UserRow], rules: LogRules
     ) {
         guard objection(to: compaction) == nil else { return }
-        open = OpenCompaction(
-            index: header.index, startedAt: header.timestamp, compaction: compaction,
+        open = makeStep(
+            compaction, at: header.index, time: header.timestamp, users: users, rules: rules)
+    }
+
+    /// The compaction that a COMPACT entry with this index and time opens.
+    func makeStep(
+        _ compaction: Compaction, at index: LogIndex, time: Timestamp, users: [UserRow],
+        rules: LogRules
+    ) -> OpenCompaction {
+        OpenCompaction(
+            index: index, startedAt: time, compaction: compaction,
             follows: compactedThrough, held: holds.map(\.uniqueID),
             users: deletions.isEmpty ? nil : users.map(\.id), keepsWriters: rules >= .v3,
             settled: rules >= .v3 ? previousSeal : .zero)

@@ -9,8 +9,13 @@ package import SegmentLog
 package enum CompactionTask: Equatable, Sendable {
     /// Makes the outputs of these inputs, beside them.
     case make([CompactionInput], rules: CompactionRules)
-    /// Says what would become of the segment at this place of the manifest. Writes nothing.
-    case plan(place: Int, rules: CompactionRules)
+    /// Says what would become of the segment at this place of the manifest, which `tail` continues.
+    /// Writes nothing.
+    case plan(place: Int, rules: CompactionRules, tail: [SegmentDescriptor] = [])
+    /// Looks for the next audit event. Writes nothing.
+    case findEvent(EventSearch)
+    /// Lists the commands that began runs in the segment with this entry. Writes nothing.
+    case listRuns(around: LogIndex, tail: [SegmentDescriptor])
     /// Says whether commands in the segment at this place of the manifest describe a user who is not
     /// among `knownUsers`. Writes nothing; `version` is that of the retention, and for the report.
     case lookForUsers(place: Int, version: UInt32, knownUsers: Set<UserID>)
@@ -43,6 +48,9 @@ package enum CompactionTaskReport: Equatable, Sendable {
     case planned(SegmentDescriptor?, SegmentTally)
     /// The segment is damaged.
     case unplanned(ReadFailure)
+    case searched(EventSearch.Purpose, from: Sequence, EventSearch.Result)
+    /// In log order; nil if the segment, which begins at `firstIndex`, cannot be read.
+    case listedRuns(around: LogIndex, firstIndex: LogIndex, [RunCommand]?)
     /// Whether the segment at this place has to be compacted, as one that is damaged may have.
     case lookedForUsers(place: Int, version: UInt32, describesOthers: Bool)
     case swept
@@ -57,7 +65,7 @@ package enum CompactionTaskReport: Equatable, Sendable {
     /// It is for a leader that asked what segments hold, and not of a compaction.
     package var isOfQuestion: Bool {
         switch self {
-        case .planning, .planned, .unplanned, .lookedForUsers: true
+        case .planning, .planned, .unplanned, .lookedForUsers, .searched, .listedRuns: true
         default: false
         }
     }
@@ -73,9 +81,17 @@ extension Maintainer {
                 return .preparing(compaction: rules.compaction)
             }
             return try make(inputs, rules, superseded)
-        case .plan(let place, let rules):
-            guard let superseded = try estimatedBits(for: rules) else { return .planning }
-            return try plan(place, rules, superseded)
+        case .plan(let place, let rules, let tail):
+            do {
+                guard let bits = try estimatedBits(for: rules, tail: tail) else { return .planning }
+                return try plan(place, rules, bits, tail: tail)
+            } catch {
+                guard tail.contains(where: { error.isDamage(of: $0.file) }) else { throw error }
+                return .unplanned(error)
+            }
+        case .findEvent(let search):
+            return .searched(search.purpose, from: search.from, findEvent(search))
+        case .listRuns(let index, let tail): return listRuns(around: index, tail: tail)
         case .lookForUsers(let place, let version, let knownUsers):
             return .lookedForUsers(
                 place: place, version: version,
@@ -162,15 +178,20 @@ extension Maintainer {
     }
 
     private func plan(
-        _ place: Int, _ rules: CompactionRules, _ superseded: SupersededBits
+        _ place: Int, _ rules: CompactionRules, _ superseded: SupersededBits,
+        tail: [SegmentDescriptor]
     ) throws(ReadFailure) -> CompactionTaskReport {
-        let segments = manifest.segments
+        let segments = segments(with: tail)
         guard place < segments.count else { return .planned(nil, SegmentTally()) }
+        // A compaction may have replaced the segment since the estimate began.
+        var rules = rules
+        rules.generation = segments[place].generation + 1
         do {
-            let tally = try SegmentCompaction(
+            let compaction = SegmentCompaction(
                 disk: disk, input: segments[place], after: place > 0 ? segments[place - 1] : nil,
-                rules: rules, superseded: superseded
-            ).plan()
+                rules: rules, superseded: superseded)
+            let isArchived = place < manifest.segments.count
+            let tally = isArchived ? try compaction.plan() : try compaction.planPrefix()
             return .planned(segments[place], tally)
         } catch {
             guard error.isCorrupt || error.isDamage(of: segments[place].file) else { throw error }

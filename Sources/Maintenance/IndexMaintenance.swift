@@ -122,26 +122,32 @@ extension Maintainer {
         return bits
     }
 
-    /// The same for an estimate. It knows the archive alone: a later revision may be in the tail.
+    /// The same for an estimate, whose cut may lie in `tail`.
     mutating func estimatedBits(
-        for rules: CompactionRules
+        for rules: CompactionRules, tail: [SegmentDescriptor]
     ) throws(ReadFailure) -> SupersededBits? {
         var search = estimated.take()
-        let bits = try goOn(&search, for: rules)
+        let bits = try goOn(&search, for: rules, tail: tail)
         estimated = search
         try removeTables()
         return bits
     }
 
     private func goOn(
-        _ search: inout SupersededSearch?, for rules: CompactionRules
+        _ search: inout SupersededSearch?, for rules: CompactionRules,
+        tail: [SegmentDescriptor] = []
     ) throws(ReadFailure) -> SupersededBits? {
         guard rules.policy == .latest else { return SupersededBits(words: []) }
         if case .known(rules.cut, let bits) = search { return bits }
+        var begun: SupersededPass?
+        if case .passing(rules.cut, let pass) = search.take() { begun = pass }
+        let tailRows = begun == nil ? try rows(of: tail, before: rules.cut) : nil
         do throws(IndexFailure) {
             var pass: SupersededPass
-            if case .passing(rules.cut, let begun) = search.take() {
+            if let begun = begun.take() {
                 pass = begun
+            } else if let tailRows {
+                pass = try SupersededPass(tables, tail: tailRows, cut: rules.cut, disk: disk)
             } else {
                 let cut = PlantedBug.cutIgnored.isPlanted ? tables.nextSequence : rules.cut
                 pass = try SupersededPass(
@@ -157,6 +163,21 @@ extension Maintainer {
         } catch {
             throw try discarding(error)
         }
+    }
+
+    /// The rows of the events before `cut` that no table has yet; nil if there are none.
+    private func rows(
+        of tail: [SegmentDescriptor], before cut: Sequence
+    ) throws(ReadFailure) -> SegmentRows? {
+        guard !tail.isEmpty, tables.nextSequence < cut else { return nil }
+        var rows = SegmentRows(seed: tables.seed, within: tables.nextSequence..<cut)
+        for segment in segments(with: tail).dropFirst(manifest.segments.count) {
+            try walk(segment) { step, walk throws(ReadFailure) in
+                try rows.append(step, of: walk)
+                return true
+            }
+        }
+        return rows
     }
 
     /// Gives up the passes that are under way, when there are some: nothing asks for that of a

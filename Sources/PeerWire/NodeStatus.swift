@@ -82,6 +82,10 @@ package struct NodeStatus: Equatable, Sendable {
     /// When its certificate runs out, in seconds since 1970; 0 without one.
     package var certificateEnd: Int64 = 0
 
+    // From `PeerVersion.v6` on.
+    /// nil for older nodes.
+    package var retention: RetentionStatus?
+
     package init(node: NodeID) {
         self.node = node
         role = .follower
@@ -141,6 +145,9 @@ package struct NodeStatus: Equatable, Sendable {
                 throw ByteDefect(offset: cursor.offset - 8)
             }
         }
+        if cursor.remaining > 0, try cursor.flag(bytes) {
+            retention = try RetentionStatus(&cursor, bytes)
+        }
         try cursor.finish()
     }
 
@@ -176,6 +183,9 @@ package struct NodeStatus: Equatable, Sendable {
         payload.append(littleEndian: checkpointSize)
         payload.append(littleEndian: differedFrom?.value ?? .max)
         payload.append(littleEndian: certificateEnd)
+        guard version >= .v6 else { return }
+        payload.append(retention == nil ? 0 : 1)
+        retention?.append(to: &payload)
     }
 }
 

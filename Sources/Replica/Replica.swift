@@ -40,6 +40,7 @@ package struct Replica {
     var heardLeaderAt: Instant?
     var freshness = Freshness()
     var clocks = ClockWatch()
+    var oldestEvent = OldestEventWatch()
     /// Why a leader does not take this node for a member; nil when none has said so.
     var refusalByLeader: String?
     /// Members that the driver reaches at another address than the log says; only told of.
@@ -86,7 +87,12 @@ package struct Replica {
     package mutating func maintained(_ report: MaintenanceReport, _ turn: inout Turn) {
         switch report {
         case .compaction(let report) where report.isOfQuestion:
-            if administration.looked(report, &turn) { archive.compacting.sweepIsDue = true }
+            switch report {
+            case .searched(.oldest, _, _): oldestEvent.receive(report, now: turn.now)
+            case .searched, .listedRuns: administration.compactions.scheduled.receive(report, log)
+            default:
+                if administration.looked(report, &turn) { archive.compacting.sweepIsDue = true }
+            }
         case .tree(let report): tree.grew(report, log, &turn)
         default: archive.maintained(report, &log, &turn)
         }
@@ -195,6 +201,7 @@ package struct Replica {
         administrate(&turn)
         heed(&turn)
         answerQueries(&turn)
+        oldestEvent.advance(log, &turn)
         archive.compact(log, &turn)
         administration.compactions.note(archive.report(log), of: log.identity.nodeID)
         administration.compactions.advance(&log, &turn)

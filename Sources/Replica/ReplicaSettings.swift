@@ -7,6 +7,7 @@ package import Transparency
 package struct CompactionSchedule: Equatable, Sendable {
     /// From the beginning of one run to that of the next, by the wall clock.
     package let periodMicroseconds: UInt64
+    /// The leader decides for each run whether it seals first.
     package let order: CompactionOrder
 
     package init(periodMicroseconds: UInt64, order: CompactionOrder) {
@@ -71,6 +72,8 @@ package struct ReplicaSettings: Sendable {
     package var clockDifferenceMicroseconds: Int64 = 300_000_000
     /// Runs that a leader begins by itself; nil: none.
     package var compactionSchedule: CompactionSchedule?
+    /// Whether a leader reads the log in the background to name the oldest event in its status.
+    package var findsOldestEvent = false
     /// Bytes of the disk below which events are not taken; nil: enough for two segments and one
     /// step of a compaction (eight more), or a fifth of a disk on which that would be more.
     package var reserveBytes: UInt64?

@@ -8,7 +8,7 @@ package import SegmentLog
 package struct SegmentRows {
     private let seed: RevisionKey.Seed
     private let part: Range<Sequence>
-    private var rows: [RevisionRow] = []
+    private(set) var rows: [RevisionRow] = []
 
     /// Takes only events in `part`, all unless it is given.
     package init(

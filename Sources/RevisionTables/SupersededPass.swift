@@ -36,6 +36,8 @@ package struct SequenceBits: Equatable, Sendable {
 package struct SupersededPass {
     private let cut: Sequence
     private var rows: MergedRows
+    /// Rows of events after the tables that are not taken yet, in the tables' order.
+    private var tailRows: ArraySlice<RevisionRow>
     private var bits: SequenceBits
     /// The key that the pass is at, and of its rows below the cut so far the newest of the owner's side
     /// and the newest behind it.
@@ -43,10 +45,16 @@ package struct SupersededPass {
     private var newest: Sequence?
     private var newestForeign: Sequence?
 
-    /// Throws `.incomplete` unless `tables` cover everything below `cut`.
-    package init(_ tables: IndexTables, cut: Sequence, disk: some Disk) throws(IndexFailure) {
-        guard let missing = tables.missing(through: cut).first else {
+    /// Throws `.incomplete` unless `tables` cover everything below `cut`, or `tail` has the rows
+    /// from their end up to it.
+    package init(
+        _ tables: IndexTables, tail: SegmentRows? = nil, cut: Sequence, disk: some Disk
+    ) throws(IndexFailure) {
+        let covered = tail == nil ? cut : min(cut, tables.nextSequence)
+        guard let missing = tables.missing(through: covered).first else {
             self.cut = cut
+            tailRows = ArraySlice(tail?.rows ?? [])
+            tailRows.sort { RowLayout.precedes($0.key, $0.sequence, $1.key, $1.sequence) }
             rows = try MergedRows(
                 tables.tables.filter { $0.sequences.lowerBound < cut }, disk: disk)
             bits = SequenceBits(end: cut)
@@ -63,10 +71,21 @@ package struct SupersededPass {
         while !rows.isEmpty {
             guard rowsLeft > 0 else { return nil }
             rowsLeft -= 1
+            while let row = tailRows.first,
+                RowLayout.precedes(row.key, row.sequence, rows.key, rows.sequence)
+            {
+                takeTailRow()
+            }
             if rows.sequence < cut { take(rows.key, rows.sequence, isForeign: rows.isForeign) }
             try rows.advance(disk: disk)
         }
+        while !tailRows.isEmpty { takeTailRow() }
         return bits
+    }
+
+    private mutating func takeTailRow() {
+        let row = tailRows.removeFirst()
+        take(row.key, row.sequence, isForeign: row.isForeign)
     }
 
     private mutating func take(_ key: RevisionKey, _ sequence: Sequence, isForeign: Bool) {

@@ -39,7 +39,7 @@ import Testing
         switch sample.kind {
         case .appendRequest: [44, 44 + Sample.entries[0].bytes.count]
         case .status:
-            [PeerVersion.v3, .v4].map { version in
+            [PeerVersion.v3, .v4, .v5].map { version in
                 Sample.written { Sample.status.append(to: &$0, speaking: version) }.count
             }
         // Readers of everything are asked for as ever.

@@ -57,6 +57,13 @@ struct Sample: Sendable {
         status.logAhead = 6
         status.withheldDifference = -7
         (status.treeSize, status.checkpointSize) = (11, 10)
+        var schedule = RetentionStatus.Schedule(
+            order: CompactionOrder(policy: .newerThan, keptMicroseconds: 5, sealsFirst: false),
+            periodMicroseconds: 6)
+        (schedule.timeBound, schedule.isHeldBack) = (Timestamp(microseconds: 7), true)
+        status.retention = RetentionStatus(
+            schedule: schedule,
+            oldestEvent: .event(Sequence(8), recordedAt: Timestamp(microseconds: 9)))
         status.members = [
             NodeStatus.Member(id: NodeID(1), address: "a:1", durable: LogIndex(6)),
             NodeStatus.Member(id: NodeID(2), address: "b:2", durable: LogIndex(10)),

@@ -179,7 +179,7 @@ struct ArchiveIndexTests {
                 == opened.tables.tables.map(\.file))
     }
 
-    @Test func `an estimate reads the index in steps, and counts what the archive alone shows`()
+    @Test func `an estimate reads the index in steps, and counts revisions in the tail too`()
         throws
     {
         var node = try node(events: 120)
@@ -201,7 +201,7 @@ struct ArchiveIndexTests {
         let seen = Int(
             node.replica.catalogue.archive.segments[page.rows.count - 1].nextSequence.value)
         let superseded = (0..<seen).filter { number in
-            (number + 1..<archived).contains { event($0).id == event(number).id }
+            (number + 1..<120).contains { event($0).id == event(number).id }
         }
         #expect(page.rows.reduce(0) { $0 + $1.figures.compacted } == UInt64(superseded.count))
         #expect(superseded.count > 10)

@@ -45,7 +45,7 @@ struct CompactedOwnersTests {
         return try #require(try node.texts().first).lines.map { $0.contains("\"compacted\":true") }
     }
 
-    /// What a dry run says of everything that is archived.
+    /// What a dry run counts.
     private func estimate(_ node: inout ScriptedNode) throws -> UInt64 {
         var (next, count) = (UInt64(0), UInt64(0))
         repeat {

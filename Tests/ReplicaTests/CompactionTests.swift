@@ -282,7 +282,7 @@ struct CompactionTests {
             rows += page.rows
             next = page.next
         } while next != 0
-        let segments = node.replica.catalogue.archive.segments
+        let segments = node.replica.catalogue.segmentSizes
         #expect(rows.map(\.firstIndex) == segments.map(\.firstIndex) && rows.count > 4)
         #expect(try node.disk.list() == names)
         node.command(1, Self.latest)
@@ -291,8 +291,7 @@ struct CompactionTests {
         let status = node.replica.status(now: node.now).storage.compaction
         #expect(status.run?.outcome == .completed && status.isSettled)
         let expected = rows.reduce(0) { $0 + $1.figures.compacted }
-        // What was in the open segment comes on top.
-        #expect(status.figures.compacted >= expected && status.figures.compacted == 19)
+        #expect(status.figures.compacted == expected && status.figures.compacted == 19)
         #expect(status.figures.bytesAfter < status.figures.bytesBefore)
         #expect(status.total == status.figures)
     }

@@ -90,7 +90,7 @@ struct CompactTests {
         }
         #expect(
             sum.text.hasSuffix(
-                "2 sealed segments: 6 events would go, 8 stay, 60 of 100 bytes come back; "
+                "2 segments: 6 events would go, 8 stay, 60 of 100 bytes come back; "
                     + "nothing was changed\n"))
         #expect(sum.json("latest").contains("\"events_gone\":6,\"bytes_before\":100"))
     }

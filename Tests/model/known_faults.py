@@ -16,36 +16,6 @@ class KnownFault(NamedTuple):
 
 KNOWN_FAULTS = (
     KnownFault(
-        "preview-omits-open-segment",
-        "`compact --dry-run` does not count the open segment, and the run then compacts it.",
-        ("a compaction differs from its dry run",),
-        lambda facts: 0 < facts["removed"] - facts["announced"] <= facts["removed_unsealed"],
-    ),
-    KnownFault(
-        "schedule-spares-newest-segments",
-        "A scheduled compaction spares the open and the newest sealed segment, however old they are.",
-        ("revisions outlive the scheduled policy",),
-        lambda facts: facts["only_in_newest_segments"],
-    ),
-    KnownFault(
-        "node-restore-undoes-erasures",
-        "A restore from a node's directory loses pending erasures, or makes a store that crashes.",
-        ("a restore changes what is erased", "a restored store crashes"),
-        lambda facts: facts["only_pending_erasures"],
-    ),
-    KnownFault(
-        "restore-keeps-positions-beyond-end",
-        "After `restore --until`, sinks and subscriptions keep later positions and skip new events.",
-        ("a sink passed an event without delivering it", "a subscription skips an event"),
-        lambda facts: facts["cut_off_by_restore"],
-    ),
-    KnownFault(
-        "position-beyond-end-accepted",
-        "An acknowledgement or a `from` beyond the end of the log is accepted, and skips new events.",
-        ("a position beyond the end of the log is accepted",),
-        lambda facts: True,
-    ),
-    KnownFault(
         "recreated-reader-inherits-position",
         "A sink or subscription that is deleted and created again can get the old position and lease.",
         (

@@ -1,6 +1,5 @@
 """The processes of one cluster: `serve`, or three nodes and a gateway."""
 
-import json
 import os
 import re
 import signal
@@ -16,6 +15,7 @@ NODES = {"node-1": 1, "node-2": 2, "node-3": 3}
 
 
 class Settings(NamedTuple):
+    # "serve", "three", or "setup": three nodes that `setup --restore` has made.
     topology: str
     # None: the default, under which a small store never seals by itself.
     segment_bytes: int | None
@@ -82,6 +82,9 @@ class Cluster:
             if source:
                 self.succeed("restore", source, "--data", self.data("serve"), *options)
             return
+        if self.settings.topology == "setup":
+            self.set_up(source, options)
+            return
         members = ",".join(f"{number}=127.0.0.1:{self.port + number}" for number in NODES.values())
         genesis = ("--genesis", self.genesis)
         self.succeed("init", "cluster", *genesis, "--members", members, "--admin-token-file", self.token_file)
@@ -89,8 +92,22 @@ class Cluster:
             action = ("restore", source, *options) if source else ("init", "node")
             self.succeed(*action, *genesis, "--node", number, "--data", self.data(name))
 
+    def set_up(self, source, options):
+        """Unpacks the archives of `setup --restore` for each node. Their certificates are not used."""
+        out = self.directory / "setup"
+        hosts = {name: f"127.0.0.{number}" for name, number in NODES.items()}
+        flags = ("--hosts", ",".join(hosts.values()), "--port", self.port, "--out", out)
+        self.succeed("setup", "--restore", source, *flags, *options)
+        self.genesis, self.token_file = out / "genesis", out / "admin-token"
+        for name, host in hosts.items():
+            home = self.data(name).parent
+            home.mkdir()
+            for archive in (f"{host}.tar", "restored.tar"):
+                subprocess.run(["tar", "-xmf", out / archive, "-C", home], check=True)
+
     def data(self, name):
-        return self.directory / name
+        directory = self.directory / name
+        return directory / "data" if self.settings.topology == "setup" else directory
 
     def node_directory(self, name):
         nested = self.data(name) / "node"
@@ -108,6 +125,8 @@ class Cluster:
             return ["serve", *node, *gateway]
         if name == "gateway":
             return ["gateway", "--genesis", self.genesis, "--loops", 1, *gateway]
+        if self.settings.topology == "setup":
+            node += ["--genesis", self.genesis, "--founding", self.data(name).parent / "founding"]
         return ["node", *node]
 
     def start(self):
@@ -164,17 +183,3 @@ class Cluster:
     def processor_seconds(self):
         self.check_alive()
         return {name: processor_seconds(process.pid) for name, process in self.running.items()}
-
-    def segment_starts(self):
-        """The first sequences of the newest sealed segment and of the open one, on the slowest node."""
-        sealed, unsealed = [], []
-        for name in self.running_nodes():
-            done = self.command("segment", "list", "--data", self.node_directory(name), "--json")
-            # A listing fails if the node replaces a file under it.
-            segments = json.loads(done.stdout) if done.returncode == 0 else []
-            archive = [segment for segment in segments if segment["region"] == "archive"]
-            newest = archive[-1] if archive else {"first_sequence": 0, "last_sequence": None}
-            sealed.append(newest["first_sequence"])
-            last = newest["last_sequence"]
-            unsealed.append(newest["first_sequence"] if last is None else last + 1)
-        return min(sealed), min(unsealed)

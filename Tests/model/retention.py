@@ -15,7 +15,10 @@ FINISHED = ("completed", "no-majority", "stopped")
 
 
 def settle(world):
-    """Waits until no compaction is under way or due, and every running node has its result."""
+    """Waits until no compaction is under way or due, and every running node has its result.
+
+    Returns the status of that moment.
+    """
 
     def is_settled():
         status = world.status()
@@ -26,13 +29,15 @@ def settle(world):
             return False
         if any(node["compaction"]["swapped_through"] < compaction["done_through"] for node in nodes):
             return False
-        if (run := compaction["run"]) is None:
-            return True
-        is_due = times.parse(run["started_at"]) + PERIOD < world.clock.now()
-        return run["state"] in FINISHED and not (world.cluster.settings.schedule and is_due)
+        if compaction["run"] and compaction["run"]["state"] not in FINISHED:
+            return False
+        if not world.cluster.settings.schedule:
+            return status
+        next_run = status.get("retention", {}).get("next_run_at")
+        return next_run and times.parse(next_run) > world.clock.now() and status
 
     violation = Violation("retained", "a compaction does not begin, end or reach every node")
-    world.wait(is_settled, violation)
+    return world.wait(is_settled, violation)
 
 
 def compare_log(world, policy=None):
@@ -83,7 +88,6 @@ def compact(world):
     await_erasures(world)
     compare_log(world)
     epoch = world.epoch()
-    _, first_unsealed = world.cluster.segment_starts()
     due = model.removable(policy, world.clock.latest() + 1)
     preview = json.loads(world.command("compact", "--policy", policy, "--dry-run", "--json").stdout)
     done = world.command("compact", "--policy", policy, "--wait", "--json", codes=(0, 1))
@@ -97,13 +101,8 @@ def compact(world):
     expect(kept, [], "a compaction keeps what its policy removes", "retained")
     if world.epoch() == epoch:
         expect(json.loads(done.stdout)["events_compacted"], len(gone), "a compaction miscounts", "truthful")
-    if preview["events_gone"] != len(gone):
-        facts = {
-            "announced": preview["events_gone"],
-            "removed": len(gone),
-            "removed_unsealed": sum(cause.sequence >= first_unsealed for cause in due.values()),
-        }
-        world.report(Violation("previews", "a compaction differs from its dry run", str(facts), **facts))
+    expect(preview["events_gone"], len(gone), "a compaction differs from its dry run", "previews")
+    check_status(world)
 
 
 def hold(world):
@@ -133,20 +132,41 @@ def pass_days(world):
     schedule = world.cluster.settings.schedule
     for _ in range(world.random.randint(1, 3)):
         compare_log(world)
-        newest_sealed, _ = world.cluster.segment_starts() if schedule else (0, 0)
+        previous_bound = settle(world)["retention"]["time_bound"] if schedule else None
         world.note("25 hours pass")
         world.clock.catch_up()
         world.clock.advance(PERIOD + times.HOUR)
         if schedule:
-            check_schedule(world, schedule, newest_sealed)
+            check_schedule(world, schedule, previous_bound)
 
 
-def check_schedule(world, schedule, newest_sealed):
+def check_schedule(world, schedule, previous_bound):
     world.record.checked.add("retained")
     compare_log(world)
-    overdue = world.model.removable(schedule, world.clock.now() - PERIOD)
-    if overdue:
-        detail = f"{schedule}: sequences {brief(list(overdue))}; {world.status()['compaction']}"
-        spared = all(cause.sequence >= newest_sealed for cause in overdue.values())
-        problem = "revisions outlive the scheduled policy"
-        world.report(Violation("retained", problem, detail, only_in_newest_segments=spared))
+    horizon = world.clock.now() - PERIOD
+    if previous_bound and len(world.cluster.nodes) == 1:
+        # A single node advances two periods at most, as after the restore of an old backup.
+        limit = times.parse(previous_bound) + 2 * PERIOD
+        bound = times.parse(settle(world)["retention"]["time_bound"])
+        expect(bound <= limit, True, "a scheduled run advances more than two periods", "retained")
+        horizon = min(horizon, limit + int(schedule.split(":")[1]) * times.DAY)
+    overdue = list(world.model.removable(schedule, horizon))
+    expect(overdue, [], "revisions outlive the scheduled policy", "retained")
+    check_status(world)
+
+
+def check_status(world):
+    """The status names the policy and the oldest event. The model must know of all compactions."""
+    world.record.checked.add("truthful")
+    live = [entry.sequence for entry in world.model.revisions() if entry.state == "live"]
+    expected = (world.cluster.settings.schedule, min(live, default=None))
+    violation = Violation("truthful", "`status` is wrong about the policy or the oldest event")
+
+    def agrees():
+        retention = world.status().get("retention", {})
+        violation.detail = f"{retention}, expected {expected}"
+        if "oldest_event" not in retention:
+            return False
+        return (retention["policy"], (retention["oldest_event"] or {}).get("sequence")) == expected
+
+    world.wait(agrees, violation)

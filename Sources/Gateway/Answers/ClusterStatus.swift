@@ -10,7 +10,8 @@ package enum ClusterStatus {
     package static func append(
         _ nodes: [ClusterClient.Node], addresses: [NodeID: String]?, clusterID: Identifier,
         version: String, mail: MailBook? = nil, access: Directory? = nil, doubts: [ToldDoubt] = [],
-        certificates: [CertificateRow] = [], at time: Timestamp = .absent, to output: inout [UInt8]
+        certificates: [CertificateRow] = [], sendsMail: Bool? = nil,
+        at time: Timestamp = .absent, to output: inout [UInt8]
     ) {
         let statuses = nodes.compactMap(\.status)
         let leader = leader(of: statuses)
@@ -34,12 +35,17 @@ package enum ClusterStatus {
             object.name("compaction", to: &output)
             CompactionAnswer.append(newest.storage.compaction, to: &output)
         }
+        if let retention = leader?.retention {
+            object.name("retention", to: &output)
+            RetentionStatusEncoder.append(retention, to: &output)
+        }
         object.name("upgrade", to: &output)
         append(leader, nodes, to: &output)
         if let mail {
             object.name("mail", to: &output)
             MailRow.append(mail, to: &output)
         }
+        if let sendsMail { object.member("gateway_sends_mail", sendsMail, to: &output) }
         if let access, access.knowsOwners {
             object.name("access", to: &output)
             AccessStatus.append(access, to: &output)
@@ -154,6 +160,10 @@ package enum ClusterStatus {
         if let status, status.treeSize > 0 {
             object.member("tree_events", status.treeSize, to: &output)
             object.member("signed_events", status.checkpointSize, to: &output)
+        }
+        if let retention = status?.retention {
+            object.name("retention", to: &output)
+            RetentionStatusEncoder.appendNode(retention, to: &output)
         }
         object.member("log_bytes", status?.logBytes ?? 0, to: &output)
         append(

@@ -410,6 +410,16 @@ enum AnswerSchemas {
             .required("next_sequence", .integer()), .required("log_bytes", .integer()),
         ], isOpen: true)
 
+    private static let retention = Schema.object([
+        .required("policy", .nullable(.text())), .required("every_seconds", .nullable(.integer())),
+        .required("next_run_at", .nullable(.time)), .required("time_bound", .nullable(.time)),
+        .required("held_back", .flag),
+        .optional(
+            "oldest_event",
+            .nullable(
+                .object([.required("sequence", .integer()), .required("recorded_at", .time)]))),
+    ])
+
     private static let cluster = Schema.object(
         [
             .required("cluster_id", .text()), .required("version", .text()),
@@ -418,14 +428,16 @@ enum AnswerSchemas {
             .required("commit", .integer()),
             .required("next_sequence", .integer()), .required("nodes", .array(.reference("Node"))),
             .required("upgrade", upgrade), .optional("access", access),
+            .optional("retention", retention),
             .optional("sinks", .array(sink)),
             .required("doubted_settings", .array(doubt)),
-            .optional("certificates", .array(certificate)),
+            .optional("certificates", .array(certificate)), .optional("gateway_sends_mail", .flag),
         ], isOpen: true)
 
     private static let certificate = Schema.object([
         .required("holder", .text()), .optional("file", .text()), .required("expires_at", .time),
-        .required("days_left", .number),
+        .required("days_left", .number), .optional("external_issuer", .text()),
+        .optional("renewal_overdue", .flag),
     ])
 
     private static let doubt = Schema.object([

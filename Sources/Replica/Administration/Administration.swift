@@ -133,6 +133,7 @@ struct Administration {
                 place += 1
             }
         }
+        startEstimate(log, &turn)
         nameDisks(&log, &turn)
     }
 

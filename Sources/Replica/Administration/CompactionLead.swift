@@ -1,4 +1,3 @@
-import Bytes
 import Consensus
 import Ledger
 import Maintenance
@@ -69,6 +68,7 @@ struct CompactionLead {
     /// After a compaction without a majority.
     private var retryAt = Instant.zero
     private var burst = ErasureBurst()
+    var scheduled = ScheduledRuns()
 
     mutating func note(_ report: CompactionReport?, of member: NodeID) { reports[member] = report }
 
@@ -78,7 +78,9 @@ struct CompactionLead {
     }
 
     mutating func advance(_ log: inout ReplicatedLog, _ turn: inout Turn) {
-        guard log.serves, proposed <= log.ledger.applied else { return }
+        guard log.serves else { return }
+        scheduled.follow(log, &turn)
+        guard proposed <= log.ledger.applied else { return }
         if let open = log.ledger.retention.open {
             judge(open, &log, &turn)
         } else if let newest = log.ledger.retention.newestErasure {
@@ -87,8 +89,8 @@ struct CompactionLead {
             beginErasure(through: newest, &log, &turn)
         } else if let run = log.ledger.retention.run {
             beginStep(of: run, &log, &turn)
-        } else if let schedule = log.settings.compactionSchedule {
-            beginRun(by: schedule, &log, &turn)
+        } else if let index = scheduled.beginRun(&log, &turn) {
+            proposed = index
         }
     }
 
@@ -156,36 +158,6 @@ struct CompactionLead {
     }
 
     // MARK: - Beginning one
-
-    /// Begins a run when the last one, whoever wanted it, began so long ago, and has been over for as long
-    /// as it took; at once when there was none. It seals nothing: the newest sealed segment waits for the
-    /// next run.
-    private mutating func beginRun(
-        by schedule: CompactionSchedule, _ log: inout ReplicatedLog, _ turn: inout Turn
-    ) {
-        guard log.openCommand == nil else { return }
-        if let last = log.ledger.retention.lastResult {
-            let next = last.startedAt.advanced(
-                byMicroseconds: Int(clamping: schedule.periodMicroseconds))
-            // Each run writes entries, which the next one has to read.
-            let rested = last.endedAt.advanced(
-                byMicroseconds: Int(
-                    last.endedAt.microseconds - last.startedAt.microseconds))
-            guard turn.wall >= next, turn.wall >= rested else { return }
-        }
-        var record: [UInt8] = []
-        let details = "{\"policy\":\"\(schedule.order.policy.slug)\",\"schedule\":true}"
-        RecordEncoder.appendAdministration(
-            action: "compactions/create", subject: "", details: Array(details.utf8),
-            application: "", writtenBy: "schedule", to: &record)
-        log.closeBatch(&turn)
-        // "schedule" in ASCII: no request of a client has such a name but by chance.
-        let request = Identifier(
-            high: 0x7363_6865_6475_6c65, low: log.catalogue.lastIndex.next.value)
-        let command = DirectoryCommand(
-            request: request, author: TokenID(0), change: .compact(schedule.order))
-        proposed = log.propose(CommandRequest(id: 0, record: record, command: command), &turn)
-    }
 
     private mutating func beginErasure(
         through newest: LogIndex, _ log: inout ReplicatedLog, _ turn: inout Turn

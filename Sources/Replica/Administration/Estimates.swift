@@ -10,6 +10,11 @@ import SegmentLog
 /// What a compaction would do, while the maintainer looks at the segments of one page.
 struct RunningEstimate {
     let rules: CompactionRules
+    /// The segments after the archive, up to the entry `through`.
+    let tail: [SegmentDescriptor]
+    let through: LogIndex
+    /// Whether the maintainer has a task of it. It gets none before `through` is on this node's disk.
+    var hasBegun = false
     /// The next segment, and the one behind the page's last.
     var next: Int
     let end: Int
@@ -25,32 +30,42 @@ extension Administration {
         _ log: ReplicatedLog, _ turn: inout Turn
     ) -> ClusterReply.Outcome? {
         guard estimate == nil else { return nil }
-        let segments = log.catalogue.archive.segments
-        // An order that does not seal leaves the newest sealed segment alone.
-        let last = order.sealsFirst ? segments.count : max(segments.count, 1) - 1
+        let (run, step) = log.ledger.previewRun(order, at: log.nextTimestamp(wall: turn.wall))
+        guard let rules = CompactionRules(step, log.ledger.retention) else {
+            preconditionFailure("no rules for the policy \(order.policy)")
+        }
+        let last = Int(run.segmentCount)
         let first = min(Int(clamping: place), last)
         let running = RunningEstimate(
-            rules: log.rules(of: order, wall: turn.wall), next: first,
+            rules: rules, tail: log.tailSegments(through: log.ledger.applied),
+            through: log.ledger.applied, next: first,
             end: min(first + CompactionEstimate.limit, last), last: last)
         guard first < running.end else { return running.answer }
         estimate = running
         stage = .estimates
-        look(&turn)
         return nil
+    }
+
+    /// Hands the estimate to the maintainer once its entries can be read from their files.
+    mutating func startEstimate(_ log: ReplicatedLog, _ turn: inout Turn) {
+        guard let estimate, !estimate.hasBegun, estimate.through <= log.lastReadableIndex else {
+            return
+        }
+        self.estimate?.hasBegun = true
+        look(&turn)
     }
 
     /// Asks for the next segment.
     private func look(_ turn: inout Turn) {
         guard let estimate else { return }
         turn.maintenance.append(
-            .compaction(.plan(place: estimate.next, rules: estimate.rules)))
+            .compaction(.plan(place: estimate.next, rules: estimate.rules, tail: estimate.tail)))
     }
 
     /// The client is gone, or this node serves no more.
     mutating func giveUpEstimate() {
-        guard estimate != nil else { return }
+        if estimate?.hasBegun == true { givenUpPlans += 1 }
         estimate = nil
-        givenUpPlans += 1
     }
 
     /// The maintainer has done a task of a question. True when nobody waits for it any more, and what it
@@ -100,25 +115,6 @@ extension RunningEstimate {
 }
 
 extension ReplicatedLog {
-    /// What a compaction by that order would go by, if it began now.
-    fileprivate func rules(of order: CompactionOrder, wall: Timestamp) -> CompactionRules {
-        let retention = ledger.retention
-        let bound =
-            order.policy == .newerThan
-            ? wall.advanced(byMicroseconds: -Int(order.keptMicroseconds))
-            : Timestamp(microseconds: .max)
-        return CompactionRules(
-            compaction: ledger.applied.next,
-            generation: catalogue.archive.segments.reduce(0) { max($0, $1.generation) } + 1,
-            policy: order.policy,
-            cut: order.sealsFirst ? ledger.nextSequence : retention.sealedSequence,
-            timeBound: bound, held: HeldIDs(retention.holds.map(\.uniqueID)),
-            erased: ErasedEvents(
-                retention.erased.map { .init(mark: $0.mark, sequences: $0.sequences) }),
-            keepsWriters: ledger.rules.version >= .v3,
-            settled: ledger.rules.version >= .v3 ? retention.previousSeal : .zero)
-    }
-
     func holds(after uniqueID: [UInt8]) -> HoldsPage {
         let behind = ledger.retention.holds.drop { hold in
             !uniqueID.isEmpty && !uniqueID.lexicographicallyPrecedes(hold.uniqueID)

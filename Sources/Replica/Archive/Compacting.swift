@@ -123,6 +123,19 @@ struct Compacting {
     var isSettled: Bool { parts.isEmpty && !sweepIsDue && !isSweeping }
 }
 
+extension CompactionRules {
+    /// The rules of a step, or of its preview; nil for a policy that this version does not know.
+    init?(_ step: OpenCompaction, _ retention: Retention) {
+        self.init(
+            step.compaction, at: step.index, held: HeldIDs(step.held),
+            erased: ErasedEvents(
+                retention.erased(before: step.index).map {
+                    .init(mark: $0.mark, sequences: $0.sequences)
+                }), knownUsers: step.users.map { Set($0) },
+            keepsWriters: step.keepsWriters, settled: step.settled)
+    }
+}
+
 extension Archive {
     /// Goes on with this node's part of the open compaction.
     mutating func compact(_ log: ReplicatedLog, _ turn: inout Turn) {
@@ -212,13 +225,7 @@ extension Archive {
     private mutating func makeOutputs(_ log: ReplicatedLog, _ turn: inout Turn) {
         let part = compacting.parts[0]
         guard let inputs = inputs(of: part, log),
-            let rules = CompactionRules(
-                part.open.compaction, at: part.open.index, held: HeldIDs(part.open.held),
-                erased: ErasedEvents(
-                    log.ledger.retention.erased(before: part.open.index).map {
-                        .init(mark: $0.mark, sequences: $0.sequences)
-                    }), knownUsers: part.open.users.map { Set($0) },
-                keepsWriters: part.open.keepsWriters, settled: part.open.settled)
+            let rules = CompactionRules(part.open, log.ledger.retention)
         else {
             compacting.parts[0].phase = .failed
             turn.notices.append(.compactionFailed(part.open.index, "an input is not there"))
@@ -344,7 +351,7 @@ extension Archive {
         case .swept:
             compacting.isSweeping = false
             turn.hasNews = true
-        case .lookedForUsers, .planning, .planned, .unplanned:
+        case .lookedForUsers, .planning, .planned, .unplanned, .searched, .listedRuns:
             preconditionFailure("\(report) is for the leader's questions")
         }
     }

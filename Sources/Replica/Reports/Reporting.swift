@@ -98,6 +98,9 @@ extension Replica {
         status.storage.care = care
         status.storage.takeover = archive.progress
         status.storage.compaction = archive.compactionStatus(log)
+        status.retention = RetentionStatus(
+            schedule: administration.compactions.scheduled.status(log),
+            oldestEvent: oldestEvent.oldest)
         status.membersIndex = log.ledger.membership.index
         status.members = log.memberStatuses(now: now)
         status.rules = log.ledger.rules

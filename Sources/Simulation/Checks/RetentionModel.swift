@@ -40,6 +40,9 @@ package struct RetentionModel {
     private(set) var reached: [CoverageCase] = []
     private(set) var doneCount = 0
     private(set) var abandonedCount = 0
+    /// The most microseconds by which a scheduled run's time bound passed those of all earlier runs.
+    /// The first scheduled run does not count.
+    private(set) var longestScheduledAdvance: Int64 = 0
 
     /// The sequence behind each SEAL.
     private var ends: [Sequence] = []
@@ -47,6 +50,8 @@ package struct RetentionModel {
     private var version: UInt32 = 0
     private var held: Set<[UInt8]> = []
     private var run: Run?
+    private var highestBound = Int64.min
+    private var hasScheduledRun = false
     private var open: Open?
     private var marks: ClosedMark?
     private var rules = LogRules.v1
@@ -114,7 +119,9 @@ package struct RetentionModel {
         switch command.change {
         case .directory(let change): follow(change, at: header)
         case .createToken, .revokeToken, .look: break
-        case .compact(let order): begin(order, at: header)
+        case .compact(let order):
+            noteBound(of: order, isScheduled: command.author == TokenID(0), at: header)
+            begin(order, at: header)
         case .addHold(let id, _):
             guard erased[id.uniqueID] == nil else { return }
             if held.insert(id.uniqueID).inserted { change() }
@@ -167,6 +174,18 @@ package struct RetentionModel {
     }
 
     // MARK: - Compactions
+
+    private mutating func noteBound(
+        of order: CompactionOrder, isScheduled: Bool, at header: EntryHeader
+    ) {
+        guard order.policy == .newerThan else { return }
+        let bound = header.timestamp.microseconds - Int64(order.keptMicroseconds)
+        if isScheduled, hasScheduledRun {
+            longestScheduledAdvance = max(longestScheduledAdvance, bound - highestBound)
+        }
+        highestBound = max(highestBound, bound)
+        hasScheduledRun = hasScheduledRun || isScheduled
+    }
 
     private mutating func begin(_ order: CompactionOrder, at header: EntryHeader) {
         guard run == nil else { return }

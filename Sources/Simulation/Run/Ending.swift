@@ -234,6 +234,7 @@ extension Simulation {
             try RemainsCheck(log: audit).check(try LogAudit(of: log, on: disk), of: node)
         }
         try checkSecrets(audit)
+        try checkSchedule(audit)
         cover(audit)
         guard audit.upgradeCount == (hasReleases ? 1 : 0) else {
             throw Violation("the rules were raised \(audit.upgradeCount) times")

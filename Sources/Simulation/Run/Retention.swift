@@ -78,6 +78,28 @@ extension Simulation {
         }.joined(separator: "; ")
     }
 
+    /// The schedule of a single node never jumped, and the leader names the oldest event.
+    func checkSchedule(_ log: LogAudit) throws(Violation) {
+        guard let period = options.compactionPeriod else { return }
+        let advance = log.retention.longestScheduledAdvance
+        if options.nodeCount == 1, advance > 2 * Int64(period / 1_000) {
+            throw Violation("a scheduled run moved its time bound by \(advance) microseconds")
+        }
+        let first = log.rows.indices.first { sequence in
+            !log.rows[sequence].isAdministration
+                && log.retention.remains(of: log.rows[sequence], at: sequence) == .whole
+        }
+        let expected: RetentionStatus.OldestEvent =
+            first.map { .event(Sequence(UInt64($0)), recordedAt: log.rows[$0].recordedAt) }
+            ?? .noEvents
+        for node in nodes where isExpected(node) {
+            guard let named = node.replica?.status(now: now).retention?.oldestEvent,
+                named != .unknown, named != expected
+            else { continue }
+            throw Violation("node \(node.id) names \(named) as the oldest event, not \(expected)")
+        }
+    }
+
     /// No file of any node holds an erased unique_id, or the address of a deleted user.
     func checkSecrets(_ log: LogAudit) throws(Violation) {
         guard log.retention.hasSecrets else { return }

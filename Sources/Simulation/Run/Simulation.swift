@@ -139,10 +139,9 @@ package final class Simulation {
         settings.compactionNanoseconds = options.compactionPatience
         settings.compactionReportNanoseconds = options.compactionReport
         settings.compactionSchedule = options.compactionPeriod.map {
-            CompactionSchedule(
-                periodMicroseconds: $0 / 1_000,
-                order: CompactionOrder(policy: .latest, sealsFirst: false))
+            CompactionSchedule(periodMicroseconds: $0 / 1_000, order: options.scheduledOrder)
         }
+        settings.findsOldestEvent = options.compactionPeriod != nil
         return settings
     }
 

@@ -48,6 +48,12 @@ package struct SimulationOptions: Equatable, Sendable {
     var hasUsers = false
     /// Nanoseconds between runs that leaders begin by themselves; nil: none.
     var compactionPeriod: UInt64?
+    /// The policy of those runs.
+    var scheduledOrder: CompactionOrder {
+        seed.isMultiple(of: 2)
+            ? CompactionOrder(policy: .latest, sealsFirst: false)
+            : CompactionOrder(policy: .newerThan, keptMicroseconds: 8_000_000, sealsFirst: false)
+    }
     /// Segments of one step of a compaction.
     var compactionSegments = 8
     /// How long a leader waits for a majority that made the same files.

@@ -4,7 +4,7 @@ import JSON
 import Linux
 import Records
 
-/// `daybook compact`: a run of compactions over all that is sealed, or what one would do.
+/// `daybook compact`: a run of compactions over the whole log, or what one would do.
 enum CompactCommand {
     static func run(_ arguments: Arguments) throws -> ExitCode {
         let policy = arguments.value("policy") ?? "latest"
@@ -104,7 +104,7 @@ struct EstimateSum {
 
     var text: String {
         table.text()
-            + "\(Counted.text(rows.count, "sealed segment")): "
+            + "\(Counted.text(rows.count, "segment")): "
             + "\(Counted.text(gone, "event")) would go, "
             + "\(Counted.text(kept, "stays", "stay")), "
             + "\(before - min(after, before)) of \(before) bytes come back; "

@@ -42,7 +42,8 @@ enum StatusCommand {
         let text =
             Printable.text("cluster \(answer.text("cluster_id", root)), ")
             + Printable.text("version \(answer.text("version", root))") + "\n"
-            + Printable.text(verdict) + "\n" + compaction(answer) + takeovers(answer)
+            + Printable.text(verdict) + "\n" + RetentionLines.text(answer)
+            + compaction(answer) + takeovers(answer)
             + damage(answer) + trees(answer)
             + mail(answer) + sinks(answer) + AccessLines.text(answer) + doubts(answer)
             + clocks(answer)
@@ -166,26 +167,13 @@ enum StatusCommand {
         return lines.map { Printable.text($0) + "\n" }.joined()
     }
 
-    /// Days that a certificate has left when the status begins to tell of it.
-    private static let certificateDays: Int64 = 30
-
     /// One line for each certificate that runs out soon.
     private static func certificates(_ answer: JSONAnswer) -> String {
-        expiring(answer).map { Printable.text("the \($0): daybook tls renew") + "\n" }.joined()
-    }
-
-    /// For each of them, a sentence without its first word.
-    static func expiring(_ answer: JSONAnswer) -> [String] {
-        answer.elements("certificates", answer.document.root).compactMap {
-            certificate -> String? in
-            guard let days = Int64(answer.text("days_left", certificate)), days < certificateDays
-            else { return nil }
-            let file = answer.text("file", certificate)
-            let date = answer.text("expires_at", certificate).prefix(10)
-            return "certificate of \(answer.text("holder", certificate))"
-                + (file == "-" ? "" : " in \(file)")
-                + (days < 0 ? " has run out, on \(date)" : " runs out on \(date)")
-        }
+        ExpiringCertificate.all(in: answer).map { certificate in
+            let remedy = certificate.externalIssuer.map { "get a new one from \($0)" }
+            return Printable.text("the \(certificate.summary): \(remedy ?? "daybook tls renew")")
+                + "\n"
+        }.joined()
     }
 
     /// One line on mail; none when none is owed and everything was read.

@@ -1,5 +1,6 @@
 import Gateway
 import Linux
+import Records
 import Server
 
 /// Reads the settings of a server as its start does, and starts nothing.
@@ -38,6 +39,34 @@ enum ServerSettings {
             check { _ = try Founding.readGenesis(path) }
         }
         return found
+    }
+
+    /// Prints what the server ignores though it looks like a setting. It starts all the same.
+    static func warn(of server: String, _ arguments: Arguments) {
+        var warnings: [String] = unknownVariables(for: server)
+        if let policy = arguments.value("compact-policy"), arguments.value("compact-every") == nil {
+            warnings.append("--compact-policy \(policy) has no effect without --compact-every")
+        }
+        for warning in warnings {
+            _ = StandardStream.error.offer("daybook: warning: \(Printable.text(warning))\n")
+        }
+    }
+
+    /// A sentence for each DAYBOOK_ variable that no command reads. Values may be secrets.
+    private static func unknownVariables(for server: String) -> [String] {
+        let commands: [Command] = CommandTable.commands
+        let known: Set<String> = Set(commands.flatMap(\.flags).map(\.variable) + ["DAYBOOK_TOKEN"])
+        let flags: [Flag] = commands.first { $0.name == server }?.flags ?? []
+        let prefix: String = "DAYBOOK_"
+        // Without the common prefix, which would make all short names look alike.
+        let names: [String] = flags.map { String($0.variable.dropFirst(prefix.count)) }
+        return Environment.variables(prefix: prefix).map(\.name).filter { !known.contains($0) }
+            .map { variable in
+                let name: String = variable.dropFirst(prefix.count).uppercased()
+                let nearest: String? = Spelling.nearest(to: name, among: names)
+                return "\(variable) is not a setting and is ignored"
+                    + (nearest.map { "; did you mean \(prefix)\($0)?" } ?? "")
+            }
     }
 
     /// A gateway may name addresses alone.

@@ -1,0 +1,82 @@
+import Bytes
+package import Records
+
+/// A node's retention schedule and, on the leader, how far retention has come.
+package struct RetentionStatus: Equatable, Sendable {
+    package struct Schedule: Equatable, Sendable {
+        package let order: CompactionOrder
+        package let periodMicroseconds: UInt64
+        /// nil if a run is due at once, or the previous run is not known yet.
+        package var nextRun: Timestamp?
+        /// The time bound that runs by age have reached; nil before the first one.
+        package var timeBound: Timestamp?
+        /// Whether that bound is earlier than the policy asked for.
+        package var isHeldBack: Bool = false
+
+        package init(order: CompactionOrder, periodMicroseconds: UInt64) {
+            self.order = order
+            self.periodMicroseconds = periodMicroseconds
+        }
+    }
+
+    /// The oldest audit event that is neither compacted nor erased.
+    package enum OldestEvent: Equatable, Sendable {
+        case unknown
+        case noEvents
+        case event(Sequence, recordedAt: Timestamp)
+    }
+
+    package let schedule: Schedule?
+    package let oldestEvent: OldestEvent
+
+    package init(schedule: Schedule?, oldestEvent: OldestEvent) {
+        self.schedule = schedule
+        self.oldestEvent = oldestEvent
+    }
+
+    init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
+        schedule = try cursor.flag(bytes) ? try Schedule(&cursor, bytes) : nil
+        switch try cursor.integer(bytes, as: UInt8.self) {
+        case 0: oldestEvent = .unknown
+        case 1: oldestEvent = .noEvents
+        case 2:
+            let sequence: Sequence = Sequence(try cursor.integer(bytes))
+            oldestEvent = .event(
+                sequence, recordedAt: Timestamp(microseconds: try cursor.integer(bytes)))
+        default: throw ByteDefect(offset: cursor.offset - 1)
+        }
+    }
+
+    func append(to payload: inout [UInt8]) {
+        payload.append(schedule == nil ? 0 : 1)
+        schedule?.append(to: &payload)
+        switch oldestEvent {
+        case .unknown: payload.append(0)
+        case .noEvents: payload.append(1)
+        case .event(let sequence, let recordedAt):
+            payload.append(2)
+            payload.append(littleEndian: sequence.value)
+            payload.append(littleEndian: recordedAt.microseconds)
+        }
+    }
+}
+
+extension RetentionStatus.Schedule {
+    fileprivate init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
+        order = try CompactionOrder(&cursor, bytes)
+        periodMicroseconds = try cursor.integer(bytes)
+        let next: Int64 = try cursor.integer(bytes)
+        nextRun = next == .min ? nil : Timestamp(microseconds: next)
+        let bound: Int64 = try cursor.integer(bytes)
+        timeBound = bound == .min ? nil : Timestamp(microseconds: bound)
+        isHeldBack = try cursor.flag(bytes)
+    }
+
+    fileprivate func append(to payload: inout [UInt8]) {
+        order.append(to: &payload)
+        payload.append(littleEndian: periodMicroseconds)
+        payload.append(littleEndian: nextRun?.microseconds ?? .min)
+        payload.append(littleEndian: timeBound?.microseconds ?? .min)
+        payload.append(isHeldBack ? 1 : 0)
+    }
+}

@@ -1,0 +1,146 @@
+import Ledger
+import Maintenance
+import PeerWire
+import Records
+import SegmentLog
+
+// Invariants:
+// - a run that does not seal spares the open and the newest sealed segment; it seals if these may
+//   hold something that its policy removes, and only then
+// - with one voter, the time bound is at most `catchUpPeriods` periods past that of the previous run
+
+/// The runs that a leader begins by itself.
+struct ScheduledRuns {
+    /// No other clock confirms that of a single node, so a jump forward must not delete history.
+    /// Two periods let the bound catch up after a downtime.
+    static let catchUpPeriods: Int = 2
+
+    private var history: RunHistory = RunHistory()
+    /// Searches the spared segments for a run that is due, up to the log's end at that moment.
+    private var check: (finder: EventFinder, end: Sequence, after: RunResult?)?
+
+    /// Called in every turn of a leader that serves.
+    mutating func follow(_ log: ReplicatedLog, _ turn: inout Turn) {
+        guard let schedule = log.settings.compactionSchedule else { return }
+        history.advance(schedule.order, log, &turn)
+    }
+
+    mutating func receive(_ report: CompactionTaskReport, _ log: ReplicatedLog) {
+        guard let schedule = log.settings.compactionSchedule else { return }
+        history.receive(report, schedule.order)
+        check?.finder.receive(report)
+    }
+
+    /// Proposes a run if one is due, and returns its entry.
+    mutating func beginRun(_ log: inout ReplicatedLog, _ turn: inout Turn) -> LogIndex? {
+        guard let schedule = log.settings.compactionSchedule, history.isKnown,
+            nextRun(schedule, log).map({ turn.wall >= $0 }) ?? true
+        else {
+            check = nil
+            return nil
+        }
+        guard let seals = needsSeal(schedule, log, &turn), log.openCommand == nil else {
+            return nil
+        }
+        check = nil
+        log.closeBatch(&turn)
+        if seals { log.seal(&turn) }
+        let order: CompactionOrder = order(schedule, sealsFirst: seals, log, wall: turn.wall)
+        var record: [UInt8] = []
+        let details: String = "{\"policy\":\"\(order.policy.slug)\",\"schedule\":true}"
+        RecordEncoder.appendAdministration(
+            action: "compactions/create", subject: "", details: Array(details.utf8),
+            application: "", writtenBy: "schedule", to: &record)
+        let request: Identifier = Identifier(
+            high: RunHistory.requestPrefix, low: log.catalogue.lastIndex.next.value)
+        let command: DirectoryCommand = DirectoryCommand(
+            request: request, author: TokenID(0), change: .compact(order))
+        return log.propose(CommandRequest(id: 0, record: record, command: command), &turn)
+    }
+
+    /// One period after the schedule's previous run began, and not before the last run of any kind
+    /// has been over for as long as it took. nil: at once.
+    private func nextRun(_ schedule: CompactionSchedule, _ log: ReplicatedLog) -> Timestamp? {
+        guard let last = log.ledger.retention.lastResult else { return nil }
+        // Each run writes entries, which the next one has to read.
+        let rested: Timestamp = last.endedAt.advanced(
+            byMicroseconds: Int(last.endedAt.microseconds - last.startedAt.microseconds))
+        let due: Timestamp? = history.previous?.startedAt.advanced(
+            byMicroseconds: Int(clamping: schedule.periodMicroseconds))
+        return max(due ?? rested, rested)
+    }
+
+    /// nil while the maintainer searches.
+    private mutating func needsSeal(
+        _ schedule: CompactionSchedule, _ log: ReplicatedLog, _ turn: inout Turn
+    ) -> Bool? {
+        let last: RunResult? = log.ledger.retention.lastResult
+        if check == nil || check?.after != last {
+            let finder: EventFinder = EventFinder(
+                schedule.order.policy == .latest ? .revised : .expired,
+                from: log.firstSparedSequence)
+            check = (finder, log.ledger.nextSequence, last)
+        }
+        guard let (finder, end, _) = check else { return nil }
+        switch finder.state {
+        case .found(let recordedAt):
+            let order: CompactionOrder = order(schedule, sealsFirst: true, log, wall: turn.wall)
+            return recordedAt < order.timeBound(at: log.nextTimestamp(wall: turn.wall))
+        case .unreadable: return true
+        case .searching where finder.next >= end: return false
+        case .searching, .waiting:
+            check?.finder.advance(log, &turn)
+            return nil
+        }
+    }
+
+    /// The order for the log's next entry. To hold the bound back, it keeps more than the policy.
+    private func order(
+        _ schedule: CompactionSchedule, sealsFirst: Bool, _ log: ReplicatedLog, wall: Timestamp
+    ) -> CompactionOrder {
+        var kept: UInt64 = schedule.order.keptMicroseconds
+        if let previous = history.previous, log.limitsTimeBound(of: schedule) {
+            let limit: Timestamp = previous.timeBound.advanced(
+                byMicroseconds: Self.catchUpPeriods * Int(schedule.periodMicroseconds))
+            let age: Int64 = log.nextTimestamp(wall: wall).microseconds - limit.microseconds
+            kept = max(kept, UInt64(clamping: age))
+        }
+        return CompactionOrder(
+            policy: schedule.order.policy, keptMicroseconds: kept, sealsFirst: sealsFirst)
+    }
+
+    /// nil without a schedule. Only a leader knows more than its settings.
+    func status(_ log: ReplicatedLog) -> RetentionStatus.Schedule? {
+        guard let schedule = log.settings.compactionSchedule else { return nil }
+        var status: RetentionStatus.Schedule = RetentionStatus.Schedule(
+            order: schedule.order, periodMicroseconds: schedule.periodMicroseconds)
+        guard history.isKnown else { return status }
+        status.nextRun = nextRun(schedule, log)
+        guard let previous = history.previous, schedule.order.policy == .newerThan else {
+            return status
+        }
+        status.timeBound = previous.timeBound
+        status.isHeldBack =
+            log.limitsTimeBound(of: schedule)
+            && previous.timeBound < schedule.order.timeBound(at: previous.startedAt)
+        return status
+    }
+}
+
+extension ReplicatedLog {
+    fileprivate func limitsTimeBound(of schedule: CompactionSchedule) -> Bool {
+        schedule.order.policy == .newerThan && voters.count == 1
+    }
+
+    /// The time that the next entry gets.
+    func nextTimestamp(wall: Timestamp) -> Timestamp {
+        timestamp(after: catalogue.lastHeader, wall: wall)
+    }
+
+    /// The first event of the newest sealed segment.
+    fileprivate var firstSparedSequence: Sequence {
+        let seal: LogIndex = ledger.retention.lastSeal
+        return catalogue.tail.last { $0.firstIndex <= seal }?.header.firstSequence
+            ?? catalogue.archive.segments.last?.firstSequence ?? .zero
+    }
+}
