@@ -10,6 +10,7 @@ import Server
 /// The commands that run or make parts of a cluster: init, node, gateway, serve.
 enum ServerCommands {
     static func run(_ name: String, _ arguments: Arguments) throws {
+        if name != "init" { ServerSettings.warn(of: name, arguments) }
         switch name {
         case "init": try initialize(arguments)
         case "node": try runNode(arguments)
@@ -102,6 +103,7 @@ enum ServerCommands {
         settings.consensus.heartbeatNanoseconds = timeout / 5
         settings.statusNanoseconds = min(timeout / 5, settings.statusNanoseconds)
         settings.compactionSchedule = try schedule(arguments)
+        settings.findsOldestEvent = true
         settings.erasurePauseNanoseconds = 1_000_000_000
         if let bytes = try arguments.number("segment-bytes", in: 65_536...1 << 30) {
             settings.segmentBytes = Int(bytes)
