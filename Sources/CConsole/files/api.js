@@ -1,6 +1,6 @@
 // Requests to the gateway that the page came from. The token goes along in a header and nowhere else.
 
-import { find, say } from "./dom.js";
+import { find, make, say } from "./dom.js";
 
 /** @typedef {Record<string, any>} Row */
 
@@ -29,6 +29,8 @@ export class Refusal extends Error {
 export const session = { token: "", login: async () => {}, asksOneNode: false, heardAt: null };
 
 let running = 0;
+/** The log that this page shows, from the first successful response. A restore makes another one. */
+let log = "";
 
 /** @param {number} change */
 function count(change) {
@@ -51,8 +53,12 @@ export async function send(path, options = {}) {
       const response = await request(path, options, token);
       const age = response.headers.get("Daybook-Stale-Age");
       if (age) session.heardAt = new Date(Date.now() - Number(age) * 1000);
-      if (response.ok) return response;
+      if (response.ok) {
+        log ||= response.headers.get("Daybook-Log") ?? "";
+        return response;
+      }
       const refusal = await readRefusal(response);
+      if (refusal.code === "other-log") return stopAtOtherLog();
       if (refusal.status === 401 && !options.signal?.aborted) {
         // Somebody else may have logged in meanwhile.
         if (session.token === token) await session.login();
@@ -69,6 +75,24 @@ export async function send(path, options = {}) {
 }
 
 /**
+ * Stops the page until it is reloaded: its rows, sequences and permissions are those of the earlier log.
+ * @returns {Promise<never>}
+ */
+function stopAtOtherLog() {
+  if (!document.getElementById("other-log")) {
+    sessionStorage.removeItem("self");
+    const dialog = /** @type {HTMLDialogElement} */ (make("dialog", { "aria-labelledby": "other-log" },
+      make("h1", { id: "other-log" }, "The log has changed"),
+      make("p", null, "The cluster was restored, or this address now leads to a different one. Events on this page may no longer exist, and new ones are not shown."),
+      make("div", { class: "actions" }, make("button", { class: "main", onclick: () => dialog.close() }, "Reload"))));
+    dialog.onclose = () => location.reload();
+    document.body.append(dialog);
+    dialog.showModal();
+  }
+  return new Promise(() => {});
+}
+
+/**
  * @param {string} path
  * @param {{ method?: string, body?: object, signal?: AbortSignal, headers?: Record<string, string> }} options
  * @param {string} token
@@ -76,6 +100,7 @@ export async function send(path, options = {}) {
 async function request(path, options, token) {
   /** @type {Record<string, string>} */
   const headers = { ...options.headers, Authorization: `Bearer ${token}` };
+  if (log) headers["Daybook-Log"] = log;
   if (options.body) headers["Content-Type"] = "application/json";
   const isStale = session.asksOneNode && path.startsWith("/v1/events");
   try {

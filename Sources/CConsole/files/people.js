@@ -9,7 +9,8 @@ import { moment } from "./time.js";
 /** @typedef {import("./api.js").Row} Row @typedef {import("./dom.js").Child} Child */
 
 const RECORDS = ["client", "employee", "liaison"];
-const REACHES = { own: "what was written for the same application by themselves", all: "all of its application's events" };
+/** @type {Record<string, string>} */
+const REACHES = { own: "this application", all: "all applications" };
 
 /** @param {AbortSignal} signal */
 export async function showPeople(signal) {
@@ -29,11 +30,11 @@ export async function showPeople(signal) {
       make("span", { class: "actions" }, button("users/update", "Change", () => editUser(user, roles)), button("users/delete", "Delete", () => deleteUser(user)))]), "There are none."),
     head("Tokens", button("tokens/create", "Make a token", () => makeToken(roles))),
     table(["Name", "Application", "Permissions", "Reaches", "Made", ""], good.map((/** @type {Row} */ token) => [
-      token.name || token.id, token.application || "administration", (token.permissions ?? []).join(", "), token.reach ?? "", token.created_at ? moment(token.created_at) : "",
+      token.name || token.id, token.application || "administration", (token.permissions ?? []).join(", "), REACHES[token.reach] ?? "", token.created_at ? moment(token.created_at) : "",
       token.id === who().id ? make("span", { class: "soft" }, "yours now") : button("tokens/revoke", "Revoke", () => revoke(token))]), "There are none."),
     head("Roles", button("roles/create", "Add a role", () => editRole(null, roles))),
     table(["Role", "Application", "Permissions", "Reaches", ""], roles.map((/** @type {Row} */ role) => [
-      role.name || role.slug, role.application, (role.permissions ?? []).join(", "), role.reach,
+      role.name || role.slug, role.application, (role.permissions ?? []).join(", "), REACHES[role.reach] ?? "",
       button("roles/update", "Change", () => editRole(role, roles))]), "There are none."));
 }
 
@@ -99,6 +100,14 @@ function allowed(/** @type {FormData} */ given) {
   return `may use ${names.slice(0, 3).join(", ")}${names.length > 3 ? ` and ${names.length - 3} more` : ""}`;
 }
 
+/**
+ * Whose events the permissions apply to, in a sentence.
+ * @param {FormData} given @param {unknown} application
+ */
+function reached(given, application) {
+  return given.get("reach") === "all" ? `the events of all applications, not only those of ${application}` : `all events of ${application}, whoever wrote them, and no others`;
+}
+
 /** @param {Row[]} roles */
 const applications = (roles) => Object.fromEntries([...new Set(roles.map((role) => role.application))].sort().map((slug) => [slug, slug]));
 
@@ -122,9 +131,26 @@ function editUser(user, roles) {
   ], tell, async (given) => {
     const body = { email: given.get("email"), first_name: given.get("first_name"), last_name: given.get("last_name"),
       password: given.get("password") || undefined, records: given.getAll("records"), roles: given.getAll("roles") };
-    await call(user ? "users/update" : "users/create", user ? { id: user.id, ...body } : body);
-    say(user ? "Changed" : `${body.email} was added`);
+    if (!user) {
+      await call("users/create", body);
+      return say(`${body.email} was added`);
+    }
+    const changes = changed(body, { ...user, roles: user.roles?.filter((/** @type {string} */ name) => names.includes(name)) });
+    // The gateway takes an empty text for one that was not sent.
+    if (Object.values(changes).includes("")) throw new Error("A name can be changed, but not removed.");
+    if (!Object.keys(changes).length) return say("Nothing was changed");
+    await call("users/update", { id: user.id, ...changes });
+    return say("Changed");
   });
+}
+
+/**
+ * The members that differ from what the form began with. The audit trail names every member that is sent.
+ * @param {Row} members @param {Row} before
+ */
+function changed(members, before) {
+  const text = (/** @type {unknown} */ value) => [value ?? []].flat().sort().join("\n");
+  return Object.fromEntries(Object.entries(members).filter(([name, value]) => text(value) !== text(before[name])));
 }
 
 /** @param {Row} user */
@@ -143,7 +169,7 @@ function makeToken(roles) {
   return fill("Make a token", "Make", [
     field("name", "Name, to know it by", "", { required: true }), select("application", "For the application", applications(roles)),
     choices("permissions", "Permissions", permissions(), ["audit_events_fmp/create"]), select("reach", "Reaches", REACHES),
-  ], (given) => `Whoever has the token ${allowed(given)} for ${given.get("application")}, until somebody revokes it. It is shown once.`,
+  ], (given) => `Whoever has the token ${allowed(given)} until somebody revokes it. It reaches ${reached(given, given.get("application"))}. It is shown once.`,
   async (given) => {
     const made = await call("tokens/create", { kind: "app", name: given.get("name"), application: given.get("application"),
       permissions: given.getAll("permissions"), reach: given.get("reach") });
@@ -178,7 +204,7 @@ function editRole(role, roles) {
     !role && select("application", "Of the application", applications(roles)), !role && field("slug", "Short name", "", { required: true, pattern: "[a-z0-9_\\-]+" }),
     field("name", "Name", role?.name), choices("permissions", "Permissions", [...new Set([...permissions(), ...role?.permissions ?? []])], role?.permissions),
     select("reach", "Reaches", REACHES, role?.reach),
-  ], (given) => `Everybody with ${known || "this role"} ${allowed(given)}${role ? ", from now on" : ""}.`,
+  ], (given) => `Everybody with ${known || "this role"} ${allowed(given)}${role ? ", from now on" : ""}. It reaches ${reached(given, role?.application ?? given.get("application"))}.`,
   async (given) => {
     await call(role ? "roles/update" : "roles/create", { application: role?.application ?? given.get("application"), slug: role?.slug ?? given.get("slug"),
       name: given.get("name") || undefined, permissions: given.getAll("permissions"), reach: given.get("reach") });

@@ -28,8 +28,8 @@ extension GatewayCore {
             if change.administersCluster ?? false { row.standing.insert(.administersCluster) }
         }
         let admitted = command(
-            .createUser(row), "users/create", row.id.description, Self.details(change),
-            credential, request)
+            .createUser(row), "users/create", row.id.description,
+            Self.details(change, setsPassword: password != nil), credential, request)
         return hashing(password, admitted, entropy)
     }
 
@@ -49,8 +49,8 @@ extension GatewayCore {
             )
         }
         let admitted = command(
-            .updateUser(change), "users/update", change.id.description, Self.details(change),
-            credential, request)
+            .updateUser(change), "users/update", change.id.description,
+            Self.details(change, setsPassword: password != nil), credential, request)
         return hashing(password, admitted, entropy)
     }
 
@@ -195,7 +195,9 @@ extension GatewayCore {
     }
 
     /// What the event says of a change: which members, and the rights, never personal values.
-    private static func details(_ change: UserChange) -> KeyValuePairs<String, String> {
+    private static func details(
+        _ change: UserChange, setsPassword: Bool
+    ) -> KeyValuePairs<String, String> {
         let rights =
             (change.records?.slugs ?? [])
             + (change.roles ?? []).map { "\($0.application)/\($0.role)" }
@@ -207,6 +209,7 @@ extension GatewayCore {
             change.administersCluster.map {
                 $0 ? "cluster_administrator" : "no_cluster_administrator"
             },
+            setsPassword ? "password" : nil,
         ].compactMap { $0 }
         return [
             "changed": members.joined(separator: ","), "rights": rights.joined(separator: ","),
