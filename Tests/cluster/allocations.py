@@ -11,7 +11,7 @@ import tempfile
 
 from support.harness import Cluster, Daybook, Suite, is_ready, until
 from support.ports import allocate
-from support.wire import JSON_TYPE, Connection, bearer, equal, event, holds
+from support.wire import JSON_TYPE, Connection, ask, bearer, equal, event, holds
 
 PORT = allocate(10)
 OTHER = PORT + 9
@@ -38,7 +38,8 @@ def count(environment):
 
 def allocations(cluster, environment):
     """For one event, of many that are posted one after the other on one connection."""
-    headers = [*bearer(cluster.token), *JSON_TYPE]
+    log = ask(OTHER, "GET", "/health/live").header("daybook-log")
+    headers = [*bearer(cluster.token), *JSON_TYPE, ("Daybook-Log", log)]
     found = []
     with Connection(OTHER) as connection:
         for number in range(EVENTS):

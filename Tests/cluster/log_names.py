@@ -91,7 +91,7 @@ def check_responses(suite: Suite, server: Restorable) -> None:
     name, token = log_name(server), bearer(server.token)
     with suite.check("every response names the log: successes, refusals, files and streams"):
         for target in ("/health/live", "/metrics", "/console/", "/nothing", "/api/v1/x/y", "/v1/export"):
-            for headers in ([], token):
+            for headers in ([("Accept", "*/*")], token):
                 equal(ask(server.port, "GET", target, headers=headers).header("daybook-log"), name, target)
         equal(server.ask("POST", "/v1/events", events("bulk", 1)).header("daybook-log"), name, "a bulk")
         stream = [*token, ("Accept", "text/event-stream")]

@@ -138,6 +138,7 @@ def header_requests(sweep: Sweep) -> Iterator[Request]:
     texts = ["", ",", ";", "[", "a" * 30_000]
     headers = {
         "Last-Event-ID": numbers + texts,
+        "Daybook-Log": texts,
         "Prefer": [f"wait={value}" for value in numbers + texts],
         "Accept-Encoding": [f"gzip;q={value}" for value in [*numbers, "nan", "inf"]] + texts,
         "X-Forwarded-For": [*texts, "::", ":::", "[]:0", "[::1", "1.2.3.4:", "1:2:3:4:5:6:7::8", "::1%"],
