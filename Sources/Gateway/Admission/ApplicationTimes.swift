@@ -6,11 +6,13 @@ import Records
 extension GatewayCore {
     /// Reads the event in `set`; `bytes` is what its document was parsed from. Returns the refusal of what
     /// can only be a repeated post, recorded when the application's settings were others: the leader knows
-    /// it by what was sent, and takes it for nothing else.
+    /// it by what was sent, and takes it for nothing else. `dateOrder` replaces the application's.
     mutating func readEvent(
-        _ credential: Credential, _ bytes: Span<UInt8>
+        _ credential: Credential, _ bytes: Span<UInt8>, dateOrder: TimeConventions.DateOrder? = nil
     ) throws(Refusal) -> Refusal? {
-        reading.read(&set, bytes, times: times(of: credential.application))
+        let application = credential.application
+        let conventions = dateOrder.map { times(of: application, in: $0) } ?? times(of: application)
+        reading.read(&set, bytes, times: conventions)
         guard reading.faults.isEmpty else {
             let refusal = Refusal.judging(reading.faults)
             guard reading.mayBeRepeated else { throw refusal }
@@ -18,7 +20,8 @@ extension GatewayCore {
             return refusal
         }
         guard !reading.lacksZone else { throw lackingZone(of: credential.application) }
-        guard reading.contradictsDateOrder else { return nil }
+        // A request with its own order says nothing about the application's setting.
+        guard reading.contradictsDateOrder, dateOrder == nil else { return nil }
         let host = String(decoding: set.text[reading.parameters.hostName], as: UTF8.self)
         doubt(.dateOrder, of: credential.application, on: host)
         return nil
@@ -31,6 +34,23 @@ extension GatewayCore {
         let times = TimeReading(conventions, zones: zones)
         lastTimes = (application, times)
         return times
+    }
+
+    /// The application's time zone with another date order.
+    private func times(of application: String, in order: TimeConventions.DateOrder) -> TimeReading {
+        var conventions = directory?.application(application)?.times ?? TimeConventions()
+        conventions.dateOrder = order
+        return TimeReading(conventions, zones: zones)
+    }
+
+    /// The `date_order` of a bulk request; nil if it has none.
+    func dateOrder(in query: NativeQuery) throws(Refusal) -> TimeConventions.DateOrder? {
+        guard let slug = query.word("date_order") else { return nil }
+        guard let order = TimeConventions.DateOrder.allCases.first(where: { $0.slug == slug })
+        else {
+            throw Refusal.judging([ParameterFault("date_order", .unrecognized, "mdy, dmy or ymd")])
+        }
+        return order
     }
 
     /// Not the client's fault: another gateway may know the zone, and this one after its repair.

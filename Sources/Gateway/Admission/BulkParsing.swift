@@ -34,6 +34,8 @@ package struct BulkParsing: Sendable {
     /// What of it was not looked at yet.
     private var unchecked: JSONElements?
     let credential: Credential
+    /// Replaces the applications' date order for these events. Records store the resulting moments.
+    package let dateOrder: TimeConventions.DateOrder?
     /// By what the request was admitted.
     package var access: EventAccess {
         EventAccess(credential: credential, use: .append, reach: .all)
@@ -44,11 +46,13 @@ package struct BulkParsing: Sendable {
 
     /// Takes over the buffer and what stands in `body` of it; `check` comes before the first event. Throws when it is JSON and no array.
     package init(
-        _ bytes: [UInt8], in body: Range<Int>, isArray: Bool, credential: Credential
+        _ bytes: [UInt8], in body: Range<Int>, isArray: Bool, credential: Credential,
+        dateOrder: TimeConventions.DateOrder? = nil
     ) throws(Refusal) {
         let body = try BodyText.range(bytes.span, body)
         self.bytes = bytes
         self.credential = credential
+        self.dateOrder = dateOrder
         self.body = body
         offset = body.lowerBound
         lineStart = offset
@@ -178,7 +182,7 @@ extension GatewayCore {
             if credential.application != bulk.credential.application {
                 try authorize(credential.authority, ("audit_events_fmp", "create"))
             }
-            refusal = try readEvent(credential, bulk.bytes.span)
+            refusal = try readEvent(credential, bulk.bytes.span, dateOrder: bulk.dateOrder)
             if isDryRun, let refusal { throw refusal }
         } catch {
             return .refused(error)

@@ -13,9 +13,9 @@ package enum Admission: Sendable {
     /// An event for the leader; its draft was appended to `GatewayCore.draft`.
     case append(EventAdmission)
     /// Events of a bulk body, read by `BulkParsing`.
-    case bulk(Credential)
+    case bulk(Credential, dateOrder: TimeConventions.DateOrder?)
     /// The same, to be read alone.
-    case dryRun(Credential)
+    case dryRun(Credential, dateOrder: TimeConventions.DateOrder?)
     case read(ReadAdmission)
     case replay(ReplayAdmission)
     /// An export that is to prove its period.

@@ -25,8 +25,8 @@ extension GatewayCore {
         let query = try NativeQuery(head.query, bytes, of: route)
         switch route.action {
         case .appendEvents:
-            return .bulk(credential)
-        case .dryRunEvents: return .dryRun(credential)
+            return .bulk(credential, dateOrder: try dateOrder(in: query))
+        case .dryRunEvents: return .dryRun(credential, dateOrder: try dateOrder(in: query))
         case .replayEvents: return try admitReplay(credential, query, head, bytes)
         case .exportEvents:
             return try admitExport(credential, query, request: Entropy(entropy()).request)

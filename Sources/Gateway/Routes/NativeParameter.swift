@@ -54,6 +54,12 @@ enum NativeParameters {
                 "which events; audit events by default"),
         ]
 
+    static let bulk: [NativeParameter] = [
+        .query(
+            "date_order", .words(TimeConventions.DateOrder.allCases.map(\.slug)),
+            "the order of dates such as 02/11/2026 in this request; the application's by default")
+    ]
+
     static let replay =
         rows + [
             .query("newest", .number(UInt64(UInt32.max)), "begin with so many of the last events"),

@@ -187,11 +187,11 @@ package enum RouteTable {
             .updateRules, "alerts", "update", "/api/v1/alerts/update", RouteParameters.rules),
         native(
             .appendEvents, [.post], "/v1/events", form: .events,
-            permission: ("audit_events_fmp", "create")),
+            permission: ("audit_events_fmp", "create"), query: NativeParameters.bulk),
         // A path of its own: gateways that do not know it record nothing.
         native(
             .dryRunEvents, [.post], "/v1/events/dry-run", form: .events,
-            permission: ("audit_events_fmp", "create")),
+            permission: ("audit_events_fmp", "create"), query: NativeParameters.bulk),
         native(
             .replayEvents, [.get, .head], "/v1/events", permission: ("events", "replay"),
             query: NativeParameters.replay),

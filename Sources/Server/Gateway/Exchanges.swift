@@ -173,10 +173,10 @@ extension GatewayServer {
         switch admission {
         case .answer(let answer): respond(answer, on: connection, now: now)
         case .append(let event): append(event, connection, now: now)
-        case .bulk(let credential):
-            beginBulk(credential, isDryRun: false, connection, now: now)
-        case .dryRun(let credential):
-            beginBulk(credential, isDryRun: true, connection, now: now)
+        case .bulk(let credential, let order):
+            beginBulk(credential, dateOrder: order, isDryRun: false, connection, now: now)
+        case .dryRun(let credential, let order):
+            beginBulk(credential, dateOrder: order, isDryRun: true, connection, now: now)
         case .read(let read):
             begin(.read(read), connection)
             cluster.query(

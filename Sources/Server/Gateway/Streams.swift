@@ -39,13 +39,14 @@ extension GatewayServer {
 
     /// `isDryRun`: events are read, and none is recorded.
     func beginBulk(
-        _ credential: Credential, isDryRun: Bool, _ connection: ClientConnection, now: Instant
+        _ credential: Credential, dateOrder: TimeConventions.DateOrder?, isDryRun: Bool,
+        _ connection: ClientConnection, now: Instant
     ) {
         let isArray = core.isArray(connection.http.head, connection.http.bytes.span)
         do throws(Refusal) {
             let (bytes, body) = connection.http.takeBody()
             let reading = try BulkParsing(
-                bytes, in: body, isArray: isArray, credential: credential)
+                bytes, in: body, isArray: isArray, credential: credential, dateOrder: dateOrder)
             begin(.bulk(BulkExchange(reading: reading, isDryRun: isDryRun)), connection)
         } catch {
             return respond(
@@ -62,7 +63,10 @@ extension GatewayServer {
         if !bulk.hasBegun {
             guard judge(bulk, connection, now: now) else { return }
             bulk.hasBegun = true
-            beginStream(connection, now: now)
+            // Older gateways ignore the parameter, so clients look for this confirmation.
+            var headers: [(StaticString, String)] = []
+            if let order = bulk.reading.dateOrder { headers = [("Daybook-Date-Order", order.slug)] }
+            beginStream(connection, headers, now: now)
         }
         if bulk.isFull {
             write(bulk.lines, connection, now: now)

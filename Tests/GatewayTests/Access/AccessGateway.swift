@@ -70,13 +70,16 @@ struct AccessGateway {
                 admission = next
             case .settings, .subscription, .trySink: return Self.success
             case .append(let event): return append(event)
-            case .bulk(let credential): return append(request.body, credential)
+            case .bulk(let credential, _): return append(request.body, credential)
             case .dryRun: return Self.success
             case .awaitUse:
                 let moment = Moment(now: gateway.now, wall: gateway.wall)
                 let uses = gateway.core.takeSubscriptionUses(at: moment)
                 precondition(!uses.isEmpty, "the session was used just now")
                 gateway.make(.useSubscriptions(uses), at: gateway.wall)
+                admission = gateway.admit(request).admission
+            case .checkPosition(let check):
+                gateway.core.logEnd = check.position
                 admission = gateway.admit(request).admission
             case .read(let read): return answer(read)
             case .replay(let replay): return Self.reached(replay.slice.filter)
