@@ -176,6 +176,9 @@ final class PeriodReader {
         guard contents.last ?? 0x0A == 0x0A else {
             throw Defect("the last line of \(name) is cut off")
         }
+        guard !Self.hasShortLine(contents.span) else {
+            throw Defect("\(Printable.text(name)) has a line that is no event")
+        }
         guard let (table, cells) = try nextFile(), table.hasSuffix(".csv"),
             [false, true].contains(where: {
                 ProofArchive.table(of: contents.span, ofAdministration: $0) == cells
@@ -183,6 +186,17 @@ final class PeriodReader {
         else { throw Defect("the table beside \(name) has something else") }
         (lines, offset) = (contents, 0)
         return true
+    }
+
+    /// Whether a line is too short to hold a hash. Millions of those would make a huge table.
+    private static func hasShortLine(_ lines: Span<UInt8>) -> Bool {
+        var start = 0
+        while start < lines.count {
+            let end = lines.lineFeed(from: start, end: lines.count)
+            if end - start < 32 { return true }
+            start = end + 1
+        }
+        return false
     }
 
     /// Behind the last event there is nothing but what tells of the export.

@@ -76,26 +76,29 @@ enum AlertCommand {
         var trial = AlertTrial(rules)
         var output: [UInt8] = []
         var isWhole = true
-        let lines = try TextFile.read(path, limit: 64 * 1_048_576)
-            .split(omittingEmptySubsequences: false) { ["\n", "\r\n", "\r"].contains($0) }
-        for (place, line) in lines.enumerated() where !line.utf8.allSatisfy({ $0 <= 0x20 }) {
+        var lines = TextLines(try TextFile.read(path, limit: 64 * 1_048_576))
+        while let (number, line) = lines.next() {
             var matched: [AlertRule] = []
             var reason: String?
             do throws(Refusal) {
-                matched = try trial.matches(Array(line.utf8))
+                matched = try trial.matches(line)
             } catch {
                 isWhole = false
                 let faults = error.faults.map { "\($0.parameter): \($0.kind.rawValue)" }
                 reason = faults.isEmpty ? error.message : faults.joined(separator: ", ")
             }
             if isJSON {
-                append(place + 1, matched, reason, to: &output)
+                append(number, matched, reason, to: &output)
             } else {
                 let text =
                     reason.map { "no event: \($0)" }
                     ?? (matched.isEmpty
                         ? "no alert" : matched.map(\.text).joined(separator: "; "))
-                output += "line \(place + 1): \(Printable.text(text))\n".utf8
+                output += "line \(number): \(Printable.text(text))\n".utf8
+            }
+            if output.count >= 64 * 1_024 {
+                StandardStream.output.write(output)
+                output.removeAll(keepingCapacity: true)
             }
         }
         StandardStream.output.write(output)
