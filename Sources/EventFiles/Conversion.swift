@@ -40,6 +40,24 @@ private import CIconv
         return offset
     }
 
+    /// A whole text, with U+FFFD for what is no character; nil if the encoding is unknown.
+    static func text(_ bytes: [UInt8], from name: String) -> String? {
+        guard let conversion = Conversion(from: name) else { return nil }
+        var text: [UInt8] = []
+        _ = conversion.convert(bytes, to: &text)
+        conversion.flush(to: &text)
+        return String(decoding: text, as: UTF8.self)
+    }
+
+    /// Appends what the converter still holds at the end of the text.
+    func flush(to output: inout [UInt8]) {
+        let made = unsafe step.withUnsafeMutableBytes { room in
+            unsafe daybook_flush_conversion(
+                conversion, room.baseAddress?.assumingMemoryBound(to: CChar.self), room.count)
+        }
+        output.append(contentsOf: step[..<made])
+    }
+
     private func advance(
         _ bytes: [UInt8], _ offset: Int
     ) -> (taken: Int, made: Int, code: Int32) {

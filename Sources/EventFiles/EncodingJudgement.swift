@@ -7,6 +7,12 @@ enum EncodingJudgement {
         ([0, 0, 0xFE, 0xFF], "utf-32be"), ([0xFF, 0xFE], "utf-16le"), ([0xFE, 0xFF], "utf-16be"),
     ]
 
+    /// Names that people use for Windows' code page 932. The C library's Shift JIS would turn `\`
+    /// into `¥` and `~` into `‾`, and lacks characters such as `①`.
+    private static let japaneseNames = [
+        "shift_jis", "shift-jis", "shiftjis", "sjis", "x-sjis", "ms_kanji", "csshiftjis",
+    ]
+
     /// The encoding's name, and bytes of the byte order mark. `asked`: what the user says, which counts
     /// where there is no mark.
     static func judge(
@@ -17,7 +23,7 @@ enum EncodingJudgement {
         }
         let counts = CharacterCounts(head)
         if let asked {
-            let name = asked.lowercased()
+            let name = japaneseNames.contains(asked.lowercased()) ? "cp932" : asked.lowercased()
             if name == "utf-16" { return (counts.zeroUTF16 ?? "utf-16le", 0) }
             if counts.isForeignToSingleBytes, isSingleByte(name) {
                 throw UnreadableFile(
@@ -47,9 +53,7 @@ enum EncodingJudgement {
 
     /// Whether each byte is one character.
     private static func isSingleByte(_ name: String) -> Bool {
-        var text: [UInt8] = []
-        _ = Conversion(from: name)?.convert([0xC3, 0xA9], to: &text)
-        return String(decoding: text, as: UTF8.self).unicodeScalars.count == 2
+        Conversion.text([0xC3, 0xA9], from: name)?.unicodeScalars.count == 2
     }
 }
 
@@ -92,7 +96,7 @@ private struct CharacterCounts {
     var isForeignToSingleBytes: Bool { wide > 0 && invalid == 0 }
 }
 
-/// Names the encoding that Western text most likely has.
+/// Names the encoding that Western or Japanese text most likely has.
 private enum ProbableEncoding {
     /// Where each has ä ö ü ß é, which are worth more, and à è ê ç ñ ó á.
     private static let letters: [(name: String, common: [UInt8], others: [UInt8])] = [
@@ -117,8 +121,33 @@ private enum ProbableEncoding {
                 + others.reduce(0) { $0 + counts[Int($1)] }
             if score > best.score { best = (name, score) }
         }
+        if isJapanese(head) { best.name = "cp932" }
         let sample = sample(head, best.name).map { ", which makes it “\($0)”" } ?? ""
         return "is not UTF-8 but probably \(best.name)\(sample): say --encoding \(best.name)"
+    }
+
+    /// Whether the text is well-formed in code page 932, and mostly has runs of kana and kanji.
+    /// Western accents often read as kanji too, but those stand alone or within ASCII words.
+    private static func isJapanese(_ head: [UInt8]) -> Bool {
+        guard let text = Conversion.text(head, from: "cp932"),
+            !text.unicodeScalars.contains("\u{FFFD}")
+        else { return false }
+        func isKana(_ scalar: Unicode.Scalar) -> Bool { (0x3041...0x30FF).contains(scalar.value) }
+        // Symbols such as ①, kana, kanji, and letters of full width.
+        func isWide(_ scalar: Unicode.Scalar) -> Bool {
+            (0x2460...0x9FFF).contains(scalar.value) || (0xFF01...0xFF5E).contains(scalar.value)
+        }
+        var (japanese, others) = (0, 0)
+        for word in text.unicodeScalars.split(whereSeparator: {
+            $0.isASCII && !$0.properties.isAlphabetic
+        }) {
+            let count = word.count(where: isWide)
+            let isPure = !word.contains(where: \.isASCII)
+            let found = count > 1 && (isPure || word.contains(where: isKana)) ? count : 0
+            japanese += found
+            others += word.count { !$0.isASCII } - found
+        }
+        return japanese > others
     }
 
     /// The first word with such a letter, as it would be read.
@@ -130,9 +159,6 @@ private enum ProbableEncoding {
         var (start, end) = (place, place + 1)
         while start > 0, place - start < 20, isOfWord(head[start - 1]) { start -= 1 }
         while end < head.count, end - place < 20, isOfWord(head[end]) { end += 1 }
-        var text: [UInt8] = []
-        guard let conversion = Conversion(from: name) else { return nil }
-        _ = conversion.convert(Array(head[start..<end]), to: &text)
-        return String(decoding: text, as: UTF8.self)
+        return Conversion.text(Array(head[start..<end]), from: name)
     }
 }

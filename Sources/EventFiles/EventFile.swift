@@ -1,7 +1,7 @@
 import Bytes
 import Compression
 
-// Invariants: what is held never exceeds a few pieces and the longest event, whatever the file is. Nothing
+// Invariants: what is held never exceeds a few pieces and `endlessBytes`, whatever the file is. Nothing
 // is judged of the form behind the first `headBytes`; what is faulty there is told by its line.
 
 /// A file as people have it on its way to events: pieces of bytes go in, JSON objects come out with the
@@ -31,6 +31,9 @@ package struct EventFile {
     /// Of an event, as it is sent. A longer one is refused: no gateway takes it.
     package static let eventBytes = 1_024 * 1_024
     static let tooLong = "longer than \(eventBytes) bytes"
+    /// How far the end of an event or row is looked for. Beyond it, reading stops with an error.
+    package static let endlessBytes = 64 * 1_024 * 1_024
+    static let unfinished = "the file ends within this event"
     static let noCharacter = "a character that is not of the file's encoding: see --encoding"
     /// Unpacked at once.
     private static let pieceBytes = 256 * 1_024
@@ -48,13 +51,16 @@ package struct EventFile {
     private var encodingName = ""
     private var text = TextWindow()
     private var form: Form?
-    private var columnNames: [UnknownName] = []
+    private var columnNames: ParameterNames
+    /// Where the last event ended, or reading began.
+    private var lastEventEnd = FilePlace()
     /// Where reading begins; nil once it has.
     private var start: FilePlace?
 
     package init(_ options: Options, from start: FilePlace? = nil) {
         self.options = options
         self.start = start
+        columnNames = ParameterNames(options.parameters)
     }
 
     /// Whether it is known what the file is. Until then `next` waits for the first `headBytes`.
@@ -86,11 +92,33 @@ package struct EventFile {
 
     /// Names that no parameter has, each once.
     package mutating func takeUnknownNames() -> [UnknownName] {
-        defer { columnNames = [] }
-        guard case .json(var events)? = form else { return columnNames }
+        guard case .json(var events)? = form else { return columnNames.take() }
         form = nil
         defer { form = .json(events) }
         return events.takeUnknownNames()
+    }
+
+    /// What the user should know of the text so far, besides refused events and unknown names.
+    package var warnings: [String] {
+        var warnings: [String] = []
+        var hasUnlistedNames = columnNames.hasUnlisted
+        switch form {
+        case .json(let events): hasUnlistedNames = events.hasUnlistedNames
+        case .table(let table):
+            if let line = table.unclosedQuoteLine {
+                warnings.append("line \(line): a quote has no end, and is read as text")
+            }
+        case nil: break
+        }
+        if hasUnlistedNames {
+            warnings.append("more than \(ParameterNames.limit) unknown names are left out")
+        }
+        if start == nil, text.place.offset - lastEventEnd.offset > Self.endlessBytes {
+            warnings.append(
+                "line \(lastEventEnd.line): no event in the next \(Self.endlessBytes >> 20) MiB; "
+                    + "still reading")
+        }
+        return warnings
     }
 
     /// The next event. nil when more bytes must come first, or none are left.
@@ -102,20 +130,23 @@ package struct EventFile {
             if form == nil {
                 guard try judge(now: judgesNow) else { return nil }
             }
-            if try skipToStart(), let event = nextOfForm() { return event }
+            if try skipToStart(), let event = try nextOfForm() {
+                lastEventEnd = text.place
+                return event
+            }
             guard try refill() else { return nil }
         }
     }
 
-    private mutating func nextOfForm() -> FileEvent? {
+    private mutating func nextOfForm() throws(UnreadableFile) -> FileEvent? {
         // Taken out meanwhile, so that nothing is copied.
         switch form.take() {
         case .json(var events):
             defer { form = .json(events) }
-            return events.next(&text)
+            return try events.next(&text)
         case .table(var events):
             defer { form = .table(events) }
-            return events.next(&text)
+            return try events.next(&text)
         case nil: preconditionFailure("a file that was not judged")
         }
     }
@@ -232,7 +263,7 @@ package struct EventFile {
 
     private mutating func table(_ columns: TableColumns) -> TableEvents {
         text.read(to: columns.start)
-        columnNames = columns.unknown.map { UnknownName(line: text.place.line - 1, name: $0) }
+        for name in columns.unknown { columnNames.add(name, line: max(text.place.line - 1, 1)) }
         return TableEvents(
             columns, options.parameters, lineEnd: text.lineEnd, mayGrow: options.mayGrow)
     }
@@ -254,6 +285,7 @@ package struct EventFile {
         // A start within the header is that of an earlier run that sent nothing.
         if text.place.offset == start.offset, !text.place.isSame(as: start) { throw ChangedFile() }
         self.start = nil
+        lastEventEnd = text.place
         return true
     }
 }

@@ -39,8 +39,10 @@ package struct FilePlace: Equatable, Sendable {
         var place = FilePlace(
             offset: offset + UInt64(range.count),
             checksum: CRC32C.checksum(bytes.extracting(range), continuing: checksum))
-        place.line = line
-        for offset in range where bytes[offset] == lineEnd { place.line += 1 }
+        var count: UInt64 = 0
+        let text = bytes.extracting(range)
+        for offset in text.indices { count &+= text[offset] == lineEnd ? 1 : 0 }
+        place.line = line + count
         return place
     }
 
@@ -83,6 +85,31 @@ package struct FileEvent: Equatable, Sendable {
     }
 }
 
+/// What precedes a byte in its line.
+struct LinePosition {
+    /// Deeper indentation counts as this.
+    private static let indentationLimit = 4_096
+
+    private(set) var characters = 0
+    /// The white space that the line begins with.
+    private(set) var indentation = 0
+
+    var isAtIndentation: Bool { characters == indentation }
+
+    /// Moves over `text`, which has no line end.
+    mutating func advance(over text: Span<UInt8>) {
+        if isAtIndentation {
+            for offset in 0..<min(text.count, Self.indentationLimit - indentation) {
+                guard text[offset] == 0x20 || text[offset] == 0x09 else { break }
+                indentation += 1
+            }
+        }
+        var count = 0
+        for offset in text.indices { count &+= text[offset] & 0xC0 != 0x80 ? 1 : 0 }
+        characters += count
+    }
+}
+
 /// Text between decoding and events. It holds what is not read yet.
 struct TextWindow {
     /// What follows is appended here.
@@ -97,12 +124,12 @@ struct TextWindow {
 
     var isEmpty: Bool { offset == bytes.count }
 
-    /// Characters of the first line that were dropped.
-    private var droppedColumns = 0
+    /// The last position that was computed. Starting there keeps long lines from being read again.
+    private var known: (offset: Int, line: UInt64, position: LinePosition) = (0, 1, LinePosition())
 
     /// Drops what was read.
     mutating func compact() {
-        droppedColumns = column(at: offset) - 1
+        known = (0, place.line, position())
         bytes.removeSubrange(0..<offset)
         offset = 0
     }
@@ -124,8 +151,7 @@ struct TextWindow {
         let start = place
         read(to: bytes.count)
         return FileEvent(
-            line: start.line, .fault("the file ends within this event"), next: start,
-            nextLine: start.line)
+            line: start.line, .fault(EventFile.unfinished), next: start, nextLine: start.line)
     }
 
     /// The line of the byte at `end`, which is not read yet.
@@ -133,11 +159,20 @@ struct TextWindow {
         place.line + UInt64(bytes[offset..<end].count { $0 == lineEnd })
     }
 
-    /// The character of its line that begins at `end`, from 1.
-    func column(at end: Int) -> Int {
-        let start = bytes[..<end].lastIndex(of: lineEnd)
-        let characters = bytes[(start.map { $0 + 1 } ?? 0)..<end].count { $0 & 0xC0 != 0x80 }
-        return characters + (start == nil ? droppedColumns : 0) + 1
+    /// The position of the next byte to read.
+    mutating func position() -> LinePosition {
+        known = (offset, place.line, position(at: offset, line: place.line))
+        return known.position
+    }
+
+    /// The position of the byte at `end`, which is in `line` and is not read yet.
+    func position(at end: Int, line: UInt64) -> LinePosition {
+        var (start, position) = (known.offset, known.position)
+        if line != known.line, let last = bytes[start..<end].lastIndex(of: lineEnd) {
+            (start, position) = (last + 1, LinePosition())
+        }
+        position.advance(over: bytes.span.extracting(start..<end))
+        return position
     }
 
     /// The first byte behind the line at `start`; nil when the line may still go on.

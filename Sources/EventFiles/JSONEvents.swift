@@ -4,54 +4,65 @@ import JSON
 /// Events of JSON text: objects one after the other, each on one line or over several, alone or in
 /// arrays.
 ///
-/// An object that is not well-formed is told by its line; reading goes on behind its end, or at the next
-/// line where one can begin.
+/// An object that is too long or not well-formed is reported with its line, and reading continues
+/// after it (`SkippedText`).
 struct JSONEvents {
     private enum Next { case object, nothing, unknown, other }
+
+    /// Text that is being skipped, where it began and what is wrong with it.
+    private struct Skip {
+        var text: SkippedText
+        let start: FilePlace
+        let reason: String
+    }
+
+    /// How far to look for the end of an event's line. An event does not wait for more.
+    private static let trailingBytes = 4_096
+    /// Bytes that a message quotes of text that is no event.
+    private static let quotedBytes = 40
 
     private var document = JSONDocument()
     private var names: ParameterNames
     /// Arrays that are open, and where the outermost begins.
     private var depth = 0
     private var arrayLine: UInt64 = 0
-    /// The indentation of an object whose end is not looked for any more.
-    private var lostIndentation: Int?
+    private var skip: Skip?
 
     init(_ parameters: [EventParameter]) { names = ParameterNames(parameters) }
 
     /// Names that no parameter has, each once.
     mutating func takeUnknownNames() -> [UnknownName] { names.take() }
 
+    /// Whether there were more such names than are reported.
+    var hasUnlistedNames: Bool { names.hasUnlisted }
+
     /// nil where the text must go on first, or is over.
-    mutating func next(_ text: inout TextWindow) -> FileEvent? {
+    mutating func next(_ text: inout TextWindow) throws(UnreadableFile) -> FileEvent? {
         while true {
-            if let indentation = lostIndentation {
-                guard skipLines(&text, deeperThan: indentation) else { return nil }
-                lostIndentation = nil
-            }
+            if let fault = try continueSkip(&text) { return fault }
+            guard skip == nil else { return nil }
             var offset = text.offset
             let next = pass(text, &offset, throughOneLine: false)
             text.read(to: offset)
             switch next {
-            case .object: return object(&text)
+            case .object: if let event = object(&text) { return event }
             case .unknown, .nothing: return text.isAtEnd ? unclosedArray(text) : nil
-            case .other:
-                guard let end = text.endOfLine(from: offset) else {
-                    guard text.bytes.count - offset > EventFile.eventBytes else { return nil }
-                    lostIndentation = .max
-                    return fault(&text, "no event begins here", behind: offset + 1)
-                }
-                let line = text.bytes[offset..<end]
-                if Self.isComment(line) {
-                    text.read(to: end)
-                    continue
-                }
-                let shown =
-                    String(decoding: line.prefix(40), as: UTF8.self)
-                    .split(whereSeparator: \.isNewline).first ?? ""
-                return fault(&text, "no event begins with “\(shown)”", behind: end)
+            case .other: skipOther(&text)
             }
+            guard skip != nil else { return nil }
         }
+    }
+
+    /// Begins to skip text that is no object, unless too little of it has come.
+    private mutating func skipOther(_ text: inout TextWindow) {
+        let head = text.bytes[text.offset...].prefix(Self.quotedBytes)
+        let line = head.prefix { $0 != 0x0A && $0 != 0x0D }
+        guard text.isAtEnd || line.count < head.count || head.count == Self.quotedBytes else {
+            return
+        }
+        beginSkip(
+            Self.isComment(line) ? .comment : .other,
+            "no event begins with “\(String(decoding: line, as: UTF8.self))”", &text)
     }
 
     /// Lines of comments, and of the fences around code in chats and documents.
@@ -64,12 +75,16 @@ struct JSONEvents {
     private mutating func pass(
         _ text: TextWindow, _ offset: inout Int, throughOneLine: Bool
     ) -> Next {
-        while offset < text.bytes.count {
-            let byte = text.bytes[offset]
+        let bytes = text.bytes.span
+        let limit = throughOneLine ? offset + Self.trailingBytes : .max
+        var arrayOffset: Int?
+        defer { if let arrayOffset { arrayLine = text.line(at: arrayOffset) } }
+        while offset < min(bytes.count, limit) {
+            let byte = bytes[offset]
             switch byte {
             case UInt8(ascii: "{"): return .object
             case UInt8(ascii: "["):
-                if depth == 0 { arrayLine = text.line(at: offset) }
+                if depth == 0 { arrayOffset = offset }
                 depth += 1
             case UInt8(ascii: "]"): depth = max(depth - 1, 0)
             // The last one separates records in RFC 7464.
@@ -79,11 +94,12 @@ struct JSONEvents {
             offset += 1
             if throughOneLine, byte == text.lineEnd { return .nothing }
         }
-        return .unknown
+        return offset == limit ? .nothing : .unknown
     }
 
     // MARK: One object
 
+    /// nil if more text is needed, or if the object is being skipped.
     private mutating func object(_ text: inout TextWindow) -> FileEvent? {
         let (start, count) = (text.offset, text.bytes.count)
         do throws(JSONDefect) {
@@ -100,7 +116,8 @@ struct JSONEvents {
             // A character or an escape may be cut anywhere in its 12 bytes.
             let mayGoOn = error.offset + 12 > count && !text.isAtEnd
             if mayGoOn, count - start <= EventFile.eventBytes { return nil }
-            return broken(&text, error)
+            beginSkip(.object, mayGoOn ? "the event has no end" : reason(text, error), &text)
+            return nil
         }
     }
 
@@ -137,21 +154,45 @@ struct JSONEvents {
 
     // MARK: What is broken
 
-    /// nil where its end may still come.
-    private mutating func broken(_ text: inout TextWindow, _ defect: JSONDefect) -> FileEvent? {
-        let start = text.offset
-        let indentation = Self.indentation(text, start)
-        let reason = reason(text, defect)
-        if let end = Self.end(text, start, indentation) {
-            return fault(&text, reason, behind: end)
+    private mutating func beginSkip(
+        _ kind: SkippedText.Kind, _ reason: String, _ text: inout TextWindow
+    ) {
+        let position = text.position()
+        // Not by `depth`: the remains of a broken event may have seemed to close the array.
+        let isInList = arrayLine > 0 || !position.isAtIndentation
+        let skipped = SkippedText(kind, indentation: position.indentation, isInList: isInList)
+        skip = Skip(text: skipped, start: text.place, reason: reason)
+    }
+
+    /// The fault for the skipped text, once it ends. Comments have none.
+    private mutating func continueSkip(
+        _ text: inout TextWindow
+    ) throws(UnreadableFile) -> FileEvent? {
+        guard var current = skip else { return nil }
+        let start = current.start
+        guard text.place.offset - start.offset <= EventFile.endlessBytes else {
+            throw .endless(line: start.line)
         }
-        guard text.bytes.count - start <= EventFile.eventBytes else {
-            lostIndentation = indentation
-            return fault(&text, EventFile.tooLong, behind: start + 1)
+        var offset = text.offset
+        let isOver = current.text.scan(text.bytes.span, from: &offset, isAtEnd: text.isAtEnd)
+        text.read(to: offset)
+        skip = isOver || text.isAtEnd ? nil : current
+        let length = text.place.offset - start.offset
+        if skip != nil, length > EventFile.endlessBytes { throw .endless(line: start.line) }
+        guard skip == nil, current.text.kind != .comment else { return nil }
+        let more =
+            current.text.mayHoldSeveralEvents
+            ? "; the \(length) bytes from there on were not read, and may hold more events" : ""
+        guard isOver || current.text.kind == .other else {
+            depth = 0
+            // It may still be written, so a checkpoint stays before it.
+            let reason = EventFile.unfinished + more
+            return FileEvent(line: start.line, .fault(reason), next: start, nextLine: start.line)
         }
-        guard text.isAtEnd else { return nil }
-        depth = 0
-        return text.readUnfinished()
+        let isLong = current.text.kind == .object && length > EventFile.eventBytes
+        return FileEvent(
+            line: start.line, .fault((isLong ? EventFile.tooLong : current.reason) + more),
+            next: text.place, nextLine: text.nextLine)
     }
 
     private func fault(
@@ -163,7 +204,8 @@ struct JSONEvents {
     }
 
     private func reason(_ text: TextWindow, _ defect: JSONDefect) -> String {
-        let (line, column) = (text.line(at: defect.offset), text.column(at: defect.offset))
+        let line = text.line(at: defect.offset)
+        let column = text.position(at: defect.offset, line: line).characters + 1
         let place = line == text.place.line ? "column \(column)" : "line \(line), column \(column)"
         return "\(explanation(text, defect)) (\(place))"
     }
@@ -188,59 +230,6 @@ struct JSONEvents {
         case .repeatedName: return "two members of one name"
         case .nesting, .tooManyValues: return "too many values, or too many inside each other"
         }
-    }
-
-    /// The white space in front of the line's first character.
-    private static func indentation(_ text: TextWindow, _ place: Int) -> Int {
-        let start = text.bytes[..<place].lastIndex(of: text.lineEnd).map { $0 + 1 } ?? 0
-        return text.bytes[start...].prefix { $0 == 0x20 || $0 == 0x09 }.count
-    }
-
-    /// Where reading goes on behind the broken object at `start`: behind the bracket that closes it, or at
-    /// a line where another one begins that stands no deeper. nil: neither has come.
-    private static func end(_ text: TextWindow, _ start: Int, _ indentation: Int) -> Int? {
-        var (depth, isString, offset) = (0, false, start)
-        while offset < text.bytes.count {
-            let byte = text.bytes[offset]
-            offset += 1
-            if byte == text.lineEnd {
-                // Strings end with their line.
-                isString = false
-                let spaces = text.bytes[offset...].prefix { $0 == 0x20 || $0 == 0x09 }.count
-                let first = offset + spaces
-                if spaces <= indentation, first < text.bytes.count,
-                    text.bytes[first] == UInt8(ascii: "{")
-                {
-                    return offset
-                }
-            } else if isString {
-                if byte == UInt8(ascii: "\\") { offset += 1 }
-                if byte == UInt8(ascii: "\"") { isString = false }
-            } else if byte == UInt8(ascii: "\"") {
-                isString = true
-            } else if byte == UInt8(ascii: "{") {
-                depth += 1
-            } else if byte == UInt8(ascii: "}") {
-                depth -= 1
-                if depth == 0 { return offset }
-            }
-        }
-        return nil
-    }
-
-    /// Passes over the rest of the line, and over lines up to one that begins with an object and is no
-    /// deeper. False where the text must go on first, or is over.
-    private func skipLines(_ text: inout TextWindow, deeperThan indentation: Int) -> Bool {
-        while let end = text.endOfLine(from: text.offset) {
-            let spaces = text.bytes[end...].prefix { $0 == 0x20 || $0 == 0x09 }
-            let first = spaces.endIndex
-            guard first < text.bytes.count || text.isAtEnd else { return false }
-            text.read(to: end)
-            guard first < text.bytes.count else { return false }
-            if spaces.count <= indentation, text.bytes[first] == UInt8(ascii: "{") { return true }
-        }
-        text.read(to: text.bytes.count)
-        return false
     }
 
     private mutating func unclosedArray(_ text: TextWindow) -> FileEvent? {

@@ -6,6 +6,17 @@ package struct UnknownName: Equatable, Sendable {
     package let name: String
 }
 
+extension String {
+    /// Characters of a name or cell that a message quotes.
+    private static let quotedCharacters = 64
+
+    /// Its beginning, if it is too long for a message.
+    var abbreviated: String {
+        let head = unicodeScalars.prefix(Self.quotedCharacters)
+        return head.endIndex == unicodeScalars.endIndex ? self : String(head) + "…"
+    }
+}
+
 /// Finds names that no parameter has, each once.
 struct ParameterNames {
     /// Further ones are not told.
@@ -14,6 +25,8 @@ struct ParameterNames {
     private let known: [[UInt8]]
     private var seen: Set<String> = []
     private var found: [UnknownName] = []
+    /// Whether there were more than `limit`.
+    private(set) var hasUnlisted = false
 
     init(_ parameters: [EventParameter]) { known = parameters.map { Array($0.name.utf8) } }
 
@@ -25,7 +38,7 @@ struct ParameterNames {
 
     /// Looks at the members of the object that `document` holds.
     mutating func check(_ document: JSONDocument, _ bytes: Span<UInt8>, line: UInt64) {
-        guard seen.count < Self.limit else { return }
+        guard !hasUnlisted else { return }
         var place = 0
         var name = document.firstChild(of: document.root)
         while let current = name {
@@ -37,8 +50,9 @@ struct ParameterNames {
     }
 
     mutating func add(_ name: String, line: UInt64) {
-        guard seen.count < Self.limit, seen.insert(name).inserted else { return }
-        found.append(UnknownName(line: line, name: name))
+        guard !hasUnlisted, seen.insert(name).inserted else { return }
+        hasUnlisted = seen.count > Self.limit
+        if !hasUnlisted { found.append(UnknownName(line: line, name: name.abbreviated)) }
     }
 
     /// Begins at `place`, for events mostly have their members in one order.

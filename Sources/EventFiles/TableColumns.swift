@@ -1,3 +1,5 @@
+import Bytes
+
 /// Names for the columns of a file, as `--columns` takes them.
 package enum ColumnNames: Equatable, Sendable {
     /// A parameter for each column, in order; nil for one that is left out.
@@ -9,9 +11,8 @@ package enum ColumnNames: Equatable, Sendable {
     package init(
         _ text: String, _ parameters: [EventParameter]
     ) throws(UnreadableFile) {
-        let parts = text.split(separator: ",", omittingEmptySubsequences: false).map { part in
-            part.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
-                .map { String($0) }
+        let parts = text.split(ascii: ",", omittingEmptySubsequences: false).map { part in
+            part.split(ascii: "=", maxSplits: 1, omittingEmptySubsequences: false)
         }
         func parameter(_ name: String) throws(UnreadableFile) -> String {
             if let found = Self.parameter(name, parameters) { return found }
@@ -115,8 +116,15 @@ struct TableColumns: Equatable {
         _ column: String, _ header: [String], _ parameter: String
     ) -> UnreadableFile {
         UnreadableFile(
-            "has no column \(column), but \(header.joined(separator: ", ")): say which it is with "
+            "has no column \(column), but \(list(header)): say which it is with "
                 + "--columns \(parameter)=NAME")
+    }
+
+    /// Names of columns for a message.
+    private static func list(_ names: [String]) -> String {
+        let more = names.count - ParameterNames.limit
+        return names.prefix(ParameterNames.limit).map(\.abbreviated).joined(separator: ", ")
+            + (more > 0 ? " and \(more) more" : "")
     }
 
     /// The parameter that each name of a column means.
@@ -144,7 +152,7 @@ struct TableColumns: Equatable {
             if columns.count > 1 {
                 throw UnreadableFile(
                     "has \(columns.count) columns for \(parameter.name) "
-                        + "(\(columns.joined(separator: ", "))): say which with "
+                        + "(\(Self.list(columns))): say which with "
                         + "--columns \(parameter.name)=NAME")
             }
             if columns.isEmpty, parameter.isRequired {
@@ -196,6 +204,8 @@ struct TableColumns: Equatable {
         _ text: TextWindow, _ separator: UInt8, _ start: Int
     ) -> [(names: [String], end: Int)] {
         var reading = TableRows(separator: separator, lineEnd: text.lineEnd)
+        // A header that ends differently from the other lines must not swallow the first row.
+        reading.acceptsAnyLineEnd = true
         var found: [(names: [String], end: Int)] = []
         var offset = start
         while found.count < headerRows, offset < text.bytes.count {

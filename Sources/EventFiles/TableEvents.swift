@@ -11,8 +11,15 @@ struct TableEvents {
     private var rows: TableRows
     private var document = JSONDocument()
     private var scratch: [UInt8] = []
-    /// The rest of a line that was refused is passed over.
-    private var isWithinLine = false
+    /// Bytes that the current row must have before it is read again.
+    private var retryBytes = 0
+    /// Whether rows have ended with both CR and LF.
+    private var hasMixedLineEnds = false
+    /// Of the last quote that was taken as text because nothing closed it within the limit.
+    private(set) var unclosedQuoteLine: UInt64?
+
+    /// Cells beyond the last column that may have line breaks.
+    private static let surplusCells = 64
 
     init(
         _ columns: TableColumns, _ parameters: [EventParameter], lineEnd: UInt8, mayGrow: Bool
@@ -22,6 +29,7 @@ struct TableEvents {
         self.mayGrow = mayGrow
         names = parameters.map { Array("\"\($0.name)\":".utf8) }
         rows = TableRows(separator: columns.separator, lineEnd: lineEnd)
+        rows.multilineCellLimit = columns.parameters.count + Self.surplusCells
     }
 
     /// How its rows are read, for people.
@@ -35,22 +43,21 @@ struct TableEvents {
     }
 
     /// nil where the text must go on first, or is over.
-    mutating func next(_ text: inout TextWindow) -> FileEvent? {
+    ///
+    /// A long row is held until it ends: only the next quote shows whether the lines before it are
+    /// the text of one cell, or rows after a stray quote.
+    mutating func next(_ text: inout TextWindow) throws(UnreadableFile) -> FileEvent? {
         while !text.isEmpty {
-            if isWithinLine {
-                let end = text.endOfLine(from: text.offset)
-                text.read(to: end ?? text.bytes.count)
-                isWithinLine = end == nil
-                continue
-            }
-            switch rows.read(text.bytes, from: text.offset, isAtEnd: text.isAtEnd) {
-            case .unfinished:
-                guard text.bytes.count - text.offset > 2 * EventFile.eventBytes else { return nil }
-                return fault(&text, EventFile.tooLong)
+            guard text.isAtEnd || text.bytes.count - text.offset >= retryBytes else { return nil }
+            retryBytes = 0
+            switch readRow(text) {
+            case .unfinished: return try wait(text)
             case .broken(let reason):
-                let isLong = text.bytes.count - text.offset > EventFile.eventBytes
-                guard isLong || text.endOfLine(from: text.offset) != nil else { return nil }
-                return fault(&text, reason)
+                // A long cell that is well-formed holds no rows.
+                let last = rows.cells.last?.range.upperBound ?? text.offset
+                let start = last - text.offset > EventFile.eventBytes ? last : text.offset
+                guard let end = text.endOfLine(from: start) else { return try wait(text) }
+                return fault(&text, reason, to: end)
             case .row(let end, let isEnded):
                 if rows.isBlank(text.bytes) {
                     text.read(to: end)
@@ -64,17 +71,58 @@ struct TableEvents {
         return nil
     }
 
-    /// A faulty row ends with its line: what a quote opened may be anything.
-    private mutating func fault(_ text: inout TextWindow, _ reason: String) -> FileEvent {
-        let end = text.endOfLine(from: text.offset)
-        isWithinLine = end == nil
-        return fault(&text, reason, to: end ?? text.bytes.count)
+    /// Waits for more of a row. A long one is read again only when it has doubled.
+    private mutating func wait(_ text: TextWindow) throws(UnreadableFile) -> FileEvent? {
+        let count = text.bytes.count - text.offset
+        guard count <= EventFile.endlessBytes else { throw .endless(line: text.place.line) }
+        if count > EventFile.eventBytes { retryBytes = min(2 * count, EventFile.endlessBytes + 1) }
+        return nil
+    }
+
+    /// Reads the next row by the file's line end, or by either one if only that fits the columns.
+    private mutating func readRow(_ text: TextWindow) -> TableRows.Next {
+        if hasMixedLineEnds, let row = readToAnyLineEnd(text) { return row }
+        var next = rows.read(text.bytes, from: text.offset, isAtEnd: text.isAtEnd)
+        let isEndless = text.bytes.count - text.offset > EventFile.endlessBytes
+        if next == .unfinished, isEndless, columns.separator == 0x09 {
+            // Files with tabs need no quotes, so a single one is ordinary text there.
+            unclosedQuoteLine = text.place.line
+            rows.givesUpOnQuote = true
+            next = rows.read(text.bytes, from: text.offset, isAtEnd: false)
+            rows.givesUpOnQuote = false
+        }
+        switch next {
+        case .unfinished: return next
+        case .row: if !hasSurplusCells { return next }
+        case .broken: break
+        }
+        let saved = rows
+        guard let row = readToAnyLineEnd(text) else {
+            rows = saved
+            return next
+        }
+        hasMixedLineEnds = true
+        return row
+    }
+
+    private mutating func readToAnyLineEnd(_ text: TextWindow) -> TableRows.Next? {
+        rows.acceptsAnyLineEnd = true
+        defer { rows.acceptsAnyLineEnd = false }
+        let next = rows.read(text.bytes, from: text.offset, isAtEnd: text.isAtEnd)
+        guard case .row = next, rows.cells.count == columns.parameters.count else { return nil }
+        return next
+    }
+
+    private var hasSurplusCells: Bool {
+        rows.cells.dropFirst(columns.parameters.count).contains { !$0.isEmpty }
     }
 
     private func fault(_ text: inout TextWindow, _ reason: String, to end: Int) -> FileEvent {
-        let line = text.place.line
+        let (line, lastLine) = (text.place.line, text.line(at: end - 1))
+        let extent = lastLine > line ? " (lines \(line) to \(lastLine) are one row)" : ""
         text.read(to: end)
-        return FileEvent(line: line, .fault(reason), next: text.place, nextLine: text.nextLine)
+        return FileEvent(
+            line: line, .fault(reason + extent), next: text.place, nextLine: text.nextLine)
     }
 
     private mutating func event(
@@ -84,13 +132,21 @@ struct TableEvents {
         if UTF8Validation.firstDefect(text.bytes.span, in: range) != nil {
             return fault(&text, EventFile.noCharacter, to: end)
         }
-        if let reason = misfit(text, end) { return fault(&text, reason) }
+        if let reason = misfit(text, end) {
+            // What a quote opened may be rows, unless it is a long cell that was closed properly.
+            let isLong = range.count > EventFile.eventBytes
+            return fault(&text, reason, to: isLong ? end : text.endOfLine(from: text.offset) ?? end)
+        }
         var content: [UInt8] = []
         content.reserveCapacity(range.count + names.count * 16)
         for (cell, parameter) in zip(rows.cells, columns.parameters) {
             guard let parameter, !cell.isEmpty else { continue }
+            // Doubled quotes shrink a cell to half at most.
+            guard content.count + cell.range.count / 2 <= EventFile.eventBytes else {
+                return fault(&text, EventFile.tooLong, to: end)
+            }
             if parameters[parameter].form == .text, Self.isRounded(text.bytes[cell.range]) {
-                let number = TableRows.text(cell, text.bytes)
+                let number = TableRows.text(cell, text.bytes).abbreviated
                 return fault(
                     &text,
                     "\(number) is a number that the spreadsheet has shortened: "
@@ -120,7 +176,7 @@ struct TableEvents {
     private func misfit(_ text: TextWindow, _ end: Int) -> String? {
         let (count, wanted) = (rows.cells.count, columns.parameters.count)
         guard count != wanted else { return nil }
-        if rows.cells.dropFirst(wanted).contains(where: { !$0.isEmpty }) {
+        if hasSurplusCells {
             return "\(count) cells in \(wanted) columns: text that holds the separator needs quotes"
         }
         guard count < wanted, text.endOfLine(from: text.offset) != end else { return nil }

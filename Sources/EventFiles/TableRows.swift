@@ -22,7 +22,16 @@ struct TableRows {
 
     let separator: UInt8
     let lineEnd: UInt8
+    /// Both CR and LF end a row, unless they are in quotes.
+    var acceptsAnyLineEnd = false
+    /// A quote that the text so far does not close is not waited for.
+    var givesUpOnQuote = false
+    /// Cells of a row after which a quoted line break shows that quotes are unbalanced.
+    var multilineCellLimit = Int.max
     private(set) var cells: [Cell] = []
+
+    /// A row with more cells is broken.
+    private static let cellLimit = EventFile.eventBytes
 
     init(separator: UInt8, lineEnd: UInt8) {
         self.separator = separator
@@ -38,8 +47,11 @@ struct TableRows {
     /// Reads the row that begins at `start`.
     mutating func read(_ bytes: [UInt8], from start: Int, isAtEnd: Bool) -> Next {
         cells.removeAll(keepingCapacity: true)
-        var offset = start
+        // The LF of a CRLF, where CR ended the previous row.
+        let isSplit = lineEnd == 0x0D && start < bytes.count && bytes[start] == 0x0A
+        var offset = isSplit ? start + 1 : start
         while true {
+            guard cells.count < Self.cellLimit else { return .broken(EventFile.tooLong) }
             let first = skipSpace(bytes, offset)
             if first < bytes.count, bytes[first] == UInt8(ascii: "\"") {
                 switch quoted(bytes, first, isAtEnd) {
@@ -57,13 +69,26 @@ struct TableRows {
                 return isAtEnd ? .row(end: offset, isEnded: false) : .unfinished
             }
             if bytes[offset] == lineEnd { return .row(end: offset + 1, isEnded: true) }
+            if bytes[offset] != separator { return endRow(bytes, at: offset, isAtEnd) }
             offset += 1
         }
     }
 
+    /// Ends the row at a line end that is not the file's usual one.
+    private func endRow(_ bytes: [UInt8], at offset: Int, _ isAtEnd: Bool) -> Next {
+        let next = offset + 1
+        guard bytes[offset] == 0x0D else { return .row(end: next, isEnded: true) }
+        guard next < bytes.count || isAtEnd else { return .unfinished }
+        return .row(end: next < bytes.count && bytes[next] == 0x0A ? next + 1 : next, isEnded: true)
+    }
+
+    private func endsCell(_ byte: UInt8) -> Bool {
+        byte == separator || byte == lineEnd || acceptsAnyLineEnd && (byte == 0x0D || byte == 0x0A)
+    }
+
     /// Spaces, the zero bytes of columns with a fixed width, and the other half of a line end.
     private func isSpace(_ byte: UInt8) -> Bool {
-        byte == 0x20 || byte == 0 || (byte == 0x0D || byte == 0x0A) && byte != lineEnd
+        byte == 0x20 || byte == 0 || (byte == 0x0D || byte == 0x0A) && !endsCell(byte)
     }
 
     private func skipSpace(_ bytes: [UInt8], _ start: Int) -> Int {
@@ -75,9 +100,7 @@ struct TableRows {
     /// Reads a cell without quotes; returns where what ends it is.
     private mutating func plain(_ bytes: [UInt8], _ start: Int) -> Int {
         var offset = start
-        while offset < bytes.count, bytes[offset] != separator, bytes[offset] != lineEnd {
-            offset += 1
-        }
+        while offset < bytes.count, !endsCell(bytes[offset]) { offset += 1 }
         var (first, last) = (start, offset)
         while first < last, isSpace(bytes[first]) { first += 1 }
         while last > first, isSpace(bytes[last - 1]) { last -= 1 }
@@ -91,12 +114,13 @@ struct TableRows {
     private mutating func quoted(_ bytes: [UInt8], _ start: Int, _ isAtEnd: Bool) -> Quoted {
         guard let last = closing(bytes, start) else {
             // FileMaker's files with tabs have neither quotes nor line breaks in cells.
-            let isLost = isAtEnd || !mayBreakLines || bytes.count - start > EventFile.eventBytes
+            let isLost = isAtEnd || !mayBreakLines || givesUpOnQuote
             return isLost ? .broken("a quote has no end") : .unfinished
         }
         let behind = skipSpace(bytes, last + 1)
-        guard behind == bytes.count || bytes[behind] == separator || bytes[behind] == lineEnd,
-            mayBreakLines || !bytes[start..<last].contains(lineEnd)
+        guard behind == bytes.count || endsCell(bytes[behind]),
+            mayBreakLines && cells.count < multilineCellLimit
+                || !bytes[start..<last].contains(lineEnd)
         else { return .broken("text behind a closing quote") }
         cells.append(Cell(range: (start + 1)..<last, isQuoted: true))
         return .end(behind)

@@ -29,6 +29,7 @@ struct TextDecoding {
         case .other(let conversion):
             let all = rest + bytes
             rest = Array(all[conversion.convert(all, to: &text)...])
+            if isAtEnd { conversion.flush(to: &text) }
         }
         if isAtEnd, !rest.isEmpty {
             text.append(Self.noCharacter)

@@ -6,6 +6,14 @@ package struct UnreadableFile: Error, Equatable, Sendable, CustomStringConvertib
     package let description: String
 
     init(_ description: String) { self.description = description }
+
+    /// An event or row that exceeds `EventFile.endlessBytes`.
+    static func endless(line: UInt64) -> UnreadableFile {
+        UnreadableFile(
+            "has an event in line \(line) that does not end within "
+                + "\(EventFile.endlessBytes >> 20) MiB (is a quote or a brace missing?): "
+                + "the rest of the file was not read")
+    }
 }
 
 /// Formats of other programs, by what their files begin with.

@@ -49,6 +49,25 @@ struct EncodingTests {
         }
     }
 
+    @Test func `Japanese text of Windows is recognised, and keeps its backslashes`() throws {
+        // 受注, and ① with a kanji whose second byte is that of a backslash.
+        let word: [UInt8] = [0x8E, 0xF3, 0x92, 0x8D, 0x87, 0x40, 0x95, 0x5C]
+        let bytes = Array(#"{"a":"C:\\"#.utf8) + word + Array("~\"}".utf8)
+        #expect(refusal(bytes)?.hasSuffix("say --encoding cp932") == true)
+        for name in ["cp932", "Shift_JIS", "sjis"] {
+            #expect(try ReadFile(bytes) { $0.encoding = name }.lines == [#"1 {"a":"C:\\受注①表~"}"#])
+        }
+        // "élève" of a Mac is two kanji as well.
+        let french = Array("{\"a\":\"".utf8) + [0x8E, 0x6C, 0x8F, 0x76] + Array("e\"}".utf8)
+        #expect(refusal(french)?.hasSuffix("say --encoding macintosh") == true)
+    }
+
+    @Test func `a letter that waits for an accent is not lost at the end`() throws {
+        let text = "unique_id,host_name,file_name,start_time,script_name\na,h,f,t,Import"
+        let lines = try ReadFile(text) { $0.encoding = "windows-1258" }.lines
+        #expect(lines.count == 1 && lines[0].hasSuffix("\"Import\"}"))
+    }
+
     @Test func `text is not garbled by an encoding that it does not have`() throws {
         let utf8 = Array(text.utf8)
         #expect(refusal(utf8) { $0.encoding = "latin1" }?.hasPrefix("is UTF-8 already") == true)
