@@ -8,7 +8,14 @@ extension CommandTable {
                 + "run is\nsafe: events that are there already are recognised.",
             flags: Flag.connection + [
                 Flag.wait,
-                .toggle("dry-run", "show the first events as they would be read; record nothing"),
+                .toggle("dry-run", "check the whole file, show its first events; record nothing"),
+                .value(
+                    "application", "SLUG", "record the events for it; the token's by default",
+                    variable: "DAYBOOK_APPEND_APPLICATION"),
+                .value(
+                    "date-order", "ORDER",
+                    "mdy, dmy or ymd; by default what the file shows, or the application's",
+                    variable: "DAYBOOK_APPEND_DATE_ORDER"),
                 .value(
                     "columns", "NAMES",
                     "parameters of the columns, in order; or PARAMETER=COLUMN,…"),
@@ -18,7 +25,7 @@ extension CommandTable {
             ],
             examples: [
                 "daybook append events.ndjson --token-file imports.token",
-                "daybook append spreadsheet.csv --dry-run",
+                "daybook append spreadsheet.csv --application planox2 --dry-run",
                 "daybook append export.tab --encoding macintosh \\\n"
                     + "    --columns unique_id,script_name,host_name,file_name,start_time",
                 "daybook append events.ndjson --checkpoint events.checkpoint --wait 600",

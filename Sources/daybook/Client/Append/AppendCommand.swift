@@ -7,11 +7,14 @@ enum AppendCommand {
     static func run(_ arguments: Arguments) throws -> ExitCode {
         let input = arguments.positional[0]
         let now = Clock.monotonicNanoseconds()
-        let wait = try arguments.number("wait", in: 0...86_400) ?? Patience.standardSeconds
+        let isDryRun = arguments.isSet("dry-run")
+        let defaultWait = isDryRun ? 0 : Patience.standardSeconds
+        let wait = try arguments.number("wait", in: 0...86_400) ?? defaultWait
         let fromLine = try arguments.number("from-line", in: 1...UInt64(Int64.max))
         let options = try options(arguments)
-        if arguments.isSet("dry-run") {
-            return try DryRun.run(arguments, options, fromLine: fromLine ?? 1)
+        if isDryRun {
+            var run = try DryRun(arguments, options, waitSeconds: wait)
+            return try run.carryOut(fromLine: fromLine ?? 1)
         }
         var checkpoint = arguments.value("checkpoint").map {
             AppendCheckpoint(path: $0, input: input)
@@ -19,12 +22,14 @@ enum AppendCommand {
         var start = try checkpoint?.read() ?? AppendCheckpoint.Place()
         if let fromLine { start = AppendCheckpoint.Place(nextLine: fromLine, file: nil) }
         let client = try HTTPClient(arguments)
+        let preview = EventPreview(client: client, waitSeconds: wait)
+        let plan = try ImportPlan(arguments, preview: preview)
         if fromLine == nil, let checkpoint { start = checkpoint.validate(start, with: client) }
         let reader = try EventReader(input, options, from: start.file)
         let progress = ProgressLine(
             total: reader.size, isShown: StandardStream.error.isTerminal, now: now)
         var run = AppendRun(
-            client: client, reader: reader, patience: Patience(seconds: wait, now: now),
+            client: client, reader: reader, plan: plan, patience: Patience(seconds: wait, now: now),
             checkpoint: checkpoint, progress: progress, input: input)
         let end = run.carryOut(from: start)
         let milliseconds = (Clock.monotonicNanoseconds() - now) / 1_000_000

@@ -12,6 +12,7 @@ struct AppendRun: ~Copyable {
     private let client: HTTPClient
     private let input: String
     private var reader: EventReader
+    private var plan: ImportPlan
     private var patience: Patience
     private var checkpoint: AppendCheckpoint?
     private var progress: ProgressLine
@@ -33,12 +34,13 @@ struct AppendRun: ~Copyable {
     }
 
     init(
-        client: HTTPClient, reader: consuming EventReader, patience: Patience,
+        client: HTTPClient, reader: consuming EventReader, plan: ImportPlan, patience: Patience,
         checkpoint: AppendCheckpoint?, progress: ProgressLine, input: String
     ) {
         self.input = input
         self.client = client
         self.reader = reader
+        self.plan = plan
         self.patience = patience
         self.checkpoint = checkpoint
         self.progress = progress
@@ -50,12 +52,12 @@ struct AppendRun: ~Copyable {
         place = start
         do {
             try skip(to: start)
+            if held != nil { try plan.prepare(&reader) }
             try sendAll()
         } catch let error as CommandFailure {
             failure = error
         } catch let error as UnreadableFile {
-            let name = input == "-" ? "standard input" : input
-            failure = CommandFailure(.refused, "\(name) \(error)")
+            failure = CommandFailure(.refused, Printable.text("\(reader.name) \(error)"))
         } catch {
             failure = CommandFailure(.local, "\(error)")
         }
@@ -63,6 +65,13 @@ struct AppendRun: ~Copyable {
         if totals.refused > Self.reportLimit {
             StandardStream.error.write(
                 "and \(totals.refused - UInt64(Self.reportLimit)) more refused events\n")
+        }
+        if totals.duplicates > 0 || start.nextLine > 1, plan.dateOrder != nil,
+            plan.ambiguousDate != nil, totals.events > 0
+        {
+            tell(
+                "events that were recorded earlier keep their dates. If those were misread, post "
+                    + "the events again with dates such as 2026-11-02")
         }
         if failure != nil { countRest() }
         do throws(SystemError) {
@@ -75,7 +84,9 @@ struct AppendRun: ~Copyable {
 
     /// Passes over the lines in front of the start, unless the file is known by what stands there.
     private mutating func skip(to start: AppendCheckpoint.Place) throws {
+        var isEmpty = true
         while held == nil, let event = try reader.next(mayWait: true) {
+            isEmpty = false
             if start.file != nil || event.line >= start.nextLine {
                 held = event
             } else {
@@ -86,14 +97,23 @@ struct AppendRun: ~Copyable {
             place = AppendCheckpoint.Place()
             tell("\(input) is another file than the last time, or was cut: read from line 1")
         }
+        if isEmpty, (place.file?.offset ?? 0) == 0 {
+            tell("warning: \(reader.name) has no events")
+        }
         progress.begin(bytes: reader.consumedBytes)
     }
 
     private mutating func sendAll() throws {
         while true {
-            try fill()
-            guard !window.isEmpty else { return }
+            // The events before the point where a file becomes unreadable are still sent.
+            var unreadable: UnreadableFile?
+            do { try fill() } catch let error as UnreadableFile { unreadable = error }
+            let isOver = window.isEmpty
+            // Time spent reading the input does not count against `--wait`.
+            patience.progress(now: Clock.monotonicNanoseconds())
             while !window.isEmpty { try sendWindow() }
+            if let unreadable { throw unreadable }
+            if isOver { return }
         }
     }
 
@@ -105,9 +125,10 @@ struct AppendRun: ~Copyable {
             let mayWait = reader.isFile || window.isEmpty
             var next = held.take()
             if next == nil { next = try reader.next(mayWait: mayWait) }
-            guard let event = next else { return }
+            guard let next else { return }
+            let event = plan.apply(to: next)
             guard window.hasRoom(for: event) else {
-                held = event
+                held = next
                 return
             }
             window.append(event)
@@ -154,11 +175,13 @@ struct AppendRun: ~Copyable {
     private mutating func attempt() -> Attempt {
         let body = window.begin()
         if body.isEmpty { return .whole }
-        let request = HTTPRequest(
-            method: "POST", target: "/v1/events", contentType: "application/x-ndjson", body: body)
+        let request = HTTPRequest.events("/v1/events", body: body, dateOrder: plan.dateOrder)
         do throws(HTTPFailure) {
             let head = try client.send(request)
-            if head.status == 200 { return try takeAnswers() }
+            if head.status == 200 {
+                plan.validate(head)
+                return try takeAnswers()
+            }
             let body = try client.collectBody(limit: Self.answerLineLimit)
             let refusal = ServiceRefusal(head, body)
             guard refusal.isTransient else { return .refused(refusal) }

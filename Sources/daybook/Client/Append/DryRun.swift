@@ -1,106 +1,127 @@
 import Bytes
 import EventFiles
-import HTTPWire
 import JSON
 import Linux
 
-/// `daybook append --dry-run`: shows a file's first events as the gateway would record them.
-enum DryRun {
-    static let eventCount = 10
-    /// Ten of the longest events, with room for their times.
-    private static let answerLimit = 16 * 1_024 * 1_024
+/// `daybook append --dry-run`: has the gateway check a whole file, and shows the first events as
+/// they would be recorded.
+struct DryRun: ~Copyable {
+    /// Events that are shown in full. Of the others, only refusals are shown.
+    static let shownEvents: UInt64 = 10
 
-    static func run(
-        _ arguments: Arguments, _ options: EventFile.Options, fromLine: UInt64
-    ) throws -> ExitCode {
-        let input = arguments.positional[0]
-        let name = input == "-" ? "standard input" : input
-        var reader = try EventReader(input, options, from: nil)
-        var events: [FileEvent] = []
+    private let preview: EventPreview
+    private let isJSON: Bool
+    private var reader: EventReader
+    private var plan: ImportPlan
+    private var batch: [FileEvent] = []
+    private var batchBytes = 0
+    private var eventCount: UInt64 = 0
+    private var refusedCount: UInt64 = 0
+
+    init(_ arguments: Arguments, _ options: EventFile.Options, waitSeconds: UInt64) throws {
+        let reader = try EventReader(arguments.positional[0], options, from: nil)
+        let preview = EventPreview(client: try HTTPClient(arguments), waitSeconds: waitSeconds)
+        let plan = try ImportPlan(arguments, preview: preview)
+        self.preview = preview
+        self.isJSON = arguments.isSet("json")
+        self.reader = reader
+        self.plan = plan
+    }
+
+    mutating func carryOut(fromLine: UInt64) throws -> ExitCode {
         do {
-            while events.count < eventCount, let event = try reader.next(mayWait: true) {
-                if event.line >= fromLine { events.append(event) }
+            do {
+                try checkAll(fromLine: fromLine)
+            } catch let error as UnreadableFile {
+                try checkBatch()
+                throw CommandFailure(.refused, Printable.text("\(reader.name) \(error)"))
             }
-        } catch let error as UnreadableFile {
-            throw CommandFailure(.refused, "\(name) \(error)")
+        } catch let refused as EventPreview.Refused {
+            throw refused.failure
         }
-        for name in reader.takeUnknownNames() {
-            StandardStream.error.write(Printable.text(name.warning) + "\n")
+        if !isJSON { StandardStream.output.write(conclusion) }
+        return refusedCount > 0 ? .refused : .done
+    }
+
+    private mutating func checkAll(fromLine: UInt64) throws {
+        var next = try reader.next(mayWait: true)
+        if next == nil {
+            Warnings.print("warning: \(reader.name) has no events")
+        } else {
+            try plan.prepare(&reader)
         }
-        let answers = try judge(events, HTTPClient(arguments))
-        let isJSON = arguments.isSet("json")
         if !isJSON {
-            StandardStream.output.write(Printable.text("\(name): \(reader.summary)") + "\n")
+            StandardStream.output.write(Printable.text("\(reader.name): \(reader.summary)") + "\n")
         }
-        for (event, answer) in zip(events, answers) {
-            StandardStream.output.write(
-                isJSON ? json(event.line, answer) : Array(text(event.line, answer).utf8))
+        while let event = next {
+            if event.line >= fromLine { try add(event) }
+            next = try reader.next(mayWait: reader.isFile)
+            guard next == nil else { continue }
+            // A pipe may stay open: show what has come before waiting for more.
+            try checkBatch()
+            next = try reader.next(mayWait: true)
         }
-        if !isJSON {
-            StandardStream.output.write(
-                "\n\(Counted.text(UInt64(events.count), "event")) read, none recorded.\n")
-        }
-        return answers.contains(where: \.isRefused) ? .refused : .done
+        try checkBatch()
     }
 
-    // MARK: Asking
-
-    enum Judgement {
-        /// As it would be read.
-        case event(JSONAnswer, Int)
-        case refused(String)
-
-        var isRefused: Bool { if case .refused = self { true } else { false } }
+    private mutating func add(_ event: FileEvent) throws {
+        batch.append(plan.apply(to: event))
+        batchBytes += event.byteCount
+        if batch.count == AppendWindow.eventLimit || batchBytes >= AppendWindow.byteLimit {
+            try checkBatch()
+        }
     }
 
-    private static func judge(
-        _ events: [FileEvent], _ client: HTTPClient
-    ) throws -> [Judgement] {
-        var body: [UInt8] = []
-        for case .event(let content) in events.map(\.content) { body += content + [0x0A] }
-        var lines = body.isEmpty ? [] : try ask(body, client)[...]
-        return try events.map { event in
-            if case .fault(let reason) = event.content { return .refused(reason) }
-            guard let line = lines.popFirst() else {
-                throw CommandFailure(.notReady, "the answer does not fit the events")
+    private mutating func checkBatch() throws {
+        for name in reader.takeUnknownNames() { Warnings.print(name.warning) }
+        var contents: [[UInt8]] = []
+        for case .event(let content) in batch.map(\.content) { contents.append(content) }
+        var results: ArraySlice<EventPreview.Result> = []
+        if !contents.isEmpty {
+            let response = try preview.results(of: contents, dateOrder: plan.dateOrder)
+            plan.validate(response.head)
+            results = response.results[...]
+        }
+        for event in batch {
+            switch event.content {
+            case .fault(let reason): show(event.line, .refused(reason))
+            case .event: show(event.line, results.removeFirst())
             }
-            let answer = try JSONAnswer(line)
-            if let data = answer.member("data", answer.document.root),
-                answer.member("unique_id", data) != nil
-            {
-                return .event(answer, data)
-            }
-            let refusal = ServiceRefusal(
-                code: 400, answer.document, answer.document.root, answer.bytes)
-            return .refused(refusal.description)
         }
-    }
-
-    /// The lines of the answer. A gateway of an earlier release does not know the path, and records nothing.
-    private static func ask(_ body: [UInt8], _ client: HTTPClient) throws -> [[UInt8]] {
-        let request = HTTPRequest(
-            method: "POST", target: "/v1/events/dry-run", contentType: "application/x-ndjson",
-            body: body)
-        let (head, answer): (HTTPResponseHead, [UInt8])
-        do throws(HTTPFailure) {
-            (head, answer) = (try client.send(request), try client.collectBody(limit: answerLimit))
-        } catch {
-            throw CommandFailure(.notReady, "\(error)")
-        }
-        if head.status == 405 {
-            throw CommandFailure(.refused, "the gateway's release is older than dry runs")
-        }
-        guard head.status == 200 else { throw ServiceRefusal(head, answer).failure }
-        return answer.split(separator: 0x0A).map { Array($0) }
+        (batch, batchBytes) = ([], 0)
     }
 
     // MARK: Showing
 
-    private static func json(_ line: UInt64, _ judgement: Judgement) -> [UInt8] {
+    private mutating func show(_ line: UInt64, _ result: EventPreview.Result) {
+        eventCount += 1
+        var isShown = eventCount <= Self.shownEvents
+        if case .refused = result {
+            refusedCount += 1
+            isShown = isJSON || refusedCount <= AppendRun.reportLimit
+        }
+        guard isShown else { return }
+        StandardStream.output.write(
+            isJSON ? Self.json(line, result) : Array(Self.text(line, result).utf8))
+    }
+
+    private var conclusion: String {
+        var text = "\n"
+        if let (sample, order) = plan.ambiguousDate {
+            text += Printable.text("Dates such as \(sample) are read \(order.phrase).") + "\n"
+        }
+        text += "\(Counted.text(eventCount, "event")) read, none recorded."
+        guard refusedCount > 0 else { return text + "\n" }
+        let limit = AppendRun.reportLimit
+        return text + " \(refusedCount) would be refused"
+            + (refusedCount > limit ? "; the first \(limit) are shown.\n" : ".\n")
+    }
+
+    private static func json(_ line: UInt64, _ result: EventPreview.Result) -> [UInt8] {
         var text: [UInt8] = []
         var object = JSONObjectWriter(to: &text)
         object.member("line", line, to: &text)
-        switch judgement {
+        switch result {
         case .event(let answer, let data):
             object.name("event", to: &text)
             text += answer.bytes[answer.document[data].range]
@@ -111,9 +132,9 @@ enum DryRun {
     }
 
     /// Each member in a line of its own; times with what they are in UTC.
-    static func text(_ line: UInt64, _ judgement: Judgement) -> String {
-        guard case .event(let answer, let data) = judgement else {
-            guard case .refused(let reason) = judgement else { return "" }
+    static func text(_ line: UInt64, _ result: EventPreview.Result) -> String {
+        guard case .event(let answer, let data) = result else {
+            guard case .refused(let reason) = result else { return "" }
             return "\nline \(line): \(Printable.text(reason))\n"
         }
         var text = "\nline \(line)\n"

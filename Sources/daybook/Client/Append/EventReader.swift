@@ -11,6 +11,9 @@ struct EventReader: ~Copyable {
     private var input: InputFile
     private var file: EventFile
     private var isAtEnd = false
+    private var warnings = Warnings()
+    /// For messages.
+    let name: String
     private(set) var consumedBytes: UInt64 = 0
     /// Whether the file is another one than the checkpoint is of, or was cut, so that it is read from its
     /// beginning.
@@ -26,6 +29,7 @@ struct EventReader: ~Copyable {
         _ path: String, _ options: EventFile.Options, from place: FilePlace?
     ) throws(SystemError) {
         self.options = options
+        name = path == "-" ? "standard input" : path
         input = try InputFile(path)
         file = EventFile(options, from: place)
     }
@@ -39,11 +43,34 @@ struct EventReader: ~Copyable {
                 try beginAnew()
                 continue
             }
+            for text in file.warnings { warnings.printOnce(text) }
             if isAtEnd || !mayWait { return nil }
             var piece: [UInt8] = []
             isAtEnd = try !input.read(into: &piece, limit: Self.readBytes)
             consumedBytes += UInt64(piece.count)
             if isAtEnd { file.end() } else { file.append(piece) }
+        }
+    }
+
+    /// Shows all events of a regular file to `visit`, from line 1; `next` then continues as before.
+    mutating func scan(_ visit: (FileEvent) -> Void) throws {
+        let saved = (file, isAtEnd, consumedBytes)
+        try input.rewind()
+        (file, isAtEnd, consumedBytes) = (EventFile(options), false, 0)
+        do {
+            while let event = try next(mayWait: true) { visit(event) }
+        } catch is UnreadableFile {
+            // It is reported when the events before it have been sent.
+        }
+        (file, isAtEnd, consumedBytes) = saved
+        try input.rewind()
+        var left = consumedBytes
+        while left > 0 {
+            var piece: [UInt8] = []
+            guard try input.read(into: &piece, limit: Int(min(left, UInt64(Self.readBytes)))) else {
+                throw CommandFailure(.local, "\(name) was truncated while it was read")
+            }
+            left -= UInt64(piece.count)
         }
     }
 

@@ -1,0 +1,115 @@
+import Records
+
+typealias DateOrder = TimeConventions.DateOrder
+
+/// What the dates of one application's events show about their order of day and month.
+struct DateEvidence {
+    /// A time as it stands in the file.
+    struct Sample: CustomStringConvertible {
+        let line: UInt64
+        let text: String
+
+        var description: String { "“\(text)” in line \(line)" }
+    }
+
+    /// The application's setting, or the order that the user gave instead.
+    let expected: DateOrder
+    /// For each order, the first date that can only be read in it.
+    private(set) var requires: [DateOrder: Sample] = [:]
+    /// The first date that is a different day in each order.
+    private(set) var ambiguous: Sample?
+
+    init(expected: DateOrder) { self.expected = expected }
+
+    var isEmpty: Bool { requires.isEmpty && ambiguous == nil }
+
+    /// The order that all dates fit, if some date fits no other.
+    var onlyOrder: (order: DateOrder, sample: Sample)? {
+        guard requires.count == 1, let (order, sample) = requires.first, order != .yearFirst else {
+            return nil
+        }
+        return (order, sample)
+    }
+
+    /// Takes an event's start time and, if it has one, its stop time. Invalid times show nothing.
+    mutating func add(_ texts: [[UInt8]], line: UInt64) {
+        let times = texts.compactMap { try? WrittenTime($0.span, 0..<$0.count) }
+        guard times.count == texts.count, !times.isEmpty else { return }
+        func sample(_ index: Int) -> Sample {
+            Sample(line: line, text: String(decoding: texts[index], as: UTF8.self))
+        }
+        let monthFirst = Self.moments(times, .monthFirst)
+        if expected == .yearFirst, case let own = Self.moments(times, expected), own != monthFirst {
+            if own != nil { require(.yearFirst, sample(0)) }
+            return
+        }
+        let shown = times.map(Self.order)
+        for (index, order) in shown.enumerated() {
+            if let order { require(order, sample(index)) }
+        }
+        let dayFirst = Self.moments(times, .dayFirst)
+        guard shown.allSatisfy({ $0 == nil }), monthFirst != dayFirst else { return }
+        if monthFirst != nil, dayFirst != nil {
+            ambiguous = ambiguous ?? sample(0)
+        } else if Self.moments(times, expected) != nil {
+            // The other order would make it invalid. The reverse proves nothing: it may be a typo.
+            require(expected.ofDayAndMonth, sample(0))
+        }
+    }
+
+    /// Why some dates may be misread in `order`; nil if nothing suggests it.
+    func warning(readAs order: DateOrder) -> String? {
+        let used = order.ofDayAndMonth
+        if let day = requires[.dayFirst], let month = requires[.monthFirst] {
+            return "the dates contradict each other: \(day) is day first, \(month) is month first. "
+                + "Dates that fit both orders are read \(used.phrase)"
+        }
+        let other: DateOrder = used == .dayFirst ? .monthFirst : .dayFirst
+        guard let ambiguous, let sample = requires[other] else { return nil }
+        return "\(sample) is \(other.phrase), but dates such as \(ambiguous) are read "
+            + "\(used.phrase). If that is wrong, use --date-order \(other.slug)"
+    }
+
+    private mutating func require(_ order: DateOrder, _ sample: @autoclosure () -> Sample) {
+        if requires[order] == nil { requires[order] = sample() }
+    }
+
+    /// The order that a valid date has whatever the setting is.
+    private static func order(of time: WrittenTime) -> DateOrder? {
+        guard (try? reading(.monthFirst).moment(time)) != nil else { return nil }
+        if reading(.monthFirst).isContradicted(by: time) { return .dayFirst }
+        return reading(.dayFirst).isContradicted(by: time) ? .monthFirst : nil
+    }
+
+    /// Start and stop as a gateway reads them in `order`; nil if it would refuse them.
+    private static func moments(_ times: [WrittenTime], _ order: DateOrder) -> [Timestamp]? {
+        let reading = reading(order)
+        guard let start = try? reading.moment(times[0], beside: times.last) else { return nil }
+        guard times.count > 1 else { return [start] }
+        guard let stop = try? reading.moment(times[1], beside: times[0]), stop >= start else {
+            return nil
+        }
+        return [start, stop]
+    }
+
+    private static func reading(_ order: DateOrder) -> TimeReading { readings[Int(order.rawValue)] }
+
+    private static let readings: [TimeReading] = DateOrder.allCases.map { order in
+        var conventions = TimeConventions()
+        conventions.dateOrder = order
+        return TimeReading(conventions)
+    }
+}
+
+extension DateOrder {
+    /// The order of dates that end in their year.
+    var ofDayAndMonth: DateOrder { self == .yearFirst ? .monthFirst : self }
+
+    var phrase: String {
+        switch self {
+        case .monthFirst: "month first"
+        case .dayFirst: "day first"
+        case .yearFirst: "year first"
+        }
+    }
+}

@@ -1,0 +1,63 @@
+import EventFiles
+import JSON
+
+/// The members of an event that decide how it is read: its application and its times.
+struct EventMembers {
+    private var document = JSONDocument()
+    private var bytes: [UInt8] = []
+
+    /// False if `event` could not be read from its file.
+    mutating func read(_ event: FileEvent) -> Bool {
+        guard case .event(let content) = event.content else { return false }
+        bytes = content
+        return (try? document.parse(content.span)) != nil
+    }
+
+    /// Empty if it names none.
+    var application: String {
+        guard let node = member("application"), document.kind(node) != .null else { return "" }
+        return document.string(node, from: bytes.span)
+            ?? String(decoding: bytes[document[node].range], as: UTF8.self)
+    }
+
+    /// The start time and, if there is one, the stop time. Empty if both begin with a year of four
+    /// digits, which leaves no order open.
+    var timesInAnyOrder: [[UInt8]] {
+        guard let start = text("start_time") else { return [] }
+        let stop = text("stop_time")
+        guard !beginsWithYear(start) || stop.map(beginsWithYear) == false else { return [] }
+        return [start, stop].compactMap(\.self).map { node in
+            var text: [UInt8] = []
+            document.appendUnescaped(node, from: bytes.span, to: &text)
+            return text
+        }
+    }
+
+    /// The event with `slug` as its application.
+    func content(application slug: String) -> [UInt8] {
+        var value: [UInt8] = []
+        JSONWriter.append(slug, to: &value)
+        var content = bytes
+        if let node = member("application") {
+            content.replaceSubrange(document[node].range, with: value)
+        } else {
+            let comma = document.firstChild(of: document.root) == nil ? "" : ","
+            content.insert(contentsOf: Array("\"application\":".utf8) + value + comma.utf8, at: 1)
+        }
+        return content
+    }
+
+    private func member(_ name: StaticString) -> Int? {
+        document.member(name, of: document.root, in: bytes.span)
+    }
+
+    /// The node of a string that is not empty.
+    private func text(_ name: StaticString) -> Int? {
+        guard let node = member(name), document.kind(node) == .string else { return nil }
+        return document[node].content.isEmpty ? nil : node
+    }
+
+    private func beginsWithYear(_ node: Int) -> Bool {
+        bytes[document[node].content].prefix(4).allSatisfy { (0x30...0x39).contains($0) }
+    }
+}

@@ -1,0 +1,207 @@
+import Bytes
+import EventFiles
+import HTTPWire
+import JSON
+import Linux
+import Records
+
+// Invariants: times are sent as the file has them, so a repeated import is a duplicate. One date
+// order holds for the whole run. A run and its dry run use the same plan.
+
+/// For which application an import is recorded, and in which order its dates are read.
+struct ImportPlan {
+    /// Applications of one file whose dates are checked. With more, the file gets a warning.
+    private static let applicationLimit = 100
+
+    /// How the gateway reads events that name a certain application, or none.
+    private struct Settings {
+        /// nil if the gateway does not say.
+        var application: String?
+        var dateOrder = DateOrder.monthFirst
+    }
+
+    private let preview: EventPreview
+    private let application: String?
+    private let statedOrder: DateOrder?
+    /// What requests carry; nil leaves the order to each event's application.
+    private(set) var dateOrder: DateOrder?
+    private var isScanned = false
+    private var members = EventMembers()
+    /// By the name in the event. nil: the gateway refuses events with that name.
+    private var settings: [String: Settings?] = [:]
+    private var evidence: [String: DateEvidence] = [:]
+    private var warnings = Warnings()
+
+    init(_ arguments: Arguments, preview: EventPreview) throws {
+        self.preview = preview
+        application = arguments.value("application")
+        guard application != "" else { throw UsageError("--application needs a slug") }
+        statedOrder = try arguments.value("date-order").map { slug in
+            if let order = DateOrder.allCases.first(where: { $0.slug == slug }) { return order }
+            throw UsageError("--date-order is mdy, dmy or ymd")
+        }
+        dateOrder = statedOrder
+    }
+
+    // MARK: Before the first request
+
+    /// Checks the flags with the gateway, and reads the dates of a regular file.
+    mutating func prepare(_ reader: inout EventReader) throws {
+        settings[application ?? ""] = try ask(application: application ?? "")
+        if let statedOrder { try requireSupport(of: statedOrder) }
+        guard reader.isFile else { return }
+        try reader.scan { event in
+            if members.read(event), let name = nameForEvent {
+                noteDates(of: name, line: event.line)
+            }
+        }
+        isScanned = true
+        let dated = evidence.values.filter { !$0.isEmpty }
+        // One application's dates say nothing about another's.
+        guard statedOrder == nil, settings.count < Self.applicationLimit, dated.count == 1,
+            let (order, sample) = dated[0].onlyOrder,
+            dated[0].ambiguous != nil || order != dated[0].expected
+        else {
+            for slug in evidence.keys.sorted() { warnOfDates(of: slug) }
+            return
+        }
+        dateOrder = order
+        let setting = dated[0].expected
+        Warnings.print(
+            "dates are read \(order.phrase) (\(order.slug)), as \(sample) shows"
+                + (order == setting ? "" : "; the gateway's default for them is \(setting.slug)"))
+    }
+
+    /// Has the gateway read a date that shows its order. Throws if it refuses `--application`.
+    private func ask(application name: String) throws -> Settings? {
+        let result: EventPreview.Result
+        do {
+            result = try preview.results(of: [Self.probe(name)], dateOrder: nil).results[0]
+        } catch is EventPreview.Refused {
+            // A gateway without dry runs, or a bad token, which the first events will show.
+            return Settings()
+        }
+        switch result {
+        case .event(let response, let data):
+            let day = response.text("start_time_utc", data)
+            let order: DateOrder =
+                day.hasPrefix("2001")
+                ? .yearFirst : day.hasPrefix("2003-02") ? .dayFirst : .monthFirst
+            return Settings(application: response.text("application", data), dateOrder: order)
+        case .refused(let reason):
+            guard name == application else { return nil }
+            throw CommandFailure(.refused, Printable.text("--application \(name): \(reason)"))
+        }
+    }
+
+    private func requireSupport(of order: DateOrder) throws {
+        do {
+            let head = try preview.results(of: [Self.probe("")], dateOrder: order).head
+            if head.confirmsDateOrder { return }
+        } catch let refused as EventPreview.Refused {
+            throw refused.failure
+        }
+        throw CommandFailure(
+            .refused,
+            "the gateway's release is older than --date-order: upgrade it, or set the order with "
+                + "`daybook application update`")
+    }
+
+    private static func probe(_ application: String) -> [UInt8] {
+        var event: [UInt8] = []
+        var object = JSONObjectWriter(to: &event)
+        for name: StaticString in ["unique_id", "script_name", "host_name", "file_name"] {
+            object.member(name, "date-order", to: &event)
+        }
+        object.member("start_time", "01/02/03 12:00Z", to: &event)
+        object.member("application", application, to: &event)
+        object.close(to: &event)
+        return event
+    }
+
+    // MARK: Each event
+
+    /// The event as it is to be sent. Warns of what no scan has seen: a pipe, or lines added since.
+    mutating func apply(to event: FileEvent) -> FileEvent {
+        guard members.read(event) else { return event }
+        guard let name = nameForEvent else {
+            let own = Table.shorten(members.application, to: 64)
+            return event.with(.fault("its application is \(own), not \(application ?? "")"))
+        }
+        if name.isEmpty, settings[name]??.application == "" {
+            warnings.printOnce(
+                "the token belongs to no application, so neither do these events: applications' "
+                    + "tokens will not see them, and times without an offset are read as UTC. "
+                    + "Use --application SLUG")
+        }
+        if let slug = noteDates(of: name, line: event.line) { warnOfDates(of: slug) }
+        guard let application else { return event }
+        return event.with(.event(members.content(application: application)))
+    }
+
+    /// The application to name for the event in `members`; nil if it contradicts `--application`.
+    private var nameForEvent: String? {
+        let own = members.application
+        guard let application else { return own }
+        return own.isEmpty || own.hasSameBytes(as: application) ? application : nil
+    }
+
+    /// Adds the dates of the event in `members` to its application's evidence, and returns the slug.
+    @discardableResult
+    private mutating func noteDates(of name: String, line: UInt64) -> String? {
+        let times = members.timesInAnyOrder
+        guard !times.isEmpty else { return nil }
+        if settings[name] == nil {
+            guard settings.count < Self.applicationLimit else {
+                warnings.printOnce("the dates of so many applications are not checked")
+                return nil
+            }
+            // If the gateway is gone, sending the events will fail too.
+            settings.updateValue(try? ask(application: name), forKey: name)
+        }
+        guard let found = settings[name] ?? nil else { return nil }
+        let slug = found.application ?? name
+        let expected = statedOrder ?? found.dateOrder
+        evidence[slug, default: DateEvidence(expected: expected)].add(times, line: line)
+        return slug
+    }
+
+    private mutating func warnOfDates(of slug: String) {
+        guard let dates = evidence[slug] else { return }
+        let order = dateOrder ?? dates.expected
+        if !isScanned, statedOrder == nil, let sample = dates.ambiguous {
+            warnings.printOnce(
+                "a pipe cannot be checked in advance: dates such as \(sample) are read "
+                    + "\(order.ofDayAndMonth.phrase). State the order with --date-order")
+        }
+        if let text = dates.warning(readAs: order) { warnings.printOnce(text) }
+    }
+
+    // MARK: Responses
+
+    /// Warns if the gateway ignored the date order, and that changes a date.
+    mutating func validate(_ head: HTTPResponseHead) {
+        guard let dateOrder, !head.confirmsDateOrder else { return }
+        for (_, dates) in evidence.sorted(by: { $0.key < $1.key }) {
+            guard let sample = dates.ambiguous, statedOrder != nil || dates.expected != dateOrder
+            else { continue }
+            warnings.printOnce(
+                "the gateway's release ignores the order \(dateOrder.slug), so dates such as "
+                    + "\(sample) are read by its own setting. Upgrade it, or use "
+                    + "`daybook application update SLUG --date-order \(dateOrder.slug)`")
+        }
+    }
+
+    /// The first date that fits both orders, and how it is read.
+    var ambiguousDate: (sample: DateEvidence.Sample, order: DateOrder)? {
+        evidence.values.compactMap { dates in
+            dates.ambiguous.map { ($0, (dateOrder ?? dates.expected).ofDayAndMonth) }
+        }.min { $0.0.line < $1.0.line }
+    }
+}
+
+extension FileEvent {
+    fileprivate func with(_ content: Content) -> FileEvent {
+        FileEvent(line: line, content, next: next, nextLine: nextLine)
+    }
+}

@@ -1,0 +1,16 @@
+import Linux
+
+/// Warnings of an import, on standard error.
+struct Warnings {
+    private var printed: Set<String> = []
+
+    mutating func printOnce(_ text: String) {
+        if printed.insert(text).inserted { Self.print("warning: \(text)") }
+    }
+
+    /// Prints a line, over the progress line if there is one.
+    static func print(_ text: String) {
+        let clear = StandardStream.error.isTerminal ? "\r\u{1B}[K" : ""
+        StandardStream.error.write(clear + Printable.text(text) + "\n")
+    }
+}
