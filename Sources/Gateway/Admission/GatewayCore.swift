@@ -94,6 +94,8 @@ package struct ReplayAdmission: Sendable {
     package let stale: Bool
     /// As of a read.
     package let after: Sequence?
+    /// The sequence in `Last-Event-ID`.
+    package var lastEvent: Sequence?
 }
 
 /// A whole answer, ready to be sent.

@@ -147,7 +147,8 @@ extension GatewayCore {
         return .replay(
             ReplayAdmission(
                 access: access, slice: slice, newest: resumed == nil ? newest : nil, form: form,
-                follow: follow, stale: stale, after: after))
+                follow: follow, stale: stale, after: after,
+                lastEvent: resumed.map { Sequence($0.value - 1) }))
     }
 
     func filter(

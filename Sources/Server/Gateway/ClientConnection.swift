@@ -173,6 +173,8 @@ struct ReplayExchange {
     let stale: Bool
     /// The first slice must hold what is recorded through here.
     let after: Sequence?
+    /// The sequence in `Last-Event-ID`.
+    let lastEvent: Sequence?
     /// The node that answers next must have applied all below this.
     var known = Sequence.zero
     var hasBegun = false
@@ -192,7 +194,11 @@ struct ReplayExchange {
         follow = admission.follow
         stale = admission.stale
         after = admission.after
+        lastEvent = admission.lastEvent
     }
+
+    /// Whether the first slice shows the true end of the log, and not that of a node that lags.
+    var seesEnd: Bool { !stale && after == nil }
 
     /// The answer is as of when the log ended there, or where its reader wants it to end.
     mutating func fix(_ end: Sequence) {

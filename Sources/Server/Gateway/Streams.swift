@@ -237,7 +237,10 @@ extension GatewayServer {
                 Refusal(.applicationCrash, "What is stored there is damaged: \(text)"), now: now)
         }
         if !replay.hasBegun {
-            if let refusal = GatewayCore.refusal(of: replay.after, head) {
+            let lastEvent = replay.seesEnd ? replay.lastEvent : nil
+            if let refusal = GatewayCore.refusal(of: replay.after, head)
+                ?? GatewayCore.refusal(ofLastEvent: lastEvent, head)
+            {
                 connection.exchange = .replay(replay)
                 return failReplay(connection, refusal, now: now)
             }
@@ -253,12 +256,7 @@ extension GatewayServer {
             replay.hasBegun =
                 !rows.isEmpty || replay.follow || head.next >= end || now >= replay.holdsBackUntil
             if replay.hasBegun {
-                connection.packer = packer(for: connection)
-                beginStream(
-                    connection, as: replay.form.contentType,
-                    core.staleHeaders(head, isStale: replay.stale)
-                        + codingHeaders(connection.packer)
-                        + replay.form.headers(until: replay.slice.until), now: now)
+                beginStream(of: replay, head, connection, now: now)
                 replay.sentAt = now
             }
         }
@@ -278,6 +276,17 @@ extension GatewayServer {
         queue(connection)
         if isOver { return finishReplay(connection, now: now) }
         afterFlush(connection, now: now)
+    }
+
+    private func beginStream(
+        of replay: ReplayExchange, _ head: RowsHead, _ connection: ClientConnection, now: Instant
+    ) {
+        connection.packer = packer(for: connection)
+        var headers: [(StaticString, String)] = core.staleHeaders(head, isStale: replay.stale)
+        headers += codingHeaders(connection.packer)
+        headers += replay.form.headers(until: replay.slice.until)
+        if replay.seesEnd { headers += GatewayCore.endHeaders(from: replay.slice.from, head) }
+        beginStream(connection, as: replay.form.contentType, headers, now: now)
     }
 
     /// Ends an answer that is whole.
