@@ -123,7 +123,7 @@ let package = Package(
             "Restoration",
             imports: [
                 "Bytes", "Crypto", "RevisionTables", "Ledger", "Records", "Replica",
-                "SegmentInspection", "SegmentLog",
+                "SegmentInspection", "SegmentLog", "Transparency",
             ]),
         module(
             "Gateway",

@@ -9,7 +9,8 @@ extension Ledger {
     /// own end.
     ///
     /// Holds and erasures stay as they are newest; compactions that were under way and mail that is owed
-    /// are forgotten, and tokens and sessions too unless `keepsTokens`.
+    /// are forgotten, and tokens and sessions too unless `keepsTokens`. No sink or subscription stays
+    /// beyond the last event, which records the restore.
     package mutating func found(
         _ genesis: Genesis, on seal: EntryHeader, segmentCount: Int, keepsTokens: Bool
     ) {
@@ -23,6 +24,7 @@ extension Ledger {
         answers = CommandAnswers()
         alerts.restart()
         directory.restartMail()
+        directory.rewindReaders(to: Sequence(max(seal.nextSequence.value, 1) - 1))
         applied = seal.index
         nextSequence = seal.nextSequence
         lastTimestamp = seal.timestamp
@@ -33,6 +35,33 @@ extension Ledger {
         if known.version < .v3, rules.version >= .v3 {
             retention.deletedUsers(at: seal.index)
             directory.raise()
+        }
+    }
+}
+
+extension Ledger {
+    /// Makes finished erasures pending again if one of their events is among `stored`, whose bytes
+    /// are still in the segments. That happens on a node that lagged behind the majority.
+    package mutating func reopenErasures(of stored: Set<Sequence>) {
+        for (offset, erased) in retention.erased.enumerated()
+        where erased.removedBy != nil && erased.sequences.contains(where: stored.contains) {
+            retention.erased[offset].removedBy = nil
+            let after: Int? = retention.naming.firstIndex { $0.index > erased.index }
+            retention.naming.insert(
+                Retention.Naming(mark: erased.mark, index: erased.index),
+                at: after ?? retention.naming.count)
+        }
+    }
+}
+
+extension Directory {
+    /// Cuts every position to `end`. Leases end too: a page of the old log must not be acknowledged
+    /// in the new one, where its sequences belong to other events.
+    fileprivate mutating func rewindReaders(to end: Sequence) {
+        subscriptionTable.updateAll { row in
+            row.position = min(row.position, end)
+            row.reader = Identifier(high: 0, low: 0)
+            row.readUntil = .absent
         }
     }
 }

@@ -89,6 +89,8 @@ struct ClosedLog {
         stateDigest = manifest.segments.last?.stateTable ?? .zero
         let files: SegmentFiles
         do { files = try SegmentFiles(disk: disk) } catch { throw .source(error) }
+        try revisions.findErased(
+            by: files.segments.dropFirst(applied), in: files.segments.prefix(applied), on: disk)
         for file in files.segments.dropFirst(applied) where cut == nil {
             try take(file, from: disk)
         }
@@ -149,46 +151,4 @@ struct ClosedLog {
         manifest.append(descriptor, runs: open.runs)
         tail[descriptor.file] = open.encoded
     }
-}
-
-/// Stands for the index of the archive, which the directory may lack: an event's revision is taken at the
-/// word of its record, whose checksum is good. The first start builds the index.
-private final class RecordedRevisions: ArchiveIndex {
-    let seed = RevisionKey.Seed(0)
-    /// The revision before the first one of the tail.
-    private var newest: [RevisionKey: Revision] = [:]
-
-    func note(_ entry: Entry, _ index: RevisionIndex) {
-        guard entry.header.kind == .events else { return }
-        let bytes = entry.bytes.span
-        var offset = entry.header.bodyRange.lowerBound
-        while offset < entry.header.bodyRange.upperBound,
-            let record = try? RecordView(
-                decoding: bytes, at: offset, end: entry.header.bodyRange.upperBound)
-        {
-            let key = index.key(bytes, record.uniqueID)
-            if newest[key] == nil, record.revision > .zero {
-                newest[key] = Revision(record.revision.value - 1)
-            }
-            offset = record.range.upperBound
-        }
-    }
-
-    func visit(
-        _ key: RevisionKey, in _: Range<Sequence>, _ order: RevisionOrder,
-        _ visit: (RevisionRow) -> Bool
-    ) throws(IndexDamage) {
-        guard let revision = newest[key], revision > .zero else { return }
-        _ = visit(RevisionRow(key: key, sequence: .zero, revision: revision, digest: .zero))
-    }
-
-    /// Asked for what is judged, which nothing is here.
-    func newest(
-        of key: RevisionKey, with digest: Digest, before end: Sequence
-    ) throws(IndexDamage) -> RevisionRow? { nil }
-
-    var tables: IndexTables { IndexTables(seed: seed) }
-    var isMergeDue: Bool { false }
-    var blockCount: Int { 0 }
-    func adopt(_ table: IndexTable) -> [IndexTable] { [] }
 }

@@ -57,11 +57,13 @@ package struct Restoration<Source: Disk, Target: Disk> {
         var ledger = log.ledger
         var manifest = Manifest(clusterID: genesis.clusterID)
         var open: OpenSegment?
+        var kept = KeptEvents(until: until ?? parent.nextSequence, retention: ledger.retention)
         for file in log.segments {
             guard let descriptor = file.descriptor, open == nil else { break }
             let closed = log.closedBytes(of: file.name)
             let bytes = if let closed { closed } else { try segment(file, descriptor, of: parent) }
             progress(bytes.count)
+            try kept.add(bytes, of: file)
             if let until, descriptor.nextSequence > until {
                 open = try cut(bytes, file, descriptor, at: until)
             } else {
@@ -75,8 +77,11 @@ package struct Restoration<Source: Disk, Target: Disk> {
                 header: SegmentHeader(
                     clusterID: genesis.clusterID, after: manifest.segments.last?.seal),
                 before: manifest.segments.last?.seal)
-        let size = end.nextSequence
-        end.append(founding(parent: parent, state: log.stateDigest, after: end))
+        let origin = Restored.Parent(log, size: end.nextSequence, root: kept.root())
+        let losses = Restored.Losses(
+            of: ledger.directory, end: origin.size, keepsTokens: keepsTokens)
+        ledger.reopenErasures(of: kept.unremoved)
+        end.append(founding(on: origin, after: end))
         end.seal(term: end.term)
         guard let seal = end.last else { preconditionFailure("a segment without its SEAL") }
         ledger.found(
@@ -92,9 +97,8 @@ package struct Restoration<Source: Disk, Target: Disk> {
             try manifest.store(on: target, hash)
         }
         return Restored(
-            manifest: manifest, parent: parent.clusterID, size: size,
-            parentState: log.stateDigest, lastRecordedAt: parent.segments.last?.seal.timestamp,
-            cut: log.cut)
+            manifest: manifest, parent: origin, losses: losses,
+            lastRecordedAt: parent.segments.last?.seal.timestamp, cut: log.cut)
     }
 
     // MARK: - The parent
@@ -192,12 +196,8 @@ package struct Restoration<Source: Disk, Target: Disk> {
 
     /// The first event of the new cluster: which log it continues, and that its administrator's token
     /// is made.
-    private func founding(
-        parent: Manifest, state: Digest, after end: OpenSegment
-    ) -> Entry {
-        let details =
-            "{\"parent_cluster\":\"\(parent.clusterID.publicName)\",\"parent_size\":\(end.nextSequence),"
-            + "\"parent_state_sha256\":\"\(state)\",\"tokens_kept\":\(keepsTokens)}"
+    private func founding(on parent: Restored.Parent, after end: OpenSegment) -> Entry {
+        let details = parent.details(keepsTokens: keepsTokens)
         let author = genesis.administrator.id
         var body: [UInt8] = []
         RecordEncoder.appendAdministration(

@@ -1,4 +1,3 @@
-package import Bytes
 package import Records
 import SegmentInspection
 package import SegmentLog
@@ -25,19 +24,4 @@ package enum RestorationFailure: Error, Equatable, Sendable {
     ) -> RestorationFailure {
         .damaged(file: file.name, offset: offset, reason: defect.text)
     }
-}
-
-/// What a restored log is.
-package struct Restored: Equatable, Sendable {
-    package let manifest: Manifest
-    /// The cluster that was backed up.
-    package let parent: Identifier
-    /// Events of it that were taken over: those below this sequence.
-    package let size: Sequence
-    /// SHA-256 of its state table.
-    package let parentState: Digest
-    /// When the last of its entries was recorded that were taken over.
-    package let lastRecordedAt: Timestamp?
-    /// Which damage ended the log of a node; nil when it was whole.
-    package let cut: String?
 }

@@ -87,6 +87,14 @@ import Testing
                 "/v1/subscriptions/siem/acknowledge",
                 "{\"sequence\":\(sequence),\"lease\":\"\(lease)\"}")
         }
+        guard case .checkPosition(let check) = gateway.admit(request(11, "\(reader)")).admission
+        else {
+            Issue.record("accepted beyond the known end of the log")
+            return
+        }
+        #expect(check.refusal(logEnd: Sequence(11)) != nil)
+        #expect(check.refusal(logEnd: Sequence(12)) == nil)
+        gateway.core.logEnd = Sequence(12)
         guard case .awaitUse = gateway.admit(request(11, "\(reader)")).admission else {
             Issue.record("answered before it is recorded")
             return

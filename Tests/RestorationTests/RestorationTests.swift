@@ -92,7 +92,7 @@ struct RestorationTests {
         let recovered = try LogDirectory.recover(disk: disk, clusterID: childCluster)
         #expect(recovered.catalogue.lastIndex == LogIndex(9))
         #expect(recovered.vote.term == Term(3) && recovered.vote.votedFor == nil)
-        #expect(restored.parent == parentCluster && restored.size == Sequence(9))
+        #expect(restored.parent.clusterID == parentCluster && restored.size == Sequence(9))
         let before = try leaves(log.disk)
         let after = try leaves(disk)
         #expect(before.count == 9 && after.count == 10 && Array(after.dropLast()) == before)
@@ -166,7 +166,7 @@ struct RestorationTests {
         let restored = try Restoration(
             from: disk, to: target, founding: next, until: nil, keepsTokens: false
         ).run { _ in }
-        #expect(restored.parent == childCluster && restored.size == Sequence(10))
+        #expect(restored.parent.clusterID == childCluster && restored.size == Sequence(10))
         #expect(try leaves(target).count == 11)
     }
 

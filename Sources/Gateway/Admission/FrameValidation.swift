@@ -31,6 +31,7 @@ extension Admission {
             return Self.isAccepted(.tree(period.question))
                 && Self.isAccepted(.slice(period.replay.slice))
         case .read(let read): return Self.isAccepted(read.subject)
+        case .checkPosition: return Self.isAccepted(.slice(PositionCheck.question))
         case .replay(let replay): return Self.isAccepted(.slice(replay.slice))
         case .index(let search): return search.isOver || Self.isAccepted(search.question)
         case .append, .bulk:

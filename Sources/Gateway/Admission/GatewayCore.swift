@@ -27,6 +27,8 @@ package enum Admission: Sendable {
     /// What this credential does must be recorded before the request is carried out; then it is admitted
     /// again.
     case awaitUse(TokenID)
+    /// Ask the leader where the log ends; then the request is refused, or admitted again.
+    case checkPosition(PositionCheck)
     /// Answer what the directory says of the settings.
     case settings
     /// Hand a trial to this sink, and answer what came of it.

@@ -77,6 +77,7 @@ extension GatewayCore {
         try judgeFaults(inOrderOf: route)
         let answer = Admission.subscription(name, of: Sink.application)
         if known != nil { return answer }
+        if let check = check(from: from) { return check }
         let row = SubscriptionRow(
             name: name, application: Sink.application, reach: .all, filters: filters, term: term,
             maker: String(decoding: credential.writtenBy, as: UTF8.self),

@@ -59,6 +59,7 @@ extension GatewayCore {
         try judgeFaults(inOrderOf: route)
         // Repeating a request is safe.
         if known != nil { return .subscription(name, of: credential.application) }
+        if let check = check(from: from) { return check }
         let reach = credential.authority.reach("events", "subscribe") ?? .own
         let row = SubscriptionRow(
             name: name, application: credential.application, reach: reach,
@@ -183,6 +184,7 @@ extension GatewayCore {
         guard position > row.position else {
             return .subscription(row.name, of: row.application)
         }
+        if let check = check(position: position, of: "sequence") { return check }
         return try record(
             SubscriptionUse(subscription: row.id, reader: reader, position: position), credential)
     }

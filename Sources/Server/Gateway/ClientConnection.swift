@@ -23,6 +23,8 @@ final class ClientConnection {
         case replay(ReplayExchange)
         /// What an export has to know before it begins.
         case period(PeriodAdmission)
+        /// The end of the log.
+        case position(PositionCheck)
         case proof(ProofExchange)
     }
 
@@ -89,7 +91,8 @@ final class ClientConnection {
         case .index(let search): return held + search.heldBytes
         case .bulk(let bulk): return held + bulk.reading.heldBytes
         case .replay(let replay): return held + replay.form.heldBytes
-        case .none, .directory, .thread, .event, .read, .command, .cluster, .period, .proof:
+        case .none, .directory, .thread, .event, .read, .command, .cluster, .period, .position,
+            .proof:
             return held
         }
     }
@@ -99,7 +102,8 @@ final class ClientConnection {
     func probeEnd(now: Instant) -> Bool {
         switch exchange {
         case .index, .bulk, .proof, .replay: http.probeEnd(now: now.nanoseconds)
-        case .none, .directory, .thread, .event, .read, .command, .cluster, .period: false
+        case .none, .directory, .thread, .event, .read, .command, .cluster, .period, .position:
+            false
         }
     }
 

@@ -144,6 +144,7 @@ extension GatewayServer {
                 continueBulk(connection, now: now)
             }
         case .none, .directory, .thread, .read, .command, .cluster, .index, .replay, .period,
+            .position,
             .proof:
             log.write(.error, "a receipt for a request that is no append")
         }
@@ -179,6 +180,7 @@ extension GatewayServer {
             GatewayCore.appendLine(refusal, to: &line)
             if bulk.finish(item, line, isSettled: false) { continueBulk(connection, now: now) }
         case .none, .directory, .thread, .read, .command, .cluster, .index, .replay, .period,
+            .position,
             .proof:
             log.write(.error, "a failed append for a request that is none")
         }
@@ -195,6 +197,7 @@ extension GatewayServer {
             drive(connection, now: now)
         case .index(let search): continueIndex(search, head, rows, connection, now: now)
         case .none, .directory, .thread, .event, .command, .cluster, .bulk, .replay, .period,
+            .position,
             .proof:
             log.write(.error, "rows for a request that is no read")
         }
@@ -204,6 +207,7 @@ extension GatewayServer {
         switch connection.exchange {
         case .index(let search): continueIndex(search, slice, connection, now: now)
         case .replay: continueReplay(slice, connection, now: now)
+        case .position(let check): finish(check, slice.head, connection, now: now)
         case .none, .directory, .thread, .event, .read, .command, .cluster, .bulk, .period, .proof:
             log.write(.error, "a slice for a request that reads none")
         }
@@ -230,6 +234,7 @@ extension GatewayServer {
             drive(connection, now: now)
         case .index: failIndex(connection, refusal, now: now)
         case .replay: failReplay(connection, refusal, now: now)
+        case .position: failPositionCheck(refusal, connection, now: now)
         case .none, .directory, .thread, .event, .command, .cluster, .bulk, .period, .proof:
             log.write(.error, "a failed read for a request that is none")
         }

@@ -198,6 +198,7 @@ extension GatewayServer {
                     aboutSubscription: name, of: application, requestID: connection.requestID),
                 on: connection, now: now)
         case .trySink(let row): test(row, connection)
+        case .checkPosition(let check): begin(check, connection, now: now)
         case .awaitUse(let id): preconditionFailure("the request of \(id) waits")
         case .cluster(let action, let author):
             begin(.cluster, connection)

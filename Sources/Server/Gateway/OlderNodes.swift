@@ -17,7 +17,8 @@ extension GatewayServer {
             beginIndex(search, connection, now: now)
         case .replay(let replay):
             breakOff(connection, refusal, hasBegun: replay.hasBegun, now: now)
-        case .none, .directory, .thread, .event, .read, .command, .cluster, .bulk, .period, .proof:
+        case .none, .directory, .thread, .event, .read, .command, .cluster, .bulk, .period,
+            .position, .proof:
             log.write(.error, "an older node for a request that reads no slice")
         }
     }

@@ -266,6 +266,8 @@ extension GatewayServer {
             rows = replay.form.written(rows, cluster: clusterName)
             send(rows, &replay, connection, now: now)
         }
+        // So that the acknowledgement of this page needs no `PositionCheck`.
+        core.logEnd = max(core.logEnd, head.end)
         replay.slice.from = head.next
         replay.known = max(replay.known, head.end)
         replay.slice.waits = replay.follow && head.next >= head.end

@@ -9,7 +9,9 @@ extension NodeServer: NodeSpeaker {
     var hello: Handshake { handshake.claiming(replica.claim) }
 
     func admit(_ hello: Handshake, as client: ClientID, now: Instant) -> HandshakeRefusal? {
-        if let refusal = replica.objection(to: hello) { return refusal }
+        if let refusal = restoreObjection(to: hello) ?? replica.objection(to: hello) {
+            return refusal
+        }
         if hello.role == .gateway {
             replica.clientConnected(client, speaking: hello.common ?? .v3, &turn)
         }
@@ -17,7 +19,9 @@ extension NodeServer: NodeSpeaker {
     }
 
     func meet(_ welcome: Handshake) -> HandshakeRefusal? {
-        if let refusal = replica.memberObjection(to: welcome) { return refusal }
+        if let refusal = restoreObjection(to: welcome) ?? replica.memberObjection(to: welcome) {
+            return refusal
+        }
         replica.greeted(by: welcome)
         return nil
     }

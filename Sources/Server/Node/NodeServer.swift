@@ -60,6 +60,9 @@ package final class NodeServer {
     /// What this node says of itself; `handshake` leaves out what its log's rules have ended.
     private let introduction: Handshake
     var handshake: Handshake { introduction.under(replica.rules) }
+    let identity: DiskIdentity
+    /// Ends the run at the end of this turn.
+    var fatalFailure: NodeFailure?
     let connections: NodeConnections
     let logThread: LogThread
     let reader: ReaderThread
@@ -98,6 +101,7 @@ package final class NodeServer {
         monitor = configuration.monitor
         let inbox = try Mailbox<Message>()
         self.inbox = inbox
+        identity = recovered.identity
         introduction = Handshake(
             role: .node, clusterID: recovered.identity.clusterID, node: recovered.identity.nodeID,
             incarnation: recovered.identity.incarnation)
@@ -208,6 +212,10 @@ package final class NodeServer {
             replica.endTurn(&turn)
             wantsTurn = turn.wantsTurn
             try carryOut(now: now)
+            if let fatalFailure {
+                stopThreads()
+                throw fatalFailure
+            }
             if let stopDeadline, replica.hasHandedOver || now >= stopDeadline {
                 stopThreads()
                 return .stopped

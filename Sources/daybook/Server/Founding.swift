@@ -5,8 +5,6 @@ import Server
 
 /// Making clusters and nodes: what `daybook init` does.
 enum Founding {
-    static let genesisLimit = 1_024 * 1_024
-
     /// Makes a new cluster: its genesis entry and its administrator's token.
     static func makeCluster(_ members: [Member], now: Timestamp) -> (genesis: Entry, token: String)
     {
@@ -23,14 +21,15 @@ enum Founding {
     }
 
     /// Makes a cluster's files. The token goes first: a genesis without it could never be used.
-    /// Durable on return.
+    /// `restore`: as in `GenesisFile`. Durable on return.
     static func writeCluster(
-        _ members: [Member], genesis genesisPath: String, token tokenPath: String
+        _ members: [Member], genesis genesisPath: String, token tokenPath: String,
+        restore: String? = nil
     ) throws -> Entry {
         let (entry, token) = makeCluster(members, now: now)
         try SmallFile.writeDurably(tokenPath, Array((token + "\n").utf8), mode: 0o600)
         try LogKeyFile.write(for: try Genesis(entry), beside: genesisPath)
-        try SmallFile.writeDurably(genesisPath, entry.bytes, mode: 0o600)
+        try GenesisFile(entry, restore: restore).write(to: genesisPath)
         return entry
     }
 
@@ -40,11 +39,8 @@ enum Founding {
 
     /// Reads the genesis entry that `init cluster` wrote.
     static func readGenesis(_ path: String) throws -> (entry: Entry, genesis: Genesis) {
-        let bytes = try SmallFile.read(path, limit: genesisLimit)
-        guard let entry = try? Entry(verifying: bytes), let genesis = try? Genesis(entry) else {
-            throw NodeFailure("\(path) is no genesis file: make one with `daybook init cluster`")
-        }
-        return (entry, genesis)
+        let file = try GenesisFile(reading: path)
+        return (file.entry, file.genesis)
     }
 
     /// Reads `1=host:port,2=host:port`.

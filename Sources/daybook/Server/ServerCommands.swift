@@ -55,16 +55,19 @@ enum ServerCommands {
     }
 
     private static func initializeNode(_ arguments: Arguments) throws {
-        let (entry, genesis) = try Founding.readGenesis(try required(arguments, "genesis"))
+        let genesisPath = try required(arguments, "genesis")
+        let file = try GenesisFile(reading: genesisPath)
+        let (entry, genesis) = (file.entry, file.genesis)
         guard let number = UInt32(try required(arguments, "node")), number > 0 else {
             throw NodeFailure("--node takes a number, from 1")
         }
         let isJoining = arguments.isSet("join")
+        if !isJoining { try file.requireEmptyStart(genesisPath) }
         let directory = try required(arguments, "data")
         try NodeDirectory.found(
             directory, genesis: entry, node: NodeID(number),
             incarnation: Founding.makeIdentifier(), joining: isJoining)
-        try LogKeyFile.copy(beside: try required(arguments, "genesis"), to: directory)
+        try LogKeyFile.copy(beside: genesisPath, to: directory)
         StandardStream.output.write(
             "node \(number) of cluster \(genesis.clusterID): \(directory)\n"
                 + (isJoining
@@ -283,6 +286,7 @@ enum ServerCommands {
         let isFlat = SmallFile.exists(directory + "/" + FileName.identity)
         let data = isFlat ? directory : directory + "/node"
         if !SmallFile.exists(data + "/identity") {
+            try GenesisFile(reading: genesisPath).requireEmptyStart(genesisPath)
             try NodeDirectory.found(
                 data, genesis: entry, node: NodeID(1), incarnation: Founding.makeIdentifier())
             try LogKeyFile.copy(beside: genesisPath, to: data)

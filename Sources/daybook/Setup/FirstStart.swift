@@ -24,7 +24,7 @@ enum FirstStart {
             """.utf8)
     }
 
-    /// Founds `directory` if `--founding` allows it. One that exists stays as it is.
+    /// Founds `directory` if `--founding` allows it: empty, or on the restored log. One that exists stays as it is.
     static func prepare(_ directory: String, _ arguments: Arguments) throws {
         guard let path = arguments.value("founding") else { return }
         let identityPath = "\(directory)/\(FileName.identity)"
@@ -45,13 +45,18 @@ enum FirstStart {
             guard let genesisPath = arguments.value("genesis") else {
                 throw UsageError("--founding needs --genesis")
             }
-            let (entry, genesis) = try Founding.readGenesis(genesisPath)
-            guard genesis.clusterID == cluster else {
+            let file = try GenesisFile(reading: genesisPath)
+            guard file.genesis.clusterID == cluster else {
                 throw NodeFailure("\(genesisPath) and \(path) are of different clusters")
             }
-            try NodeDirectory.found(
-                directory, genesis: entry, node: node, incarnation: Founding.makeIdentifier())
-            try LogKeyFile.copy(beside: genesisPath, to: directory)
+            if file.restore == nil {
+                try NodeDirectory.found(
+                    directory, genesis: file.entry, node: node,
+                    incarnation: Founding.makeIdentifier())
+                try LogKeyFile.copy(beside: genesisPath, to: directory)
+            } else {
+                try RestoredArchive.install(as: directory, node: node, file, at: genesisPath)
+            }
         }
         do throws(SystemError) {
             try SmallFile.removeDurably(path)

@@ -6,7 +6,9 @@ import Server
 /// What one host of a cluster needs in `/etc/daybook`, and the archive that brings it there.
 struct HostFiles {
     static let directory = "/etc/daybook"
-    private static let data = "/var/lib/daybook"
+    static let data = "/var/lib/daybook"
+    /// The user and the group of the services.
+    static let user = "daybook"
     /// Where `daybook-node.service` moves the file that allows the founding.
     private static let founding = "\(data)/\(FirstStart.fileName)"
 

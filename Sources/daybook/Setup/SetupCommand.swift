@@ -2,6 +2,7 @@ import Bytes
 import Crypto
 import Linux
 import Records
+import Restoration
 
 /// `daybook setup`: a new cluster for several hosts, with an archive for each of them.
 enum SetupCommand {
@@ -27,8 +28,11 @@ enum SetupCommand {
                 return path
             } : arguments.value("out") ?? standardDirectory
         try refuseExisting(directory)
+        let source = try backup(in: arguments, for: directory)
+        defer { source?.close() }
+        let restored: Restored?
         do {
-            try make(hosts, in: directory, port: port, days: days)
+            restored = try make(hosts, in: directory, port: port, days: days, from: source)
         } catch let error as SystemError {
             throw CommandFailure(
                 .local,
@@ -36,8 +40,25 @@ enum SetupCommand {
                     + (SmallFile.exists(directory)
                         ? ". Remove it before you run the command again" : ""))
         }
-        StandardStream.output.write(next(hosts, directory, port))
+        StandardStream.output.write(next(hosts, directory, port, restored))
+        if let restored, let source {
+            let checklist = RestoreChecklist(restored, lostNode: source.lostNode, hasNewTLS: true)
+            StandardStream.output.write(checklist.text)
+        }
         return .done
+    }
+
+    /// What `--restore` names; nil for a cluster that begins empty.
+    private static func backup(
+        in arguments: Arguments, for directory: String
+    ) throws -> RestoreSource? {
+        if let path = arguments.value("restore") {
+            return try RestoreSource(path, arguments, output: directory)
+        }
+        guard arguments.value("until") == nil, !arguments.isSet("keep-tokens") else {
+            throw UsageError("--until and --keep-tokens need --restore")
+        }
+        return nil
     }
 
     private static func hosts(in arguments: Arguments) throws(UsageError) -> String {
@@ -67,8 +88,9 @@ enum SetupCommand {
 
     /// Writes all files. The archives come last: they are of no use without the others.
     private static func make(
-        _ hosts: SetupHosts, in directory: String, port: UInt16, days: Int
-    ) throws {
+        _ hosts: SetupHosts, in directory: String, port: UInt16, days: Int,
+        from source: RestoreSource?
+    ) throws -> Restored? {
         let authority = try CertificateAuthority.make(name: "daybook cluster")
         let files = hosts.names.enumerated().map { place, host in
             HostFiles(node: NodeID(UInt32(place + 1)), host: host, port: port)
@@ -79,8 +101,12 @@ enum SetupCommand {
         let entry = try Founding.writeCluster(
             files.map {
                 Member(id: $0.node, address: SetupHosts.endpoint($0.host, port: $0.nodePort))
-            }, genesis: genesisPath, token: "\(directory)/admin-token")
-        let genesis = try Genesis(entry)
+            }, genesis: genesisPath, token: "\(directory)/admin-token",
+            restore: source.map { _ in GenesisFile.unfinishedRestore })
+        let restored = try source.map { try restore($0, founding: entry, in: directory) }
+        let file = try GenesisFile(entry, restore: restored.map(GenesisFile.name))
+        if restored != nil { try file.write(to: genesisPath) }
+        let genesis = file.genesis
         let keyPath = LogKeyFile.path(beside: genesisPath)
         let key =
             SmallFile.exists(keyPath) ? try SmallFile.read(keyPath, limit: TLSCommand.limit) : nil
@@ -92,7 +118,7 @@ enum SetupCommand {
             }
             var archive = try HostArchive.certificates(
                 in: folder, authority: authority.certificate)
-            archive.append("genesis", entry.bytes)
+            archive.append("genesis", file.bytes)
             if let key { archive.append("genesis.\(LogKeyFile.name)", key) }
             archive.append("node.conf", Array(host.nodeSettings.utf8))
             archive.append("gateway.conf", Array(host.gatewaySettings.utf8))
@@ -100,21 +126,39 @@ enum SetupCommand {
                 FirstStart.fileName, FirstStart.text(node: host.node, of: genesis.clusterID))
             try SmallFile.writeDurably("\(folder).tar", archive.bytes, mode: 0o600)
         }
+        return restored
+    }
+
+    private static func restore(
+        _ source: RestoreSource, founding genesis: Entry, in directory: String
+    ) throws -> Restored {
+        let path = "\(directory)/\(RestoredArchive.folder)"
+        try SmallFile.createDirectory(path)
+        let restored = try source.restore(into: DirectoryDisk(path: path), founding: genesis)
+        try RestoredArchive.pack(in: directory)
+        return restored
     }
 
     private static func next(
-        _ hosts: SetupHosts, _ directory: String, _ port: UInt16
+        _ hosts: SetupHosts, _ directory: String, _ port: UInt16, _ restored: Restored?
     ) -> String {
-        let archives = hosts.names.map { "\(directory)/\(HostFiles.folder(of: $0)).tar" }
+        var archives = hosts.names.map { "\(directory)/\(HostFiles.folder(of: $0)).tar" }
+        var (contents, unpack) = ("", "")
+        if let restored {
+            archives.append("\(directory)/\(RestoredArchive.fileName)")
+            contents =
+                ", with the \(Counted.text(restored.size, "event")) of \(restored.parent.logName)"
+            unpack = "\n  tar -xf \(RestoredArchive.fileName) -C \(HostFiles.data)"
+        }
         let first = SetupHosts.endpoint(hosts.names[0], port: port)
         let even =
             hosts.names.count.isMultiple(of: 2)
             ? "note: \(hosts.names.count) hosts tolerate no more failures than "
                 + "\(hosts.names.count - 1)\n" : ""
         return """
-            a cluster of \(hosts.names.count) hosts is in \(directory)
+            a cluster of \(hosts.names.count) hosts is in \(directory)\(contents)
             \(even)next, on each host as root, with the package installed and the archive of its name:
-              tar -xf \(HostFiles.folder(of: hosts.names[0])).tar -C \(HostFiles.directory)
+              tar -xf \(HostFiles.folder(of: hosts.names[0])).tar -C \(HostFiles.directory)\(unpack)
               systemctl enable --now daybook-node daybook-gateway
             then, from here:
               daybook status --to https://\(first) --ca \(directory)/ca.pem \\
@@ -161,7 +205,8 @@ extension CommandTable {
             words: ["setup"], summary: "make a cluster for several hosts, an archive for each",
             details:
                 "Writes the genesis, the administrator's token, certificates, and HOST.tar for each host. On a\n"
-                + "terminal it asks for hosts that are not given.",
+                + "terminal it asks for hosts that are not given. With --restore the cluster continues a backup:\n"
+                + "it also writes restored.tar for all hosts, and lists what the backup does not bring back.",
             flags: [
                 .value("hosts", "HOST,…", "names or addresses of the hosts, three or five"),
                 .value("out", "DIR", "a new directory for the files; daybook-setup by default"),
@@ -171,10 +216,14 @@ extension CommandTable {
                 .value(
                     "days", "N",
                     "how long certificates are valid; \(TLSCommand.standardDays) by default"),
+                .value("restore", "BACKUP", "begin with the events of this backup"),
+                .value("until", "SEQ", "with --restore: leave out events from this sequence on"),
+                .toggle("keep-tokens", "with --restore: the old cluster's tokens stay valid"),
             ],
             examples: [
                 "daybook setup --hosts db1.example.com,db2.example.com,db3.example.com --out setup",
                 "daybook setup --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --port 8400",
+                "daybook setup --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --restore /backup/daybook",
             ], run: SetupCommand.run)
     ]
 }

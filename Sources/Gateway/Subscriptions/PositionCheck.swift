@@ -1,0 +1,40 @@
+package import PeerWire
+package import Records
+
+/// A position of a sink or subscription that is beyond the end of the log as this gateway knows it.
+///
+/// The gateway may lag, so the leader is asked. If its log reaches the position, the request is
+/// admitted again. Otherwise it is refused, because the reader would skip every event up to there.
+package struct PositionCheck: Sendable {
+    /// The first sequence that the reader is to get.
+    let position: Sequence
+    /// The parameter of the request that named it.
+    let parameter: String
+
+    /// Reads no event. The head of its reply has the end of the log.
+    package static var question: SliceRequest {
+        SliceRequest(
+            from: .zero, until: .zero, form: .rows, byteLimit: GatewayLimits.pageBytes,
+            filter: EventFilter())
+    }
+
+    /// nil if a log that ends before `end` reaches the position.
+    package func refusal(logEnd end: Sequence) -> Refusal? {
+        guard position > end else { return nil }
+        let detail: String = "not beyond the end of the log, whose next sequence is \(end)"
+        return Refusal.judging([ParameterFault(parameter, .notAllowed, detail)])
+    }
+}
+
+extension GatewayCore {
+    /// nil if the log is known to reach `position`.
+    func check(position: Sequence, of parameter: String) -> Admission? {
+        guard position > logEnd else { return nil }
+        return .checkPosition(PositionCheck(position: position, parameter: parameter))
+    }
+
+    /// The same for the `from` of a new sink or subscription.
+    func check(from: Int64?) -> Admission? {
+        from.flatMap { check(position: Sequence(UInt64($0)), of: "from") }
+    }
+}

@@ -1,0 +1,76 @@
+import Bytes
+import Crypto
+import Ledger
+import Records
+import SegmentInspection
+import SegmentLog
+import Transparency
+
+/// What a restore learns from the events that it takes over, segment by segment.
+struct KeptEvents {
+    /// Erased events whose bytes are still stored.
+    private(set) var unremoved: Set<Sequence> = []
+    private let erased: Set<Sequence>
+    private let until: Sequence
+    private var leaf: Leaf = Leaf(hash: SHA256())
+    private var tree: TreeHash = TreeHash()
+    /// The roots of the complete subtrees so far, largest first.
+    private var subtrees: [Digest] = []
+    private var count: UInt64 = 0
+
+    init(until: Sequence, retention: Retention) {
+        self.until = until
+        erased = Set(retention.hidden(in: .zero..<until))
+    }
+
+    /// Adds the events of the next segment.
+    mutating func add(_ bytes: [UInt8], of file: SegmentFile) throws(RestorationFailure) {
+        try file.forEachEvent(in: bytes) { stored, sequence, recordedAt in
+            guard sequence < until else { return }
+            switch stored {
+            case .record(let record):
+                add(
+                    leaf.hash(
+                        of: record, in: bytes.span, sequence: sequence, recordedAt: recordedAt))
+            case .stub(let stub): add(leaf.hash(entry: stub.leafEntry))
+            }
+            if case .stub(.erased) = stored { return }
+            if erased.contains(sequence) { unremoved.insert(sequence) }
+        }
+    }
+
+    private mutating func add(_ leafHash: Digest) {
+        count += 1
+        var hash: Digest = leafHash
+        for _ in 0..<count.trailingZeroBitCount { hash = tree.parent(subtrees.removeLast(), hash) }
+        subtrees.append(hash)
+    }
+
+    /// The root of the tree over all events so far (RFC 6962, section 2.1).
+    mutating func root() -> Digest {
+        guard var root = subtrees.last else { return tree.empty }
+        for left in subtrees.dropLast().reversed() { root = tree.parent(left, root) }
+        return root
+    }
+}
+
+extension SegmentFile {
+    /// Calls `body` with every record or stub in the segment's `bytes`, its sequence and its time.
+    func forEachEvent(
+        in bytes: [UInt8], _ body: (StoredRecords.Stored, Sequence, Timestamp) -> Void
+    ) throws(RestorationFailure) {
+        var entries: SegmentEntries = SegmentEntries(bytes.span, file: self)
+        while let step = entries.next(bytes.span) {
+            switch step {
+            case .damage(let range, let defect): throw .damaged(self, range.lowerBound, defect)
+            case .entry(let entry, let offset):
+                var records: StoredRecords = StoredRecords(entry, at: offset)
+                do throws(EntryDefect) {
+                    while let stored = try records.next(bytes.span) {
+                        body(stored, records.sequence, records.recordedAt)
+                    }
+                } catch { throw .damaged(self, offset, .entry(error)) }
+            }
+        }
+    }
+}

@@ -1,0 +1,84 @@
+package import Bytes
+import Ledger
+package import Records
+import Replica
+package import SegmentLog
+import Transparency
+
+/// What a restored log is.
+package struct Restored: Equatable, Sendable {
+    package let manifest: Manifest
+    package let parent: Parent
+    package let losses: Losses
+    /// Events of the parent that were taken over: those below this sequence.
+    package var size: Sequence { parent.size }
+    /// When the last entry of the source was recorded.
+    package let lastRecordedAt: Timestamp?
+    /// Which damage ended the log of a node; nil when it was whole.
+    package let cut: String?
+
+    /// The log that was backed up.
+    package struct Parent: Equatable, Sendable {
+        package let clusterID: Identifier
+        /// SHA-256 of its state table.
+        package let state: Digest
+        /// The events that were taken over, and the root of their tree in Base64.
+        package let size: Sequence
+        package let root: String
+        /// Events of the source that `until` left out.
+        package let droppedEvents: UInt64
+        /// The size and root of its newest checkpoint; nil if it has signed none.
+        let checkpoint: TreeRoot?
+
+        init(_ log: ClosedLog, size: Sequence, root: Digest) {
+            clusterID = log.manifest.clusterID
+            state = log.stateDigest
+            self.size = size
+            self.root = Self.base64(root)
+            droppedEvents = log.manifest.nextSequence.value - size.value
+            checkpoint = log.ledger.checkpoint
+        }
+
+        /// The origin line of its checkpoints.
+        package var logName: String { clusterID.logName }
+
+        /// The details of the event `cluster-restored`, as JSON.
+        func details(keepsTokens: Bool) -> String {
+            let signed: String? = checkpoint.map {
+                "{\"size\":\($0.size),\"root\":\"\(Self.base64($0.hash))\"}"
+            }
+            let members: [String] = [
+                "\"parent_cluster\":\"\(clusterID.publicName)\"", "\"parent_size\":\(size)",
+                "\"parent_state_sha256\":\"\(state)\"", "\"tokens_kept\":\(keepsTokens)",
+                "\"parent_log\":\"\(logName)\"", "\"parent_root\":\"\(root)\"",
+                "\"parent_checkpoint\":\(signed ?? "null")", "\"dropped_events\":\(droppedEvents)",
+            ]
+            return "{" + members.joined(separator: ",") + "}"
+        }
+
+        private static func base64(_ digest: Digest) -> String {
+            var bytes: [UInt8] = []
+            digest.append(to: &bytes)
+            return Base64.encode(bytes)
+        }
+    }
+
+    /// What the state of the parent had, and the new cluster lacks or has changed.
+    package struct Losses: Equatable, Sendable {
+        /// Sinks and subscriptions whose position was beyond the restored end, as they were.
+        package let rewound: [SubscriptionRow]
+        /// The names of all sinks, whose secrets are not in the log.
+        package let sinks: [String]
+        /// Tokens that were valid and are void now.
+        package let voidedTokens: Int
+        /// Mail that was owed, and will not be sent.
+        package let droppedMails: Int
+
+        init(of directory: Directory, end: Sequence, keepsTokens: Bool) {
+            rewound = directory.subscriptions.filter { $0.position > end }
+            sinks = directory.subscriptions.filter { $0.sink != nil }.map(\.name).sorted()
+            voidedTokens = keepsTokens ? 0 : directory.tokens.count { $0.revokedAt == nil }
+            droppedMails = directory.mail.owed.count
+        }
+    }
+}

@@ -1,0 +1,83 @@
+import Bytes
+import Linux
+import Records
+import Restoration
+import SegmentLog
+import Server
+
+/// A genesis file: the genesis entry and, if a restore made the cluster, one line that names it.
+///
+/// With that line, founders can only be restored from the same backup with the same options. None
+/// can be founded empty.
+struct GenesisFile {
+    private static let limit: Int = 1_024 * 1_024
+    private static let prefix: String = "\nrestore "
+    /// Stands in the file while the restore runs.
+    static let unfinishedRestore: String = "that did not finish"
+
+    let entry: Entry
+    let genesis: Genesis
+    /// What follows the word "restore"; nil for a cluster that may begin empty.
+    let restore: String?
+
+    init(_ entry: Entry, restore: String?) throws(ByteDefect) {
+        self.entry = entry
+        genesis = try Genesis(entry)
+        self.restore = restore
+    }
+
+    init(reading path: String) throws {
+        let bytes: [UInt8] = try SmallFile.read(path, limit: Self.limit)
+        let invalid: NodeFailure = NodeFailure(
+            "\(path) is no genesis file: make one with `daybook init cluster`")
+        guard let header = try? EntryHeader(verifying: bytes.span, at: 0),
+            let entry = try? Entry(verifying: Array(bytes.prefix(header.byteCount)))
+        else { throw invalid }
+        let rest: ArraySlice<UInt8> = bytes.dropFirst(header.byteCount)
+        let line: ArraySlice<UInt8> = rest.dropFirst(Self.prefix.utf8.count).dropLast()
+        let isLine: Bool =
+            rest.starts(with: Self.prefix.utf8) && rest.last == 0x0A
+            && line.allSatisfy { (0x20..<0x7F).contains($0) }
+        let restore: String? = isLine ? String(decoding: line, as: UTF8.self) : nil
+        guard rest.isEmpty || isLine, let file = try? GenesisFile(entry, restore: restore) else {
+            throw invalid
+        }
+        self = file
+    }
+
+    var bytes: [UInt8] { entry.bytes + (restore.map { Array("\(Self.prefix)\($0)\n".utf8) } ?? []) }
+
+    /// Durable on return.
+    func write(to path: String) throws(SystemError) {
+        try SmallFile.writeDurably(path, bytes, mode: 0o600)
+    }
+
+    /// The name of a restore. Its digest covers the backup, the genesis and the options.
+    static func name(of restored: Restored) -> String {
+        "of \(Counted.text(restored.size, "event")) of \(restored.parent.logName)"
+            + suffix(of: restored.manifest)
+    }
+
+    /// Whether the file names the restore that made this log.
+    func names(_ manifest: Manifest) -> Bool {
+        restore?.hasSuffix(Self.suffix(of: manifest)) ?? false
+    }
+
+    private static func suffix(of manifest: Manifest) -> String {
+        ", digest \(manifest.restoreDigest)"
+    }
+
+    /// Throws if a founder of this cluster must not begin with an empty log.
+    func requireEmptyStart(_ path: String) throws {
+        guard let restore else { return }
+        throw NodeFailure(
+            "\(path) belongs to a restore \(restore), so an empty directory cannot found this "
+                + "cluster. Restore the node with `daybook restore`, or add it with "
+                + "`daybook init node --join`")
+    }
+}
+
+extension Manifest {
+    /// Of a log that was just restored: the digest of the segment that records the restore.
+    var restoreDigest: Digest { segments.last?.digest ?? .zero }
+}
