@@ -104,7 +104,7 @@ function tasks(cluster) {
     if (!node.reachable) found.push({ state: "bad", text: `Start node ${node.id} on its machine${node.address ? ` (${node.address})` : ""}. It catches up by itself.`, command: "systemctl start daybook-node",
       otherwise: ["If it stops again, see why with", "journalctl -u daybook-node"], runbook: "a-node-is-down" });
     if (hasDiffered(node)) found.push({ state: "warn", command: "daybook doctor", runbook: "a-node-had-other-events",
-      text: `Node ${node.id} had other events than the majority from entry ${node.differed_from.toLocaleString("en")} on, and has replaced its log. No event is lost, but somebody may have changed its files.` });
+      text: `Node ${node.id} had other events than the majority from entry ${node.differed_from.toLocaleString("en")} on, and has replaced its log. What only this node had is gone. Its files were changed, or restored from another backup.` });
     if (node.disk_went_back) found.push({ state: "bad", text: `The disk of node ${node.id} was set back to an earlier state: the node does not count.`, command: "daybook doctor", runbook: "a-disk-was-set-back" });
     if (node.disk_low) found.push({ state: "bad", text: `The disk of node ${node.id} is full: it takes no events.`, command: "daybook compact --dry-run", runbook: "a-full-disk" });
     if (node.damaged_entries) found.push({ state: "warn", text: `Node ${node.id} repairs damaged entries from its peers.`, runbook: "damaged-files" });
