@@ -63,7 +63,7 @@ int link(const char *target, const char *path) {
     return -1;
 }
 
-int sync_file_range(int descriptor, off64_t offset, off64_t count, unsigned flags) {
+int sync_file_range(int descriptor, off_t offset, off_t count, unsigned flags) {
     if (!fails("sync_file_range")) return NEXT(sync_file_range)(descriptor, offset, count, flags);
     errno = ENOSYS;
     return -1;
