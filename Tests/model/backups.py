@@ -1,6 +1,7 @@
-"""Backups, and restores from a backup or from the last node."""
+"""Backups in each form, and restores from them or from the last node."""
 
 import copy
+import shlex
 
 import erasure
 import log_names
@@ -10,20 +11,30 @@ import values
 import writes
 from violations import Violation, brief, expect, expect_status
 
+FORMS = ("plain", "plain", "dated", "tar")
 
-def back_up(world):
-    """Updates the backup of this cluster, and keeps the model of that moment."""
-    directory = world.directory / f"backup-of-{world.cluster.directory.name}"
+
+def back_up(world, form=None):
+    """Updates a backup of this cluster, keeps the model of that moment, and returns what to restore."""
+    form = form or world.random.choice(FORMS)
+    directory = source = world.directory / f"{form}-backup-of-{world.cluster.directory.name}"
+    flags, files = [], directory
+    if form == "dated":
+        flags, files = ["--keep", 2], directory / "latest"
+    elif form == "tar":
+        source = directory.with_suffix(".tar")
+        flags = ["--pipe", f"cat > {shlex.quote(str(source))}"]
     retention.compare_log(world)
-    world.command("backup", directory)
+    world.command("backup", directory, *flags)
     while retention.compare_log(world):
         # A scheduled compaction came in between, so the model cannot tell what was copied.
-        world.command("backup", directory)
+        world.command("backup", directory, *flags)
     world.record.checked.add("provable")
-    key = ("--key", proofs.public_key(world)) if (directory / "checkpoint").exists() else ()
+    key = ("--key", proofs.public_key(world)) if (files / "checkpoint").exists() else ()
     world.cluster.succeed("verify", directory, *key, invariant="provable")
-    world.backups[directory] = copy.deepcopy(world.model)
-    erasure.check_files(world, [directory])
+    world.backups[source] = copy.deepcopy(world.model)
+    erasure.check_files(world, [files.resolve()])
+    return source
 
 
 def draw_until(world, model):
@@ -38,13 +49,27 @@ def restore_until(world):
     restore_from_backup(world, truncate=True)
 
 
-def restore_from_backup(world, truncate):
-    if not world.backups or world.random.random() < 0.5:
-        back_up(world)
-    directory = values.pick(world, world.backups)
-    model = copy.deepcopy(world.backups[directory])
+def restore_dated(world):
+    restore_from_backup(world, world.random.random() < 0.25, back_up(world, "dated"))
+
+
+def restore_tar(world):
+    restore_from_backup(world, world.random.random() < 0.25, back_up(world, "tar"))
+
+
+def restore_by_setup(world):
+    """`setup --restore` makes three nodes, also from the backup of a single one."""
+    restore_from_backup(world, world.random.random() < 0.25, topology="setup")
+
+
+def restore_from_backup(world, truncate, source=None, topology=None):
+    if source is None:
+        if not world.backups or world.random.random() < 0.5:
+            back_up(world)
+        source = values.pick(world, world.backups)
+    model = copy.deepcopy(world.backups[source])
     world.cluster.stop_all()
-    restore(world, directory, model, draw_until(world, model) if truncate else None)
+    restore(world, source, model, draw_until(world, model) if truncate else None, topology)
 
 
 def restore_last_node(world):
@@ -61,53 +86,40 @@ def restore_last_node(world):
         is_current = node["reachable"] and node["next_sequence"] >= world.model.end
         return is_current and node["lag_entries"] == 0 and status
 
-    status = world.wait(has_everything, Violation("alive", "a node does not catch up"))
+    world.wait(has_everything, Violation("alive", "a node does not catch up"))
     cluster.stop_all()
-    unconfirmed = {unique_id for unique_id, confirmed in world.model.erased.items() if not confirmed}
-    pending = unconfirmed if status["compaction"]["pending_erasures"] else set()
     until = draw_until(world, world.model) if world.random.random() < 0.25 else None
-    restore(world, cluster.node_directory(name), world.model, until, pending)
+    restore(world, cluster.node_directory(name), world.model, until)
 
 
-def restore(world, source, model, until, pending=frozenset()):
-    """`pending` are the erased ids whose bytes a node's directory may still have."""
+def restore(world, source, model, until, topology=None):
     keep_tokens = world.random.random() < 0.75
     options = ["--keep-tokens"] if keep_tokens else []
+    dropped = 0 if until is None else model.end - until
     if until is not None:
         options += ["--until", until]
         model.truncate(until)
-        for unique_id in pending - set(model.events):
-            # No row can show whether this erasure came back, so the id is not used again.
-            del model.erased[unique_id]
-    world.note(f"daybook restore {source.relative_to(world.directory)} {' '.join(map(str, options))}")
+    world.note(f"restore {source.relative_to(world.directory)} {' '.join(map(str, options))}")
     world.model, old_admin, end = model, model.credentials["admin"], model.end
     world.deleted_readers.clear()
-    try:
-        world.launch(world.cluster.settings, source, options)
-        if not keep_tokens:
-            expect_status(world.request(old_admin, "GET", "/v1/self"), 401)
-            world.create_credentials()
-        log_names.check_restored(world, old_admin)
-        world.sync()
-        check_erased(world, pending)
-        retention.await_erasures(world)
-    except Violation as violation:
-        if violation.problem not in ("a process exits", "`restore` crashes"):
-            raise
-        several = len(pending) > 1
-        raise Violation(
-            "alive", "a restored store crashes", violation.detail, only_pending_erasures=several
-        ) from None
-    expect(model.log[end].row["action"], "cluster-restored", "a restored log does not say so")
+    settings = world.cluster.settings._replace(topology=topology or world.record.topology)
+    world.launch(settings, source, options)
+    if not keep_tokens:
+        expect_status(world.request(old_admin, "GET", "/v1/self"), 401)
+        world.create_credentials()
+    log_names.check_restored(world, old_admin)
+    world.sync()
+    check_erased(world)
+    retention.await_erasures(world)
+    row = model.log[end].row
+    expect(row["action"], "cluster-restored", "a restored log does not say so")
+    told = (row["details"]["parent_size"], row["details"]["dropped_events"])
+    expect(told, (end, dropped), "a restored log miscounts the old one", "truthful")
     for sink in model.sinks.values():
         sink.checked = sink.before_restore = len(world.receiver.deliveries(sink.path))
 
 
-def check_erased(world, pending):
-    log = world.model.log
+def check_erased(world):
     found = {row["sequence"] for row in world.get("/v1/events").lines if row.get("erased")}
-    if wrong := found ^ {entry.sequence for entry in log if entry.state == "erased"}:
-        # An erasure that does not find its event takes sequence 0.
-        explained = bool(pending) and all(n == 0 or log[n].unique_id in pending for n in wrong)
-        detail = f"sequences {brief(sorted(wrong))}"
-        raise Violation("erased", "a restore changes what is erased", detail, only_pending_erasures=explained)
+    if wrong := found ^ {entry.sequence for entry in world.model.log if entry.state == "erased"}:
+        raise Violation("erased", "a restore changes what is erased", f"sequences {brief(sorted(wrong))}")

@@ -80,20 +80,16 @@ class Reader:
     query: object
     # The first sequence that it is still owed.
     position: int
-    # Sequences that an earlier reader of this name may have passed, and that a restore cut off.
+    # Sequences that an earlier reader of this name may have passed.
     predecessor_end: int = 0
-    cut_off: list[range] = field(default_factory=list)
 
     def furthest(self, end):
         """The position that the product can have for this reader, in a log that ends at `end`."""
-        return max(end, self.position, self.predecessor_end, *(cut.stop for cut in self.cut_off))
+        return max(end, self.position, self.predecessor_end)
 
     def explanations(self, sequence):
         """The facts that known faults need about a skipped sequence."""
-        return {
-            "cut_off_by_restore": any(sequence in cut for cut in self.cut_off),
-            "passed_by_predecessor": sequence < self.predecessor_end,
-        }
+        return {"passed_by_predecessor": sequence < self.predecessor_end}
 
 
 @dataclass
@@ -175,7 +171,6 @@ class Model:
     def truncate(self, until):
         """`restore --until`: holds and erasures are still the newest."""
         for reader in (*self.sinks.values(), *self.subscriptions.values()):
-            reader.cut_off.append(range(until, self.end))
             reader.position = min(reader.position, until)
         del self.log[until:]
         self.events = {}

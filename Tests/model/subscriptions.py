@@ -127,6 +127,7 @@ def acknowledge(world, subscription, sequence):
         world.report(Violation("delivered", "a reader loses its lease", brief(response.body), **facts))
         delete(world, subscription)
         return
+    world.sync()
     is_beyond_end = sequence >= world.model.end
     if expect_status(response, 200, *([400] if is_beyond_end else [])).status == 200:
         subscription.position = max(subscription.position, sequence + 1)
