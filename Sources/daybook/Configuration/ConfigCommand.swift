@@ -3,8 +3,6 @@ import Linux
 /// `daybook config`: what a server would run with, and what its settings mean.
 enum ConfigCommand {
     private static let exampleColumns = 90
-    /// Whom the packaged services run as.
-    private static let serviceUser = "daybook"
 
     /// Prints the settings of `server`, or an example of its file.
     static func run(_ server: Command, _ arguments: Arguments) throws -> ExitCode {
@@ -18,7 +16,7 @@ enum ConfigCommand {
         if let name = arguments.value("user") {
             guard let user = SystemUser(name) else { throw UsageError("there is no user \(name)") }
             problems += try unreadableFiles(of: server, arguments, by: user)
-        } else if SystemUser.isRoot, let user = SystemUser(serviceUser) {
+        } else if SystemUser.isRoot, let user = SystemUser(HostFiles.user) {
             // A warning only: the server may not run as the packaged service.
             for problem in (try? unreadableFiles(of: server, arguments, by: user)) ?? [] {
                 StandardStream.error.write("warning: \(Printable.text(problem))\n")
@@ -42,7 +40,7 @@ enum ConfigCommand {
             else { return nil }
             // The services give their user access to this directory when they start.
             let isGranted =
-                user.name == serviceUser && resolved.hasPrefix(HostFiles.directory + "/")
+                user.name == HostFiles.user && resolved.hasPrefix(HostFiles.directory + "/")
             return isGranted ? nil : (flag.name, path)
         }
         return try user.impersonate {

@@ -24,6 +24,11 @@ enum FirstStart {
             """.utf8)
     }
 
+    /// The file of a host that is added later. Earlier releases refuse it, and so cannot found with it.
+    static func text(joining node: NodeID, of cluster: Identifier) -> [UInt8] {
+        Array("joining ".utf8) + text(node: node, of: cluster)
+    }
+
     /// Founds `directory` if `--founding` allows it: empty, or on the restored log. One that exists stays as it is.
     static func prepare(_ directory: String, _ arguments: Arguments) throws {
         guard let path = arguments.value("founding") else { return }
@@ -35,7 +40,7 @@ enum FirstStart {
             guard SmallFile.exists(identityPath) else { throw refusal(directory, path) }
             return
         }
-        let (node, cluster) = try read(path)
+        let (node, cluster, isJoining) = try read(path)
         if let present, present.nodeID != node || present.clusterID != cluster {
             throw NodeFailure(
                 "\(directory) holds node \(present.nodeID) of cluster \(present.clusterID), and \(path) "
@@ -49,10 +54,10 @@ enum FirstStart {
             guard file.genesis.clusterID == cluster else {
                 throw NodeFailure("\(genesisPath) and \(path) are of different clusters")
             }
-            if file.restore == nil {
+            if isJoining || file.restore == nil {
                 try NodeDirectory.found(
                     directory, genesis: file.entry, node: node,
-                    incarnation: Founding.makeIdentifier())
+                    incarnation: Founding.makeIdentifier(), joining: isJoining)
                 try LogKeyFile.copy(beside: genesisPath, to: directory)
             } else {
                 try RestoredArchive.install(as: directory, node: node, file, at: genesisPath)
@@ -66,13 +71,15 @@ enum FirstStart {
         }
     }
 
-    private static func read(_ path: String) throws -> (NodeID, Identifier) {
-        let words = try TextFile.read(path, limit: limit).prefix { !$0.isNewline }
+    private static func read(_ path: String) throws -> (NodeID, Identifier, isJoining: Bool) {
+        var words = try TextFile.read(path, limit: limit).prefix { !$0.isNewline }
             .split(separator: " ")
+        let isJoining = words.first == "joining"
+        if isJoining { words.removeFirst() }
         guard words.count == 5, words[0] == "node", let number = UInt32(words[1]),
             let cluster = Identifier(String(words[4]))
         else { throw NodeFailure("\(path) is no file that `daybook setup` made") }
-        return (NodeID(number), cluster)
+        return (NodeID(number), cluster, isJoining)
     }
 
     private static func refusal(_ directory: String, _ path: String) -> NodeFailure {

@@ -24,6 +24,30 @@ struct HostFiles {
         host.map { $0 == ":" ? "-" : String($0) }.joined()
     }
 
+    /// Writes the host's folder of certificates and then its first archive into a setup's directory.
+    /// `nodes`: `ID=ADDRESS,…` if the addresses in the genesis reach no node.
+    func write(
+        in directory: String, genesis: GenesisFile, by authority: CertifiedKey, days: Int,
+        firstStart: [UInt8], nodes: String? = nil
+    ) throws {
+        let keyPath = LogKeyFile.path(beside: "\(directory)/genesis")
+        let key =
+            SmallFile.exists(keyPath) ? try SmallFile.read(keyPath, limit: TLSCommand.limit) : nil
+        let pairs = try certify(by: authority, days: days)
+        let folder = "\(directory)/\(Self.folder(of: host))"
+        try SmallFile.createDirectory(folder)
+        for (name, pair) in pairs { try TLSCommand.write(pair, TLSCommand.paths(folder, name)) }
+        var archive = try HostArchive.certificates(in: folder, authority: authority.certificate)
+        archive.append("genesis", genesis.bytes)
+        if let key { archive.append("genesis.\(LogKeyFile.name)", key) }
+        let nodeLine = nodes.map { "DAYBOOK_MOVED_NODES=\($0)\n" } ?? ""
+        let gatewayLine = nodes.map { "DAYBOOK_NODES=\($0)\n" } ?? ""
+        archive.append("node.conf", Array((nodeSettings + nodeLine).utf8))
+        archive.append("gateway.conf", Array((gatewaySettings + gatewayLine).utf8))
+        archive.append(FirstStart.fileName, firstStart)
+        try SmallFile.writeDurably("\(folder).tar", archive.bytes, mode: 0o600)
+    }
+
     /// Certificates and keys by the names of their files.
     func certify(
         by authority: CertifiedKey, days: Int

@@ -14,6 +14,14 @@ enum SetupCommand {
             try arguments.number("port", in: 1...UInt64(UInt16.max - 1))
                 ?? UInt64(standardPort))
         let days = Int(try arguments.number("days", in: 1...3_650) ?? TLSCommand.standardDays)
+        if let names = arguments.value("add-host") {
+            return try AddHosts.run(
+                names, in: arguments.value("out") ?? standardDirectory,
+                port: arguments.value("port") == nil ? nil : port, days: days, arguments)
+        }
+        guard arguments.origins["node"] != .flag else {
+            throw UsageError("--node needs --add-host")
+        }
         let asks = arguments.value("hosts") == nil && StandardStream.input.isTerminal
         let hosts =
             try asks
@@ -106,25 +114,10 @@ enum SetupCommand {
         let restored = try source.map { try restore($0, founding: entry, in: directory) }
         let file = try GenesisFile(entry, restore: restored.map(GenesisFile.name))
         if restored != nil { try file.write(to: genesisPath) }
-        let genesis = file.genesis
-        let keyPath = LogKeyFile.path(beside: genesisPath)
-        let key =
-            SmallFile.exists(keyPath) ? try SmallFile.read(keyPath, limit: TLSCommand.limit) : nil
         for host in files {
-            let folder = "\(directory)/\(HostFiles.folder(of: host.host))"
-            try SmallFile.createDirectory(folder)
-            for (name, pair) in try host.certify(by: authority, days: days) {
-                try TLSCommand.write(pair, TLSCommand.paths(folder, name))
-            }
-            var archive = try HostArchive.certificates(
-                in: folder, authority: authority.certificate)
-            archive.append("genesis", file.bytes)
-            if let key { archive.append("genesis.\(LogKeyFile.name)", key) }
-            archive.append("node.conf", Array(host.nodeSettings.utf8))
-            archive.append("gateway.conf", Array(host.gatewaySettings.utf8))
-            archive.append(
-                FirstStart.fileName, FirstStart.text(node: host.node, of: genesis.clusterID))
-            try SmallFile.writeDurably("\(folder).tar", archive.bytes, mode: 0o600)
+            try host.write(
+                in: directory, genesis: file, by: authority, days: days,
+                firstStart: FirstStart.text(node: host.node, of: file.genesis.clusterID))
         }
         return restored
     }
@@ -216,6 +209,8 @@ extension CommandTable {
                 .value(
                     "days", "N",
                     "how long certificates are valid; \(TLSCommand.standardDays) by default"),
+                .value("add-host", "HOST,…", "make archives for further hosts of the one in --out"),
+                .value("node", "ID", "with --add-host: the first node's number"),
                 .value("restore", "BACKUP", "begin with the events of this backup"),
                 .value("until", "SEQ", "with --restore: leave out events from this sequence on"),
                 .toggle("keep-tokens", "with --restore: the old cluster's tokens stay valid"),
@@ -223,6 +218,7 @@ extension CommandTable {
             examples: [
                 "daybook setup --hosts db1.example.com,db2.example.com,db3.example.com --out setup",
                 "daybook setup --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --port 8400",
+                "daybook setup --add-host db4.example.com --out setup",
                 "daybook setup --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --restore /backup/daybook",
             ], run: SetupCommand.run)
     ]

@@ -8,16 +8,7 @@ struct SetupHosts: Equatable {
 
     /// Reads `db1.example.com,db2.example.com,db3.example.com`.
     init(_ text: String) throws(UsageError) {
-        var names: [String] = []
-        for part in text.split(separator: ",") {
-            let name = part.split(separator: " ").joined(separator: " ").lowercased()
-            guard !name.isEmpty else { continue }
-            try Self.check(name)
-            guard !names.contains(name) else {
-                throw UsageError("\(name) is named twice: each host runs one node")
-            }
-            names.append(name)
-        }
+        let names = try Self.names(in: text)
         switch names.count {
         case 0: throw UsageError("--hosts names no host")
         case 1:
@@ -29,6 +20,21 @@ struct SetupHosts: Equatable {
         default:
             throw UsageError("\(names.count) hosts are too many: at most \(Limits.members)")
         }
+    }
+
+    /// Any number of hosts, each once.
+    static func names(in text: String) throws(UsageError) -> [String] {
+        var names: [String] = []
+        for part in text.split(separator: ",") {
+            let name = part.split(separator: " ").joined(separator: " ").lowercased()
+            guard !name.isEmpty else { continue }
+            try Self.check(name)
+            guard !names.contains(name) else {
+                throw UsageError("\(name) is named twice: each host runs one node")
+            }
+            names.append(name)
+        }
+        return names
     }
 
     private static func check(_ name: String) throws(UsageError) {

@@ -1,0 +1,134 @@
+import Crypto
+import Linux
+import Records
+import Server
+
+/// `daybook setup --add-host`: archives for further hosts of a cluster that exists.
+///
+/// Each host gets a folder like those of the founders, so `daybook tls renew` and its timer reach it.
+/// Its node joins and never founds: it has no vote until `daybook member promote`.
+struct AddHosts {
+    private let directory: String
+    private let file: GenesisFile
+    private var genesis: Genesis { file.genesis }
+    private let port: UInt16
+    /// Hosts that have a folder already.
+    private var known: [HostFiles] = []
+
+    /// `port`: nil for that of the founders.
+    static func run(
+        _ names: String, in directory: String, port: UInt16?, days: Int, _ arguments: Arguments
+    ) throws -> ExitCode {
+        for flag in ["hosts", "restore", "until", "keep-tokens"]
+        where arguments.origins[flag] == .flag {
+            throw UsageError("--\(flag) is for a new cluster, and --add-host for one that exists")
+        }
+        let setup = try AddHosts(directory, port: port)
+        let first = try arguments.number("node", in: 1...UInt64(UInt32.max))
+        let hosts = try setup.plan(try SetupHosts.names(in: names), from: first)
+        try setup.write(hosts, days: days)
+        StandardStream.output.write(Printable.lines(setup.nextSteps(hosts)))
+        return .done
+    }
+
+    private init(_ directory: String, port: UInt16?) throws {
+        for name in ["genesis", "ca.pem", "ca.key"] where !SmallFile.exists("\(directory)/\(name)")
+        {
+            throw UsageError(
+                "\(directory)/\(name) is missing: name the directory of `daybook setup` with --out")
+        }
+        self.directory = directory
+        file = try GenesisFile(reading: "\(directory)/genesis")
+        let nodePort = file.genesis.members.first?.address.split(separator: ":").last.flatMap {
+            UInt16($0)
+        }
+        guard let port = port ?? nodePort.flatMap({ $0 > 1 ? $0 - 1 : nil }) else {
+            throw UsageError("--port is missing")
+        }
+        self.port = port
+        for name in try SmallFile.names(in: directory) {
+            guard let node = Self.node(certifiedBy: "\(directory)/\(name)/node.pem") else {
+                continue
+            }
+            let web = try? TLSCertificate(reading: "\(directory)/\(name)/web.pem")
+            known.append(
+                HostFiles(node: node, host: web?.hosts.first?.lowercased() ?? name, port: port))
+        }
+    }
+
+    /// nil unless the file is the certificate of a node.
+    private static func node(certifiedBy path: String) -> NodeID? {
+        guard let name = try? TLSCertificate(reading: path).name,
+            let number = name.split(separator: " ").last.flatMap({ UInt32($0) }),
+            name == PeerSecurity.name(of: NodeID(number))
+        else { return nil }
+        return NodeID(number)
+    }
+
+    /// Numbers the hosts from `first`, or after the highest number that the directory knows.
+    private func plan(_ names: [String], from first: UInt64?) throws -> [HostFiles] {
+        guard (1...Limits.members).contains(names.count) else {
+            throw UsageError("--add-host takes 1 to \(Limits.members) hosts")
+        }
+        let issued = try SmallFile.names(in: directory).filter { $0.hasSuffix(".pem") }
+            .compactMap { Self.node(certifiedBy: "\(directory)/\($0)") }
+        let highest = (genesis.members.map(\.id) + known.map(\.node) + issued).max()?.value ?? 0
+        return try names.enumerated().map { offset, name in
+            guard let number = UInt32(exactly: (first ?? UInt64(highest) + 1) + UInt64(offset))
+            else { throw UsageError("there is no node number left: give a lower --node") }
+            let host = HostFiles(node: NodeID(number), host: name, port: port)
+            for path in [folder(of: host), folder(of: host) + ".tar"] where SmallFile.exists(path) {
+                throw UsageError("\(path) exists already: remove it to make the host's files again")
+            }
+            if let other = known.first(where: { $0.node == host.node }) {
+                throw UsageError(
+                    "node \(number) is on \(other.host): remove \(folder(of: other)) if that host "
+                        + "is gone")
+            }
+            return host
+        }
+    }
+
+    private func folder(of host: HostFiles) -> String {
+        "\(directory)/\(HostFiles.folder(of: host.host))"
+    }
+
+    private static func member(_ host: HostFiles) -> Member {
+        Member(id: host.node, address: SetupHosts.endpoint(host.host, port: host.nodePort))
+    }
+
+    private func write(_ hosts: [HostFiles], days: Int) throws {
+        let authority = try TLSCommand.authority(in: directory)
+        let members = (known + hosts).map(Self.member).sorted { $0.id < $1.id }
+        // Servers start from the founders' addresses, and that of `daybook serve` is loopback.
+        let reachesFounder = genesis.members.contains { founder in
+            members.contains { $0.address == founder.address }
+        }
+        let nodes = members.suffix(Limits.members).map { "\($0.id)=\($0.address)" }
+        for host in hosts {
+            try host.write(
+                in: directory, genesis: file, by: authority, days: days,
+                firstStart: FirstStart.text(joining: host.node, of: genesis.clusterID),
+                nodes: reachesFounder ? nil : nodes.joined(separator: ","))
+        }
+    }
+
+    private func nextSteps(_ hosts: [HostFiles]) -> String {
+        hosts.map { host in
+            let address = ShellWord.quoted(Self.member(host).address)
+            // A founder, such as the node of `daybook serve`, is a member already.
+            let isFounder = genesis.members.contains { $0.id == host.node }
+            let hint = isFounder ? " (`member move` if it keeps its data)" : ""
+            return """
+                node \(host.node) on \(host.host): \(folder(of: host)).tar
+                  here: daybook member add \(host.node) --address \(address)\(hint)
+                  on the host: tar -xf \(HostFiles.folder(of: host.host)).tar -C \(HostFiles.directory)
+                    systemctl enable --now daybook-node daybook-gateway
+                  here, once it has caught up: daybook member promote \(host.node)
+
+                """
+        }.joined()
+            + "Settings that you added to other hosts' .conf files are not in the archives. Delete\n"
+            + "the archives once they are unpacked.\n"
+    }
+}
