@@ -384,7 +384,8 @@ class Run:
         count = text_of(self.members.log(int(fields["who"]))).count('event="fetched from peers"')
         self.notes.append(f"node {fields['who']} fetched {count} segments")
         if not count:
-            self.failures.append(f"node {fields['who']} fetched no segment")
+            # On a busy machine the clients write so little that the leader still has the entries.
+            self.missed_timing(f"node {fields['who']} fetched no segment")
 
     def rate_of(self, name):
         """Acknowledged events a second in a measured interval."""

@@ -267,11 +267,18 @@ class Cluster:
               "the gateway is ready")
 
     def until_equal(self, nodes=(1, 2, 3), seconds=60):
-        """Waits until all the nodes have applied the same commit."""
+        """Waits until all the nodes have applied the same commit, with every acknowledged event."""
+        def end():
+            answer = ask(self.base, "GET", f"/v1/events?from={2**52}", headers=bearer(self.admin_token))
+            return answer.status == 200 and answer.header("daybook-end")
+        # The gateway's view lags, so equal commits in it may all be from before the last post.
+        least = int(until(end, seconds, "the leader names the end of the log"))
+
         def same():
             view = self.view()
             commits = {view[node].get("commit") for node in nodes}
-            return len(commits) == 1 and None not in commits
+            has_all = all(view[node]["next_sequence"] >= least for node in nodes)
+            return len(commits) == 1 and None not in commits and has_all
         until(same, seconds, "all nodes have the same commit")
 
 
