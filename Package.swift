@@ -102,8 +102,8 @@ let package = Package(
         module(
             "Maintenance",
             imports: [
-                "BugZoo", "Compaction", "Crypto", "RevisionTables", "Records", "SegmentLog",
-                "Transparency", "TreeFiles",
+                "BugZoo", "Bytes", "Compaction", "Crypto", "RevisionTables", "Records",
+                "SegmentLog", "Transparency", "TreeFiles",
             ]),
         module("PeerWire", imports: ["Bytes", "Consensus", "Ledger", "Records", "Transparency"]),
         module(

@@ -14,7 +14,7 @@ package enum CompactionTask: Equatable, Sendable {
     case plan(place: Int, rules: CompactionRules, tail: [SegmentDescriptor] = [])
     /// Looks for the next audit event. Writes nothing.
     case findEvent(EventSearch)
-    /// Lists the commands that began runs in the segment with this entry. Writes nothing.
+    /// Lists what began and ended runs in the segment with this entry. Writes nothing.
     case listRuns(around: LogIndex, tail: [SegmentDescriptor])
     /// Says whether commands in the segment at this place of the manifest describe a user who is not
     /// among `knownUsers`. Writes nothing; `version` is that of the retention, and for the report.
@@ -50,7 +50,7 @@ package enum CompactionTaskReport: Equatable, Sendable {
     case unplanned(ReadFailure)
     case searched(EventSearch.Purpose, from: Sequence, EventSearch.Result)
     /// In log order; nil if the segment, which begins at `firstIndex`, cannot be read.
-    case listedRuns(around: LogIndex, firstIndex: LogIndex, [RunCommand]?)
+    case listedRuns(around: LogIndex, firstIndex: LogIndex, [RunEntry]?)
     /// Whether the segment at this place has to be compacted, as one that is damaged may have.
     case lookedForUsers(place: Int, version: UInt32, describesOthers: Bool)
     case swept

@@ -1,3 +1,4 @@
+import Bytes
 package import Records
 import RevisionTables
 package import SegmentLog
@@ -60,6 +61,7 @@ package struct EventSearch: Equatable, Sendable {
 
 /// The command that began a run, as the log has it.
 package struct RunCommand: Equatable, Sendable {
+    package let index: LogIndex
     package let request: Identifier
     package let order: CompactionOrder
     package let time: Timestamp
@@ -68,9 +70,42 @@ package struct RunCommand: Equatable, Sendable {
     package init?(_ entry: Entry) {
         guard let command = try? entry.directoryCommand(), case .compact(let order) = command.change
         else { return nil }
+        index = entry.header.index
         request = command.request
         self.order = order
         time = entry.header.timestamp
+    }
+}
+
+/// An entry that tells how a run began or ended.
+package enum RunEntry: Equatable, Sendable {
+    case command(RunCommand)
+    /// A COMPACT entry of a run, not of an erasure.
+    case step(LogIndex)
+    /// Names a COMPACT entry of either kind.
+    case abandoned(LogIndex)
+
+    /// Whether an entry with this header is worth decoding.
+    fileprivate static func isCandidate(_ header: EntryHeader) -> Bool {
+        // The command of a run follows the record of its administrative event.
+        (header.kind == .directory && header.recordCount > 0) || header.kind == .compact
+            || header.kind == .compactAbandoned
+    }
+
+    /// nil for any other entry.
+    fileprivate init?(_ entry: Entry) {
+        if entry.header.kind == .directory {
+            guard let command = RunCommand(entry) else { return nil }
+            self = .command(command)
+            return
+        }
+        var cursor: ByteCursor = ByteCursor(entry.header.bodyRange)
+        switch try? ControlPayload(entry.header.kind, &cursor, entry.bytes.span) {
+        case .compact(let step)? where step.policy != CompactionPolicy.erasures.rawValue:
+            self = .step(entry.header.index)
+        case .compactAbandoned(let step, _)?: self = .abandoned(step)
+        default: return nil
+        }
     }
 }
 
@@ -116,22 +151,21 @@ extension Maintainer {
         guard let segment = segments(with: tail).last(where: { $0.firstIndex <= index }) else {
             return .listedRuns(around: index, firstIndex: LogIndex(1), nil)
         }
-        var commands: [RunCommand] = []
+        var entries: [RunEntry] = []
         do {
             try walk(segment) { step, walk throws(ReadFailure) in
-                // The command of a run follows the record of its administrative event.
-                if step.header.kind == .directory, step.header.recordCount > 0,
+                if RunEntry.isCandidate(step.header),
                     let entry = try? Entry(verifying: Array(walk.window[step.range])),
-                    let command = RunCommand(entry)
+                    let found = RunEntry(entry)
                 {
-                    commands.append(command)
+                    entries.append(found)
                 }
                 return true
             }
         } catch {
             return .listedRuns(around: index, firstIndex: segment.firstIndex, nil)
         }
-        return .listedRuns(around: index, firstIndex: segment.firstIndex, commands)
+        return .listedRuns(around: index, firstIndex: segment.firstIndex, entries)
     }
 
     /// All segments of the log. Some of `tail` may have been archived since it was described.

@@ -77,7 +77,7 @@ class Store:
 
     def move_clock(self, distance: int) -> None:
         self.offset += distance
-        (self.directory / "clock.new").write_text(f"+{self.offset}\n")
+        (self.directory / "clock.new").write_text(f"{self.offset:+}\n")
         os.replace(self.directory / "clock.new", self.directory / "clock")
 
     def call(self, method: str, target: str, body: object = None) -> Any:
@@ -87,13 +87,16 @@ class Store:
         return response.lines if target == "/v1/events" else response.json
 
     def command(self, *arguments: str) -> str:
+        return self.execute(*arguments).stdout
+
+    def execute(self, *arguments: str, code: int = 0) -> subprocess.CompletedProcess[str]:
         address = f"http://127.0.0.1:{self.port}"
         variables = {**os.environ, "DAYBOOK_TOKEN": self.token, "DAYBOOK_TO": address}
         done = subprocess.run(
             [BINARY, *arguments], env=variables, capture_output=True, text=True, timeout=TIMEOUT, check=False
         )
-        equal(done.returncode, 0, f"the exit code of {arguments} ({done.stderr})")
-        return done.stdout
+        equal(done.returncode, code, f"the exit code of {arguments} ({done.stderr})")
+        return done
 
     def post(self, *ids: str, script: str = "first") -> None:
         events = [event(unique_id, application="planox2", script_name=script) for unique_id in ids]
@@ -263,6 +266,62 @@ def clock_jump(store: Store) -> None:
     equal(store.pass_day()["retention"]["held_back"], False, "held back a day later")
 
 
+def jump_and_correct(store: Store) -> None:
+    """Leaves the events "a" and "b", one run that was held back, and a log 400 days ahead of the clock."""
+    store.start(*daily("newer-than:30"))
+    store.await_run()
+    store.post("a", "b")
+    store.move_clock(400 * DAY)
+    store.await_run()
+    store.stop()
+    store.move_clock(-400 * DAY)
+    store.start(*daily("newer-than:30"))
+
+    def is_known() -> bool:
+        status = store.status()
+        return bool(status["retention"]["held_back"] and status["nodes"][0].get("log_ahead_ms"))
+
+    until(is_known, TIMEOUT, "the status shows the bound and the log's time")
+
+
+def abandoned_runs(store: Store) -> None:
+    """a run by hand that fails does not move the bound, before or after a restart"""
+    jump_and_correct(store)
+    bound = store.status()["retention"]["time_bound"]
+    # The second round finds a failed run that is not the newest.
+    for _ in range(2):
+        run = store.execute("compact", "--policy", "newer-than:30", "--wait", "--json", code=1)
+        equal(json.loads(run.stdout)["state"], "no-majority", "the run by hand")
+        equal(store.status()["retention"]["time_bound"], bound, "the bound after a failed run")
+        store.start(*daily("newer-than:30"))
+        found = until(lambda: store.status()["retention"]["time_bound"], TIMEOUT, "the bound is known")
+        equal(found, bound, "the bound after a restart")
+    store.command("compact", "--wait")
+    store.stop()
+    store.move_clock(402 * DAY)
+    store.start(*daily("newer-than:30"))
+    store.await_run()
+    equal(store.ids(), ["a", "b"], "the events once the wrong clock is back")
+    advance = seconds(store.status()["retention"]["time_bound"]) - seconds(bound)
+    equal(round(advance, 3), 2 * DAY, "the advance of the bound")
+
+
+def log_ahead(store: Store) -> None:
+    """while the log's time is ahead, the status advises no run, and a dry run says that it would fail"""
+    jump_and_correct(store)
+    text = store.command("status")
+    holds("catch up" not in text and "retention is paused: the log's time" in text, text)
+    warning = "a run would fail now and remove nothing"
+    by_age = ("compact", "--policy", "newer-than:30", "--dry-run")
+    holds(warning in store.execute(*by_age).stderr, "no warning by age")
+    holds("warning" not in store.execute("compact", "--dry-run").stderr, "a warning for `latest`")
+    store.stop()
+    store.move_clock(400 * DAY + HOUR)
+    store.start(*daily("newer-than:30"))
+    until(lambda: "catch up" in store.command("status"), TIMEOUT, "the advice returns")
+    holds("warning" not in store.execute(*by_age).stderr, "a warning once the clock is there")
+
+
 def first_run(store: Store) -> None:
     """the first scheduled run uses the full bound"""
     store.start()
@@ -314,6 +373,8 @@ CHECKS: tuple[Callable[[Store], None], ...] = (
     schedule_of_revisions,
     manual_runs,
     clock_jump,
+    abandoned_runs,
+    log_ahead,
     first_run,
     status_lines,
     misspelt_variable,

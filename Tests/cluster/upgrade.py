@@ -181,6 +181,12 @@ def features(nodes, load):
         equal(done.returncode, 0, f"{program} verify: {done.stdout}{done.stderr}")
 
 
+def dry_run_warns(nodes):
+    """Whether a dry run says that the leader leaves out the open segment."""
+    done = nodes.cli("compact", "--dry-run")
+    return done.returncode == 0 and "leaves out the open segment" in done.stderr
+
+
 def newest(name):
     """The protocol or the rules of the new release."""
     return json.loads(subprocess.run([BINARY, "version", "--json"], capture_output=True, check=True).stdout)[name]
@@ -196,6 +202,7 @@ def one_by_one(suite, nodes, load):
         load.until_more(200)
         said = nodes.finish(expected=1)
         holds("older release" in said, said)
+        until(lambda: dry_run_warns(nodes), TIMEOUT_SECONDS, "a dry run warns of the older leader", 0.2)
         searches(nodes)
         features(nodes, load)
     with suite.check("the first node is upgraded under load, and leads the others"):

@@ -4,10 +4,11 @@ import Records
 import SegmentLog
 
 // Invariants:
-// - everything here follows from the commands in the log, which compactions keep, so it survives
+// - everything here follows from entries of the log, which compactions keep, so it survives
 //   restarts and elections under all rules
 // - a run counts as the schedule's if a schedule began it with the same kind of policy, or if an
 //   administrator ordered exactly the scheduled policy
+// - an abandoned run never moves the time bound; one by hand does not count at all
 
 /// When the schedule's previous run began, and which time bound it reached.
 struct RunHistory {
@@ -17,14 +18,46 @@ struct RunHistory {
         var timeBound: Timestamp
     }
 
-    /// A search from the newest run back to the schedule's, one segment at a time.
+    private struct EndedRun {
+        let command: RunCommand
+        var isAbandoned: Bool
+    }
+
+    /// A search from the newest run back to the schedule's last completed one, a segment at a time.
     private struct Search {
+        /// Later commands belong to a run that has not ended.
+        let end: LogIndex
         /// An entry of the segment that is read next.
         var index: LogIndex
         var isWaiting: Bool = false
         /// In log order.
-        var commands: [RunCommand] = []
+        var entries: [RunEntry] = []
         var hasGaps: Bool = false
+
+        /// In log order. The end of `newest` may be in a segment that the search does not read.
+        func runs(through newest: RunResult) -> [EndedRun] {
+            var runs: [EndedRun] = []
+            var lastStep: LogIndex?
+            for entry in entries {
+                switch entry {
+                case .command(let command):
+                    guard command.index <= end else { return runs }
+                    let isNewest: Bool = command.index == newest.run
+                    runs.append(
+                        EndedRun(
+                            command: command,
+                            isAbandoned: isNewest && newest.outcome != .completed))
+                    if isNewest { return runs }
+                case .step(let index):
+                    lastStep = index
+                    // An abandonment that came too late is void, and the run goes on.
+                    if !runs.isEmpty { runs[runs.count - 1].isAbandoned = false }
+                case .abandoned(let index):
+                    if index == lastStep, !runs.isEmpty { runs[runs.count - 1].isAbandoned = true }
+                }
+            }
+            return runs
+        }
     }
 
     /// "schedule" in ASCII, the upper half of a scheduled run's request id. A client's id has it
@@ -45,11 +78,12 @@ struct RunHistory {
     mutating func advance(_ order: CompactionOrder, _ log: ReplicatedLog, _ turn: inout Turn) {
         if let last = log.ledger.retention.lastResult, last != newest {
             if isKnown, let command = log.cache[last.run].flatMap(RunCommand.init) {
-                add(command, order)
+                add(EndedRun(command: command, isAbandoned: last.outcome != .completed), order)
                 turn.hasNews = true
             } else {
                 // A restore may have cut off the run's entry.
-                search = Search(index: min(last.run, log.ledger.applied))
+                let end: LogIndex = min(last.run, log.ledger.applied)
+                search = Search(end: end, index: end)
             }
             newest = last
         }
@@ -63,17 +97,19 @@ struct RunHistory {
 
     mutating func receive(_ report: CompactionTaskReport, _ order: CompactionOrder) {
         guard var search, search.isWaiting, let newest,
-            case .listedRuns(search.index, let firstIndex, let commands) = report
+            case .listedRuns(search.index, let firstIndex, let entries) = report
         else { return }
-        search.commands = (commands ?? []) + search.commands
-        search.hasGaps = search.hasGaps || commands == nil
-        if firstIndex > LogIndex(1), commands?.contains(where: { $0.counts(for: order) }) != true {
+        search.entries = (entries ?? []) + search.entries
+        search.hasGaps = search.hasGaps || entries == nil
+        let runs: [EndedRun] = search.runs(through: newest)
+        let isFound: Bool = runs.contains { !$0.isAbandoned && $0.command.counts(for: order) }
+        if firstIndex > LogIndex(1), !isFound {
             (search.index, search.isWaiting) = (firstIndex.previous, false)
             self.search = search
             return
         }
         (self.search, previous) = (nil, nil)
-        for command in search.commands { add(command, order) }
+        for run in runs { add(run, order) }
         guard search.hasGaps else { return }
         // The schedule's run may be in a damaged segment: this is not taken for a first run.
         previous = PreviousRun(
@@ -81,9 +117,14 @@ struct RunHistory {
             timeBound: previous?.timeBound ?? order.timeBound(at: newest.startedAt))
     }
 
-    private mutating func add(_ command: RunCommand, _ order: CompactionOrder) {
+    private mutating func add(_ run: EndedRun, _ order: CompactionOrder) {
+        let command: RunCommand = run.command
         let bound: Timestamp = command.order.timeBound(at: command.time)
-        if command.counts(for: order) {
+        if run.isAbandoned {
+            guard command.isScheduled, command.counts(for: order) else { return }
+            // The schedule waits a period before it tries again, and has only one first run.
+            previous = PreviousRun(startedAt: command.time, timeBound: previous?.timeBound ?? bound)
+        } else if command.counts(for: order) {
             previous = PreviousRun(startedAt: command.time, timeBound: bound)
         } else if command.order.policy == .newerThan, let known = previous?.timeBound {
             previous?.timeBound = max(known, bound)
@@ -92,9 +133,10 @@ struct RunHistory {
 }
 
 extension RunCommand {
+    fileprivate var isScheduled: Bool { request.high == RunHistory.requestPrefix }
+
     fileprivate func counts(for scheduled: CompactionOrder) -> Bool {
         order.policy == scheduled.policy
-            && (request.high == RunHistory.requestPrefix
-                || order.keptMicroseconds == scheduled.keptMicroseconds)
+            && (isScheduled || order.keptMicroseconds == scheduled.keptMicroseconds)
     }
 }

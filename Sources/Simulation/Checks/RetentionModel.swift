@@ -41,7 +41,7 @@ package struct RetentionModel {
     private(set) var doneCount = 0
     private(set) var abandonedCount = 0
     /// The most microseconds by which a scheduled run's time bound passed those of all earlier runs.
-    /// The first scheduled run does not count.
+    /// The first scheduled run does not count. Of abandoned runs, only that one sets a bound.
     private(set) var longestScheduledAdvance: Int64 = 0
 
     /// The sequence behind each SEAL.
@@ -51,6 +51,8 @@ package struct RetentionModel {
     private var held: Set<[UInt8]> = []
     private var run: Run?
     private var highestBound = Int64.min
+    /// What `highestBound` returns to if the run under way is abandoned.
+    private var boundWithoutRun = Int64.min
     private var hasScheduledRun = false
     private var open: Open?
     private var marks: ClosedMark?
@@ -151,7 +153,8 @@ package struct RetentionModel {
             guard let open, open.index == index, !open.isDone else { return }
             self.open = nil
             abandonedCount += 1
-            if reason != .superseded, !open.isErasure { run = nil }
+            guard reason != .superseded, !open.isErasure else { return }
+            (run, highestBound) = (nil, boundWithoutRun)
         case .collect(let index):
             guard let open, open.index == index, open.isDone else { return }
             self.open = nil
@@ -178,12 +181,14 @@ package struct RetentionModel {
     private mutating func noteBound(
         of order: CompactionOrder, isScheduled: Bool, at header: EntryHeader
     ) {
+        if run == nil { boundWithoutRun = highestBound }
         guard order.policy == .newerThan else { return }
         let bound = header.timestamp.microseconds - Int64(order.keptMicroseconds)
         if isScheduled, hasScheduledRun {
             longestScheduledAdvance = max(longestScheduledAdvance, bound - highestBound)
         }
         highestBound = max(highestBound, bound)
+        if isScheduled, !hasScheduledRun { boundWithoutRun = highestBound }
         hasScheduledRun = hasScheduledRun || isScheduled
     }
 

@@ -52,8 +52,19 @@ enum CompactCommand {
         }
         StandardStream.output.write(
             arguments.isSet("json") ? total.json(policy) : total.text)
+        warnOfObstacles(policy, client)
         warnOfSinks(client)
         return .done
+    }
+
+    private static func warnOfObstacles(_ policy: String, _ client: HTTPClient) {
+        guard let body = try? client.answer(to: HTTPRequest(target: "/v1/cluster")),
+            let status = try? JSONAnswer(body)
+        else { return }
+        let isByAge: Bool = CompactionOrder(policy, sealsFirst: true)?.policy == .newerThan
+        for warning in CompactionObstacles(status: status).dryRunWarnings(isByAge: isByAge) {
+            StandardStream.error.write("warning: \(warning)\n")
+        }
     }
 
     /// Names the sinks that have yet to take events: what a run removes never reaches them.

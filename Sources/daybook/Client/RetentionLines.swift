@@ -10,12 +10,17 @@ enum RetentionLines {
         let inForce: String = schedule(retention, status)
         let next: String = status.text("next_run_at", retention)
         var lines: [String] = ["retention: \(inForce)" + (next == "-" ? "" : "; next run \(next)")]
+        let policy: String = status.text("policy", retention)
+        let isPaused: Bool =
+            policy.hasPrefix("newer-than") && CompactionObstacles(status: status).isLogAhead
         if status.isTrue("held_back", retention) {
+            let advice: String =
+                "; if the clock is right, catch up: daybook compact --policy \(policy)"
             lines.append(
                 "retention is held back at \(status.text("time_bound", retention)), as after a "
-                    + "clock jump or a downtime; if the clock is right, catch up: "
-                    + "daybook compact --policy \(status.text("policy", retention))")
+                    + "clock jump or a downtime" + (isPaused ? "" : advice))
         }
+        if isPaused { lines.append("retention is paused: \(CompactionObstacles.logAheadText)") }
         for node in status.elements("nodes", root) {
             guard let own = status.member("retention", node), schedule(own, status) != inForce
             else { continue }
