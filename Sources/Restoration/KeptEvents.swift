@@ -10,6 +10,7 @@ import Transparency
 struct KeptEvents {
     /// Erased events whose bytes are still stored.
     private(set) var unremoved: Set<Sequence> = []
+    private(set) var lost: LostRevisions
     private let erased: Set<Sequence>
     private let until: Sequence
     private var leaf: Leaf = Leaf(hash: SHA256())
@@ -18,7 +19,8 @@ struct KeptEvents {
     private var subtrees: [Digest] = []
     private var count: UInt64 = 0
 
-    init(until: Sequence, retention: Retention) {
+    init(until: Sequence, retention: Retention, lost: LostRevisions) {
+        self.lost = lost
         self.until = until
         erased = Set(retention.hidden(in: .zero..<until))
     }
@@ -35,7 +37,11 @@ struct KeptEvents {
             case .stub(let stub): add(leaf.hash(entry: stub.leafEntry))
             }
             if case .stub(.erased) = stored { return }
-            if erased.contains(sequence) { unremoved.insert(sequence) }
+            if erased.contains(sequence) {
+                unremoved.insert(sequence)
+            } else {
+                lost.add(stored, at: sequence, in: bytes)
+            }
         }
     }
 

@@ -57,7 +57,9 @@ package struct Restoration<Source: Disk, Target: Disk> {
         var ledger = log.ledger
         var manifest = Manifest(clusterID: genesis.clusterID)
         var open: OpenSegment?
-        var kept = KeptEvents(until: until ?? parent.nextSequence, retention: ledger.retention)
+        var kept = KeptEvents(
+            until: until ?? parent.nextSequence, retention: ledger.retention,
+            lost: LostRevisions(in: log, on: source, until: until))
         for file in log.segments {
             guard let descriptor = file.descriptor, open == nil else { break }
             let closed = log.closedBytes(of: file.name)
@@ -79,7 +81,8 @@ package struct Restoration<Source: Disk, Target: Disk> {
                 before: manifest.segments.last?.seal)
         let origin = Restored.Parent(log, size: end.nextSequence, root: kept.root())
         let losses = Restored.Losses(
-            of: ledger.directory, end: origin.size, keepsTokens: keepsTokens)
+            of: ledger.directory, end: origin.size, keepsTokens: keepsTokens,
+            compacted: kept.lost.sequences)
         ledger.reopenErasures(of: kept.unremoved)
         end.append(founding(on: origin, after: end))
         end.seal(term: end.term)

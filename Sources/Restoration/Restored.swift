@@ -73,8 +73,11 @@ package struct Restored: Equatable, Sendable {
         package let voidedTokens: Int
         /// Mail that was owed, and will not be sent.
         package let droppedMails: Int
+        /// Compacted revisions that are their event's newest, because `until` left out the later ones.
+        package let compacted: [Sequence]
 
-        init(of directory: Directory, end: Sequence, keepsTokens: Bool) {
+        init(of directory: Directory, end: Sequence, keepsTokens: Bool, compacted: [Sequence]) {
+            self.compacted = compacted
             rewound = directory.subscriptions.filter { $0.position > end }
             sinks = directory.subscriptions.filter { $0.sink != nil }.map(\.name).sorted()
             voidedTokens = keepsTokens ? 0 : directory.tokens.count { $0.revokedAt == nil }

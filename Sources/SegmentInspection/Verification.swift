@@ -101,7 +101,9 @@ package struct Verification<D: Disk> {
         let bytes = try disk.read(file.name, at: 0, count: min(file.headerByteCount, byteCount))
         do throws(SegmentHeaderDefect) {
             let header = try SegmentHeader(verifying: bytes.span)
-            if let clusterID, header.clusterID != clusterID {
+            // Segments that a restore took over keep the id of the cluster that wrote them.
+            if let expected = file.descriptor?.clusterID ?? clusterID, header.clusterID != expected
+            {
                 return Damage(0..<bytes.count, "of cluster \(header.clusterID)")
             }
         } catch {

@@ -69,6 +69,12 @@ def check_edited_backup(suite, box, good, sequence, salt):
         for source in (edited, box.root / "edited.tar"):
             box.run("verify", source).expect(1, "DAMAGED  checkpoint")
             box.run("restore", source, "--data", box.fresh("part")).expect(1, "contradicts")
+    with suite.check("verify, doctor and restore agree on a backup without its key"):
+        copy = box.fresh("edited", good)
+        (copy / "log.vkey").unlink()
+        box.run("verify", copy).expect(1, "DAMAGED  log.vkey")
+        box.run("doctor", copy, "--to", "none").expect(1, "log.vkey")
+        box.run("restore", copy, "--data", box.fresh("part")).expect(1, "log.vkey")
     with suite.check("a checkpoint with a wrong signature is refused, with a way out"):
         copy = box.fresh("edited", good)
         flip(copy / "checkpoint", (copy / "checkpoint").stat().st_size - 20)
@@ -92,6 +98,10 @@ def check_one_node(suite):
                 edit(copy, salt)
                 box.run("backup", copy, "--verify").expect(0)
                 holds(any(salt in stored for stored in contents(copy).values()), "the event is not back")
+            with suite.check("backup --verify brings back a missing key"):
+                (copy / "log.vkey").unlink()
+                box.run("backup", copy, "--verify").expect(0)
+                box.run("verify", copy).expect(0)
         check_edited_backup(suite, box, good, sequence, salt)
         for what, target in (("that the backup has", salt), ("that is new to the backup", later_salt)):
             with suite.check(f"an edited event {what} is refused, and the old files stay"):
@@ -106,6 +116,7 @@ def check_one_node(suite):
                 (newest,) = nightly.glob("2*Z")
                 holds((contents(backup), contents(newest)) == before, "a backup was changed")
                 box.run("doctor", nightly, "--to", "none").expect(1, "failed")
+                box.run("doctor", backup, "--to", "none").expect(0, "runs that were refused")
                 box.run("verify", node).expect(1, segment)
 
 

@@ -168,6 +168,24 @@ def check_copies(suite, box):
             box.run("doctor", directory, "--to", "none").expect(0, "All is well")
 
 
+def check_mixed(suite, box):
+    nightly = box.fresh("nightly")
+    night(box, nightly).expect(0)
+    with suite.check("a run without --keep is refused among dated backups, and the next night works"):
+        box.run("backup", nightly).expect(4, "holds dated backups")
+        equal(list(nightly.glob("*.segment")), [], "segments beside the dated backups")
+        night(box, nightly).expect(0)
+    with suite.check("doctor reports a directory with both kinds, and its command separates them"):
+        mixed = box.fresh("mixed")
+        box.run("backup", mixed).expect(0)
+        shutil.copytree(dated(nightly)[-1], mixed / dated(nightly)[-1].name)
+        report = json.loads(box.run("doctor", mixed, "--to", "none", "--json").expect(1).output)
+        (finding,) = report["findings"]
+        subprocess.run(["sh", "-ec", finding["command"]], check=True)
+        box.run("doctor", mixed, "--to", "none").expect(0)
+        night(box, box.root / "mixed-nightly").expect(0, "2 backups kept")
+
+
 def check_clocks(suite, box):
     def run(directory, days):
         library = next(Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1"), None)
@@ -209,6 +227,7 @@ def main() -> int:
         with box.serving(box.root / "data"):
             for check in (check_mounts, check_units, check_other_files, check_copies, check_clocks):
                 check(suite, box)
+            check_mixed(suite, box)
             night(box, box.root / "before").expect(0)
         check_after_restore(suite, box)
     return int(suite.finish())

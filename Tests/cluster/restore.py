@@ -194,6 +194,41 @@ def positions(suite: Suite, place: Path, checkpoint: list[str]) -> None:
         holds(any(item.startswith("Tokens: 1 token ") for item in result["checklist"]), str(result))
 
 
+def examined(suite: Suite, place: Path) -> None:
+    with suite.check("doctor accepts the segments that a restore took over, and no others"):
+        data = place / "examined"
+        run("restore", place / "backup", "--data", data)
+        holds("All is well" in run("doctor", data, "--to", "none"), "a new restore")
+        with served(data) as client:
+            client.append("old-0", notes=["revision 2"])
+            client.run("compact", "--wait")
+        said = run("doctor", data, "--to", "none")
+        holds("All is well" in said, said)
+        other = place / "examined-other"
+        run("restore", place / "backup", "--data", place / "examined-again")
+        run("restore", place / "backup", "--data", other)
+        shutil.copy(max((place / "examined-again").glob("0*.segment")), other)
+        holds("is damaged" in run("doctor", other, "--to", "none", expected=1), "a foreign segment")
+
+
+def compacted_revisions(suite: Suite, place: Path) -> None:
+    with suite.check("the checklist counts events that --until takes back to a compacted revision"):
+        backup = place / "revised-backup"
+        with served(place / "revised") as client:
+            client.append("lost", "early", "plain")
+            client.append("early", notes=["revision 2"])
+            rows = client.rows()
+            first = next(row["sequence"] for row in rows if row.get("unique_id") == "lost")
+            client.append("lost", notes=["revision 2"])
+            client.run("compact", "--wait")
+            client.append("plain", "early", notes=["after the compaction"])
+            client.run("backup", backup)
+        said = run("restore", backup, "--data", place / "revised-part", "--until", len(rows))
+        holds(f"The content of 1 event before sequence {len(rows)}, the first at {first}:" in said, said)
+        said = run("restore", backup, "--data", place / "revised-more", "--until", len(rows) + 1)
+        holds("The content of" not in said, said)
+
+
 def beyond_end(suite: Suite, place: Path) -> None:
     (place / "three").mkdir()
     nodes = Nodes(str(place / "three"), [1, 2, 3], PORT)
@@ -341,6 +376,13 @@ def by_setup(suite: Suite, place: Path) -> None:
 
             until(have_all, 60, "all three nodes have the new event")
             equal(client.ask("GET", "/tlog/vkey").status, 200, "the status of the new key")
+    with hosts.stack, suite.check("doctor and the node name an archive that was unpacked a second time"):
+        doctor = ("doctor", hosts.directory(1) / "node", "--to", "none")
+        run(*doctor)
+        hosts.unpack("restored.tar", 1)
+        holds(f"rm -r {hosts.directory(1)}/restored" in run(*doctor, expected=1), "no advice")
+        node = hosts.start(1)
+        until(lambda: "unused copy of the restored log" in node.said(), 60, "the node warns")
 
 
 def mistakes(suite: Suite, place: Path) -> None:
@@ -374,6 +416,8 @@ def main() -> int:
         place = Path(directory)
         erasures(suite, place)
         positions(suite, place, make_backups(place))
+        examined(suite, place)
+        compacted_revisions(suite, place)
         beyond_end(suite, place)
         different_founders(suite, place)
         by_setup(suite, place)

@@ -24,6 +24,12 @@ struct BackupRun {
 
     /// Brings the one backup in the directory up to date.
     func update(_ path: String, verifies: Bool) throws -> Result {
+        if Generations.newest(in: path) != nil, BackupMarker(in: path) == nil {
+            throw CommandFailure(
+                .local,
+                "\(path) holds dated backups: add --keep, or give a single backup a directory of "
+                    + "its own")
+        }
         let (marker, copied) = try copy(to: path, named: path)
         var result = Result(marker: marker, copied: copied)
         if verifies {

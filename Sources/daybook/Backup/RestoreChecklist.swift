@@ -35,6 +35,13 @@ struct RestoreChecklist {
                 "--until left out \(Counted.text(dropped, "event")), from sequence "
                     + "\(restored.size) on. Checkpoints of the old log may still cover them.")
         }
+        if let first = restored.losses.compacted.first {
+            items.append(
+                "The content of \(Counted.text(restored.losses.compacted.count, "event")) before "
+                    + "sequence \(restored.size), the first at \(first): a compaction removed it, and "
+                    + "--until left out the later revisions. Posting the same content again does "
+                    + "not bring it back. Restore a backup from before that compaction.")
+        }
         items.append(
             "Erasures after \(end): those events are readable again. Erase them again. Also repeat "
                 + "later legal holds, token revocations, and changes or deletions of users.")

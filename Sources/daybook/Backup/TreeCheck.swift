@@ -30,7 +30,10 @@ enum TreeCheck {
                 file.name, file.byteCount, "the tree over all events",
                 isDamaged ? [Damage(0..<0, "not what the tree's other files say")] : [])
         }
-        guard let note = names[checkpointName], let key = names[keyName] else { return reports }
+        guard let note = names[checkpointName] else { return reports }
+        guard let key = names[keyName] else {
+            return reports + [FileReport(keyName, 0, "the log's key", [Damage(0..<0, "missing")])]
+        }
         let known = LogKey(String(String(decoding: key, as: UTF8.self).prefix { $0 != "\n" }))
         let isGood = known.map { key in
             (try? Checkpoint(note: String(decoding: note, as: UTF8.self), signedBy: key)) != nil

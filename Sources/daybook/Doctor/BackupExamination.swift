@@ -8,6 +8,9 @@ import SegmentLog
 struct BackupExamination {
     /// Age at which the newest backup is late: a night was missed.
     private static let lateMicroseconds = 36 * 3_600 * 1_000_000
+    private static let refusedRuns: String =
+        "runs that were refused because the cluster has another history: they leave no trace in a "
+        + "single backup. Watch the exit code of `daybook backup`, or its --metrics"
 
     private let path: String
     private let generations: [Generation]
@@ -33,6 +36,7 @@ struct BackupExamination {
                     meaning: "This backup, or its copy elsewhere, lacks the newest events.",
                     command: "journalctl -u daybook-backup -n 50"))
         }
+        if !generations.isEmpty, BackupMarker(in: path) != nil { findings.append(mixedBackups) }
         if marker.createdAt < RFC3339.text(now.advanced(byMicroseconds: -Self.lateMicroseconds)) {
             findings.append(
                 Finding(
@@ -57,7 +61,19 @@ struct BackupExamination {
             lookedAt: [
                 "\(path): \(count), the newest of \(marker.createdAt) with \(marker.events); its age, and the "
                     + "beginnings and sizes of its files (every byte: `daybook verify \(word)`)"
-            ], findings: findings)
+            ], unseen: generations.isEmpty ? [Self.refusedRuns] : [], findings: findings)
+    }
+
+    /// Earlier releases wrote a single backup beside dated ones when --keep was left out.
+    private var mixedBackups: Finding {
+        let directory: String = (try? Paths.resolved(path)) ?? path
+        let target: String = ShellWord.quoted(directory + "-nightly")
+        return Finding(
+            name: "backup-mixed", problem: "\(path) holds both a single backup and dated ones.",
+            meaning:
+                "`verify` and `restore` take the single one, and `backup --keep` fails. Move the "
+                + "dated ones to a new directory, and use that with --keep.",
+            command: "mkdir -m 700 \(target) && mv \(ShellWord.quoted(directory))/2*Z \(target)")
     }
 
     private func damage(in path: String) throws(CommandFailure) -> FileReport? {
@@ -66,6 +82,14 @@ struct BackupExamination {
         do throws(DiskError) {
             var verification = Verification(disk: directory.disk, isNode: false)
             try verification.runQuickly { first = first ?? $0 }
+            if first == nil, let note = try SignedNote.load(from: directory.disk),
+                note.checkpoint == nil
+            {
+                let reason: String = "not signed with \(TreeCheck.keyName), or that is missing"
+                first = FileReport(
+                    TreeCheck.checkpointName, note.note.count, "what was signed",
+                    [Damage(0..<note.note.count, reason)])
+            }
         } catch { throw directory.failure(error) }
         return first
     }

@@ -162,6 +162,14 @@ struct DirectoryExamination {
                     command: "daybook member list\(flags)"))
             return
         }
+        if let copy = RestoredArchive.leftover(beside: path, of: identity.clusterID) {
+            findings.append(
+                Finding(
+                    name: "restored-leftover",
+                    problem: "\(copy) is an unused copy of the restored log.",
+                    meaning: "Erasures and retention do not reach its events.",
+                    command: "rm -r \(ShellWord.quoted(copy))"))
+        }
         guard let cluster else { return }
         let root = cluster.document.root
         guard cluster.text("cluster_id", root) == "\(identity.clusterID)" else {

@@ -36,6 +36,13 @@ enum FirstStart {
         let present =
             SmallFile.exists(identityPath)
             ? NodeFiles.identity(try SmallFile.read(identityPath, limit: limit)) : nil
+        if let present,
+            let copy = RestoredArchive.leftover(beside: directory, of: present.clusterID)
+        {
+            StandardStream.error.write(
+                "warning: \(copy) is an unused copy of the restored log, which erasures and "
+                    + "retention do not reach. Remove it\n")
+        }
         guard SmallFile.exists(path) else {
             guard SmallFile.exists(identityPath) else { throw refusal(directory, path) }
             return

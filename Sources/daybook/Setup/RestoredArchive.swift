@@ -1,3 +1,4 @@
+import Bytes
 import Crypto
 import Linux
 import Records
@@ -71,6 +72,19 @@ enum RestoredArchive {
             throw NodeFailure(
                 "\(error). \(directory) must be absent or empty, and no mount point. If a disk is "
                     + "mounted there, move the files of \(path) into it")
+        }
+    }
+
+    /// The path of an archive that was unpacked again after the node's first start; nil if there is
+    /// none. The log of another cluster, or a directory with an identity, is no leftover.
+    static func leftover(beside directory: String, of cluster: Identifier) -> String? {
+        let resolved: String = (try? Paths.resolved(directory)) ?? directory
+        return [directory, resolved].map { "\(SmallFile.parent(of: $0))/\(folder)" }.first { path in
+            guard !SmallFile.exists("\(path)/\(FileName.identity)"),
+                let disk = try? DirectoryDisk(path: path, isReadOnly: true),
+                let manifest = try? Manifest.load(from: disk, SHA256())
+            else { return false }
+            return manifest.clusterID == cluster
         }
     }
 
