@@ -161,10 +161,36 @@ def files(suite: Suite) -> None:
         equal(sorted(Path("named").rglob("*")), before, "the files")
 
 
+def gateway_settings(archive: str) -> str:
+    command = ["tar", "-xOf", archive, "gateway.conf"]
+    return subprocess.run(command, capture_output=True, text=True, check=True).stdout
+
+
+def ports(suite: Suite) -> None:
+    with suite.check("--port does not change the addresses of the founders"):
+        daybook("setup", "--hosts", "a.example,b.example,c.example", "--out", "ports")
+        daybook("setup", "--add-host", "d.example", "--out", "ports", "--port", "9400")
+        settings = gateway_settings("ports/d.example.tar")
+        holds(":9400" in settings and "DAYBOOK_NODES" not in settings, settings)
+    with suite.check("hosts that were added keep their ports"):
+        daybook("tls", "make-ca", "--dir", "grown")
+        genesis = ("--genesis", "grown/genesis", "--admin-token-file", "grown/admin-token")
+        daybook("init", "cluster", *genesis, "--members", "1=127.0.0.1:7401")
+        daybook("setup", "--add-host", "a.example", "--node", "1", "--out", "grown", "--port", "8400")
+        daybook("setup", "--add-host", "b.example", "--out", "grown", "--port", "9400")
+        daybook("setup", "--add-host", "c.example", "--out", "grown")
+        settings = gateway_settings("grown/c.example.tar")
+        holds("DAYBOOK_NODES=1=a.example:8401,2=b.example:9401,3=c.example:8401\n" in settings, settings)
+        Path("grown/b.example/port").write_text("65535\n")
+        _, said = daybook("setup", "--add-host", "d.example", "--out", "grown", expected=2)
+        holds("b.example/port must hold" in said, said)
+
+
 def main() -> int:
     suite = Suite()
     with tempfile.TemporaryDirectory() as directory, contextlib.chdir(directory):
         files(suite)
+        ports(suite)
         with contextlib.ExitStack() as running:
             grow(suite, running)
     return suite.finish()

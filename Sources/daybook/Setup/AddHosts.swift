@@ -8,14 +8,17 @@ import Server
 /// Each host gets a folder like those of the founders, so `daybook tls renew` and its timer reach it.
 /// Its node joins and never founds: it has no vote until `daybook member promote`.
 struct AddHosts {
+    /// In the folder of an added host: its gateway's port. The genesis has those of the founders.
+    private static let portFile = "port"
+
     private let directory: String
     private let file: GenesisFile
     private var genesis: Genesis { file.genesis }
     private let port: UInt16
     /// Hosts that have a folder already.
-    private var known: [HostFiles] = []
+    private let known: [HostFiles]
 
-    /// `port`: nil for that of the founders.
+    /// `port`: nil for that of the first host that exists.
     static func run(
         _ names: String, in directory: String, port: UInt16?, days: Int, _ arguments: Arguments
     ) throws -> ExitCode {
@@ -39,21 +42,41 @@ struct AddHosts {
         }
         self.directory = directory
         file = try GenesisFile(reading: "\(directory)/genesis")
-        let nodePort = file.genesis.members.first?.address.split(separator: ":").last.flatMap {
-            UInt16($0)
+        let founders = file.genesis.members
+        var known: [HostFiles] = []
+        for name in try SmallFile.names(in: directory) {
+            let folder = "\(directory)/\(name)"
+            guard let node = Self.node(certifiedBy: "\(folder)/node.pem") else { continue }
+            let founder = founders.first { $0.id == node } ?? founders.first
+            guard let own = try Self.port(in: folder) ?? Self.port(of: founder) ?? port else {
+                throw UsageError("--port is missing")
+            }
+            let web = try? TLSCertificate(reading: "\(folder)/web.pem")
+            known.append(
+                HostFiles(node: node, host: web?.hosts.first?.lowercased() ?? name, port: own))
         }
-        guard let port = port ?? nodePort.flatMap({ $0 > 1 ? $0 - 1 : nil }) else {
+        let first = known.min { $0.node < $1.node }
+        guard let port = port ?? first?.port ?? Self.port(of: founders.first) else {
             throw UsageError("--port is missing")
         }
         self.port = port
-        for name in try SmallFile.names(in: directory) {
-            guard let node = Self.node(certifiedBy: "\(directory)/\(name)/node.pem") else {
-                continue
-            }
-            let web = try? TLSCertificate(reading: "\(directory)/\(name)/web.pem")
-            known.append(
-                HostFiles(node: node, host: web?.hosts.first?.lowercased() ?? name, port: port))
-        }
+        self.known = known
+    }
+
+    /// The gateway's port of an added host; nil for a founder.
+    private static func port(in folder: String) throws -> UInt16? {
+        let path = "\(folder)/\(portFile)"
+        guard SmallFile.exists(path) else { return nil }
+        let text = String(decoding: try SmallFile.read(path, limit: 64), as: UTF8.self)
+        guard let port = UInt16(text.filter { !$0.isWhitespace }), (1..<UInt16.max).contains(port)
+        else { throw UsageError("\(path) must hold the port of that host's gateway") }
+        return port
+    }
+
+    /// The gateway's port of a founder: the one before its node's.
+    private static func port(of founder: Member?) -> UInt16? {
+        let nodePort = founder?.address.split(separator: ":").last.flatMap { UInt16($0) }
+        return nodePort.flatMap { $0 > 1 ? $0 - 1 : nil }
     }
 
     /// nil unless the file is the certificate of a node.
@@ -110,6 +133,8 @@ struct AddHosts {
                 in: directory, genesis: file, by: authority, days: days,
                 firstStart: FirstStart.text(joining: host.node, of: genesis.clusterID),
                 nodes: reachesFounder ? nil : nodes.joined(separator: ","))
+            try SmallFile.writeDurably(
+                "\(folder(of: host))/\(Self.portFile)", Array("\(host.port)\n".utf8))
         }
     }
 
