@@ -173,6 +173,9 @@ def handshakes(suite: Suite) -> None:
     with gateway("own/web-127.0.0.1.pem", "own/web-127.0.0.1.key"):
         with suite.check("a forgotten --ca"):
             expect_failure('the issuer "daybook cluster"', "ca.pem with --ca")
+        with suite.check("http:// at a gateway with TLS"):
+            finding = findings(f"--to http://127.0.0.1:{PORT}")["gateway-silent"]
+            holds("Use https://" in finding["meaning"] and URL in finding["command"], f"{finding}")
         with suite.check("a login keeps a relative --ca as an absolute path"):
             home = str(Path("home").resolve())
             daybook(

@@ -161,6 +161,13 @@ struct GatewayVisit {
                     "The gateway \(endpoint.url) accepts connections, but TLS fails: \(reason).",
                 meaning: remedy.advice, host: remedy.host, command: remedy.command)
         }
+        if let secure = secureEndpoint(insteadOf: endpoint, reason) {
+            return Finding(
+                name: "gateway-silent",
+                problem: "The gateway \(endpoint.url) expects TLS on this port.",
+                meaning: "Use https://, with --ca if its certificate is from a private authority.",
+                host: nil, command: "daybook doctor --to \(ShellWord.quoted(secure.url))")
+        }
         return Finding(
             name: "gateway-silent",
             problem: "The gateway \(endpoint.url) does not answer: \(reason).",
@@ -169,6 +176,19 @@ struct GatewayVisit {
                     + "Events that were acknowledged are safe on the nodes."
                 : "Clients that know this one alone cannot post.",
             host: endpoint.host, command: "systemctl restart daybook-gateway")
+    }
+
+    /// The same address with https://, if it broke off a plain request and presents a certificate.
+    private static func secureEndpoint(insteadOf endpoint: Endpoint, _ reason: String) -> Endpoint?
+    {
+        guard !endpoint.isSecure,
+            ["was closed", "ECONNRESET", "no HTTP response"].contains(where: { reason.contains($0) }
+            ),
+            let secure = try? Endpoint.list("https://" + endpoint.authority).first,
+            let system = try? TLSContext.client(authority: nil)
+        else { return nil }
+        guard case .silent(let failure) = state(of: secure, system) else { return secure }
+        return ["certificate", "mismatch"].contains { failure.contains($0) } ? secure : nil
     }
 
     /// Gateways that do not reach the cluster, while others do.
