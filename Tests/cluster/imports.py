@@ -110,6 +110,25 @@ def check_date_orders(suite, importer):
             box.run("append", path, *flags).expect(code)
             equal(importer.days(path)[0], "2026-02-11", f"the day beside {other}")
 
+
+def check_open_orders(suite, importer):
+    box = importer.box
+
+    with suite.check("dates that may begin with their year get a warning"):
+        path = importer.file("26/11/02 08:00", "26/11/24 08:00", "26/12/01 08:00")
+        result = importer.append(path, "--dry-run").expect(0, "--date-order ymd")
+        holds("shows" not in result.output, result.output)
+        importer.append(path, "--date-order", "ymd").expect(0, "3 recorded")
+        equal(importer.days(path), DAY_FIRST_DAYS, "the days")
+        holds("--date-order ymd" in importer.pipe(importer.file("26/11/02")), "no warning on a pipe")
+        path = importer.file("02/11/26", "24/11/31")
+        result = importer.append(path).expect(0, "day first (dmy)")
+        holds("ymd" not in result.output, result.output)
+
+    with suite.check("a date against its application's order gets a warning beside other applications"):
+        path = importer.file("02/11/2026", {"start_time": "24/11/2026", "application": "us"})
+        box.run("append", path).expect(0, "“24/11/2026” in line 2 is day first, against")
+
     with suite.check("a pipe gets a warning, and --date-order decides"):
         said = importer.pipe(importer.file(*DAY_FIRST))
         holds("cannot be checked in advance" in said and "use --date-order dmy" in said, said)
@@ -130,16 +149,18 @@ def check_date_orders(suite, importer):
 
 
 class OlderGateway(http.server.BaseHTTPRequestHandler):
-    """Forwards posts without their query, which is how gateways up to release 0.2 read them."""
+    """Like gateways up to release 0.2, it ignores the query of a post and names no log."""
 
     def do_POST(self):
-        body = self.rfile.read(int(self.headers["Content-Length"]))
+        body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
         headers = [("Authorization", self.headers["Authorization"]), *NDJSON]
-        response = ask(self.server.target, "POST", self.path.split("?")[0], body, headers, HANG_SECONDS)
+        response = ask(self.server.target, self.command, self.path.split("?")[0], body, headers, HANG_SECONDS)
         self.send_response(response.status)
         self.send_header("Content-Length", str(len(response.body)))
         self.end_headers()
         self.wfile.write(response.body)
+
+    do_GET = do_POST
 
     def log_message(self, *_):
         pass
@@ -147,17 +168,29 @@ class OlderGateway(http.server.BaseHTTPRequestHandler):
 
 def check_older_gateway(suite, importer):
     port = importer.box.port
-    with (
-        suite.check("a gateway that ignores the order gets a warning, or nothing if it was stated"),
-        http.server.ThreadingHTTPServer(("127.0.0.1", port + 1), OlderGateway) as proxy,
-    ):
+    to = ("--to", f"http://127.0.0.1:{port + 1}")
+    with http.server.ThreadingHTTPServer(("127.0.0.1", port + 1), OlderGateway) as proxy:
         proxy.target = port
         threading.Thread(target=proxy.serve_forever, daemon=True).start()
         try:
-            path, to = importer.file(*DAY_FIRST), ("--to", f"http://127.0.0.1:{port + 1}")
-            importer.append(path, *to, "--date-order", "dmy").expect(1, "older than --date-order")
-            equal(importer.days(path), [], "what is recorded")
-            importer.append(path, *to).expect(0, "ignores the order dmy")
+            with suite.check("a gateway that ignores the order gets a warning, or nothing if it was stated"):
+                path = importer.file(*DAY_FIRST)
+                importer.append(path, *to, "--date-order", "dmy").expect(1, "older than --date-order")
+                equal(importer.days(path), [], "what is recorded")
+                importer.append(path, *to).expect(0, "ignores the order dmy")
+
+            with suite.check("a dry run reports the order that such a gateway uses"):
+                result = importer.append(importer.file(*DAY_FIRST), *to, "--dry-run")
+                result.expect(0, "line 1 are read month first")
+                holds("read day first" not in result.output, result.output)
+
+            with suite.check("a checkpoint gets a warning at a gateway that names no log"):
+                path, checkpoint = importer.file({}), ("--checkpoint", importer.box.root / "named-checkpoint")
+                importer.append(path, *checkpoint).expect(0, "1 recorded")
+                importer.append(path, *checkpoint, *to).expect(0, "the gateway names no log")
+
+            with suite.check("so does replay --log"):
+                importer.box.run("replay", *to, "--log", "0" * 32).expect(0, "the gateway names no log")
         finally:
             proxy.shutdown()
 
@@ -208,6 +241,12 @@ def check_applications(suite, importer):
         result = box.run("append", importer.file({"application": "us"})).expect(0)
         holds("warning" not in result.output, result.output)
 
+    with suite.check("--application says that it does not move recorded events"):
+        path = importer.file({})
+        box.run("append", path).expect(0, "does not move recorded events")
+        box.run("append", path, "--application", "at").expect(0, "they do not move to at")
+        equal([row["application"] for row in importer.rows(f"{path.name}.")], [""], "the application")
+
     with suite.check("the variables of other commands' flags do not change an import"):
         path = importer.file("02/11/2026")
         variables = {"DAYBOOK_APPLICATION": "at", "DAYBOOK_DATE_ORDER": "dmy"}
@@ -219,7 +258,8 @@ def main():
     suite = Suite()
     with Sandbox() as box, box.serving(box.root / "data"):
         importer = Importer(box)
-        for check in (check_date_orders, check_older_gateway, check_dry_runs, check_applications):
+        check_date_orders(suite, importer)
+        for check in (check_open_orders, check_older_gateway, check_dry_runs, check_applications):
             check(suite, importer)
     return suite.finish()
 

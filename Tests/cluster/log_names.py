@@ -127,6 +127,10 @@ def check_requests(suite: Suite, server: Restorable) -> None:
             body = json.dumps(events("named", 1)[0]).encode()
             response = ask(server.port, "POST", CREATE, body, [*token, *JSON_TYPE, ("Daybook-Log", value)])
             equal(response.status, status, f"the status with {value!r}")
+    with suite.check("the name may be in upper case"):
+        headers = [*token, ("Daybook-Log", name.upper())]
+        equal(ask(server.port, "GET", "/v1/events", headers=headers).status, 200, "the status")
+        server.run("replay", "--to", server.url, "--log", name.upper())
 
 
 def check_positions(suite: Suite, server: Restorable) -> None:
@@ -148,8 +152,8 @@ def check_positions(suite: Suite, server: Restorable) -> None:
 def check_checkpoints(suite: Suite, server: Restorable) -> None:
     file, checkpoint = server.directory / "events.ndjson", server.directory / "checkpoint"
 
-    def append() -> subprocess.CompletedProcess[str]:
-        return server.run("append", file, "--checkpoint", checkpoint, "--to", server.url)
+    def append(*flags: str, code: int = 0) -> subprocess.CompletedProcess[str]:
+        return server.run("append", file, "--checkpoint", checkpoint, "--to", server.url, *flags, code=code)
 
     def imported() -> list[str]:
         return [name for name in stored(server) if name.startswith("file-")]
@@ -180,6 +184,24 @@ def check_checkpoints(suite: Suite, server: Restorable) -> None:
             server.start()
         holds("could not be compared" in errors, errors)
         equal(checkpoint.read_text(), before, "the checkpoint")
+    with suite.check("--from-line after a restore warns, and the next run sends the skipped events"):
+        server.back_up()
+        file.write_bytes(json_lines(events("file", 10)))
+        equal(append("--from-line", "10").stderr, "", "the messages before the restore")
+        server.restore()
+        file.write_bytes(json_lines(events("file", 11)))
+        done = append("--from-line", "11")
+        append()
+        equal(sorted(imported()), sorted(f"file-{number}" for number in range(11)), "the events")
+        holds("restored" in done.stderr and done.stdout.startswith("1 event:"), done.stdout + done.stderr)
+    with suite.check("an interrupted import with a checkpoint is to be run again"):
+        file.write_bytes(json_lines(events("file", 12)))
+        server.process.end()
+        try:
+            errors = append("--wait", "0", code=3).stderr
+        finally:
+            server.start()
+        holds("run the command again" in errors and "--from-line" not in errors, errors)
 
 
 def guide_reader(server: Restorable) -> str:
@@ -208,7 +230,7 @@ def check_running_clients(suite: Suite, server: Restorable) -> None:
             holds("new-" not in follower.output.read_text(), "it printed rows of both logs")
         with suite.check("a running import stops at a restored log, and goes back to line 1"):
             writer.feed(events("late", 1))
-            writer.expect_failure("go on with --from-line 1\n")
+            writer.expect_failure("cluster; go on with --from-line 1\n")
             holds("late-0" not in stored(server), "an event went into the other log")
             equal(json.loads(checkpoint.read_text())["next_line"], 1, "the checkpoint's line")
     with suite.check("replay --log resumes in that log only"):

@@ -14,7 +14,8 @@ extension GatewayCore {
         _ head: HTTPHead, in bytes: Span<UInt8>, requestID: String
     ) -> Answer? {
         guard let value = head.value("daybook-log", in: bytes), !value.isEmpty,
-            !bytes.equals(settings.logName.utf8Span.span, in: value)
+            !bytes.equals(settings.logName.utf8Span.span, in: value),
+            String(decoding: bytes.copy(value), as: UTF8.self).lowercased() != settings.logName
         else { return nil }
         let isCompatible: Bool = bytes.copy(head.path).starts(with: "/api/".utf8)
         let message: String =

@@ -5,6 +5,7 @@ struct LogName: Equatable, Sendable, CustomStringConvertible {
     let description: String
 
     init?(_ text: String) {
+        let text = text.lowercased()
         guard text.utf8.count == 32, text.utf8.allSatisfy("0123456789abcdef".utf8.contains) else {
             return nil
         }

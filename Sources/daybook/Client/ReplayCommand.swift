@@ -129,6 +129,7 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
     /// Whether the line came that ends an export.
     private var isWhole = false
     private var hasWarned: Bool = false
+    private var warnings = Warnings()
 
     init(
         client: HTTPClient, query: ReplayQuery, output: consuming Output, patience: Patience
@@ -178,6 +179,11 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
                 output.expect(until: until)
             }
             warnIfBeyondEnd(head)
+            if let log = client.log, LogName(head) == nil {
+                warnings.printOnce(
+                    "the gateway names no log, as up to release 0.2: these events may be from "
+                        + "another log than \(log)")
+            }
             if query.isFollowing { patience.progress(now: Clock.monotonicNanoseconds()) }
             while try client.readBody(into: &bytes, idleNanoseconds: idle) {
                 try printWhole(&bytes)

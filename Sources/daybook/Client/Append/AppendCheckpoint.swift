@@ -37,25 +37,31 @@ struct AppendCheckpoint {
         return written
     }
 
-    /// Where to start: at `saved`, or at line 1 if the gateway serves another log by now.
+    /// False if the gateway serves another log than `saved` is for. `consequence` ends that warning.
     ///
     /// It asks even if the file has no new events. Without a response the client keeps the saved
     /// log, so that another one refuses its events.
-    func validate(_ saved: Place, with client: HTTPClient) -> Place {
-        guard written != nil else { return saved }
+    func validate(_ saved: Place, with client: HTTPClient, consequence: String) -> Bool {
+        guard written != nil else { return true }
         client.log = saved.log
         defer { client.drop() }
         let head: HTTPResponseHead? = try? client.send(HTTPRequest(target: "/v1/self"))
-        guard let log = saved.log else { return saved }
+        guard let log = saved.log else { return true }
         if let head, head.status == 409, let other = LogName(head), other != log {
             client.log = nil
             warn(
                 "is for the log \(log), but the gateway serves \(other): the cluster was restored, "
-                    + "or this is a different cluster. Reading from line 1")
-            return Place()
+                    + "or this is a different cluster. \(consequence)")
+            return false
         }
-        if head?.status != 200 { warn("could not be compared with the gateway's log") }
-        return saved
+        if head?.status != 200 {
+            warn("could not be compared with the gateway's log")
+        } else if head.flatMap({ LogName($0) }) == nil {
+            warn(
+                "could not be compared: the gateway names no log, as up to release 0.2. If the "
+                    + "cluster was restored, or is a different one, use --from-line 1")
+        }
+        return true
     }
 
     private func warn(_ text: String) {

@@ -19,12 +19,24 @@ enum AppendCommand {
         var checkpoint = arguments.value("checkpoint").map {
             AppendCheckpoint(path: $0, input: input)
         }
-        var start = try checkpoint?.read() ?? AppendCheckpoint.Place()
-        if let fromLine { start = AppendCheckpoint.Place(nextLine: fromLine, file: nil) }
+        let saved = try checkpoint?.read() ?? AppendCheckpoint.Place()
+        var start = fromLine.map { AppendCheckpoint.Place(nextLine: $0, file: nil) } ?? saved
         let client = try HTTPClient(arguments)
         let preview = EventPreview(client: client, waitSeconds: wait)
         let plan = try ImportPlan(arguments, preview: preview)
-        if fromLine == nil, let checkpoint { start = checkpoint.validate(start, with: client) }
+        if let fromLine, fromLine > 1 {
+            // The skipped lines must not count as recorded in another log.
+            let consequence: String =
+                "Events before line \(fromLine) may be missing there. The checkpoint is not "
+                + "updated: run the command without --from-line to send them"
+            if checkpoint?.validate(saved, with: client, consequence: consequence) == false {
+                checkpoint = nil
+            }
+        } else if fromLine == nil,
+            checkpoint?.validate(saved, with: client, consequence: "Reading from line 1") == false
+        {
+            start = AppendCheckpoint.Place()
+        }
         let reader = try EventReader(input, options, from: start.file)
         let progress = ProgressLine(
             total: reader.size, isShown: StandardStream.error.isTerminal, now: now)
@@ -39,7 +51,10 @@ enum AppendCommand {
         } else if run.totals.events > 0 || end == nil {
             StandardStream.output.write(run.totals.text)
         }
-        return try conclude(end, run.totals, nextLine: run.place.nextLine)
+        let advice: String =
+            arguments.value("checkpoint") != nil && input != "-"
+            ? "run the command again to continue" : "go on with --from-line \(run.place.nextLine)"
+        return try conclude(end, run.totals, advice: advice)
     }
 
     /// What the file is read by. Any parameter of a single post may stand in it.
@@ -58,12 +73,12 @@ enum AppendCommand {
     }
 
     private static func conclude(
-        _ failure: CommandFailure?, _ totals: AppendTotals, nextLine: UInt64
+        _ failure: CommandFailure?, _ totals: AppendTotals, advice: String
     ) throws -> ExitCode {
         guard let failure else { return totals.refused > 0 ? .refused : .done }
         guard totals.events > 0 else { throw failure }
-        throw CommandFailure(
-            failure.code, "\(failure.description); go on with --from-line \(nextLine)")
+        let reason = failure.description.dropLast(failure.description.hasSuffix(".") ? 1 : 0)
+        throw CommandFailure(failure.code, "\(reason); \(advice)")
     }
 }
 

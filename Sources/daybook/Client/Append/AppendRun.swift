@@ -73,6 +73,12 @@ struct AppendRun: ~Copyable {
                 "events that were recorded earlier keep their dates. If those were misread, post "
                     + "the events again with dates such as 2026-11-02")
         }
+        if totals.duplicates > 0, let application = plan.application {
+            tell(
+                "events that were already there keep their application and times: if they were "
+                    + "recorded for another application or for none, they do not move to "
+                    + application)
+        }
         if failure != nil { countRest() }
         do throws(SystemError) {
             try keepCheckpoint(isLast: true)

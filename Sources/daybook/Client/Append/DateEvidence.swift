@@ -18,6 +18,9 @@ struct DateEvidence {
     private(set) var requires: [DateOrder: Sample] = [:]
     /// The first date that is a different day in each order.
     private(set) var ambiguous: Sample?
+    /// The first date that is yet another day if it begins with its year, such as 26/11/02.
+    private var shortYear: Sample?
+    private var excludesYearFirst = false
 
     init(expected: DateOrder) { self.expected = expected }
 
@@ -29,6 +32,14 @@ struct DateEvidence {
             return nil
         }
         return (order, sample)
+    }
+
+    /// A date that may begin with its year, in a file that is not month first as it was expected to be.
+    var possiblyYearFirst: Sample? {
+        guard expected == .monthFirst, !excludesYearFirst, onlyOrder?.order == .dayFirst else {
+            return nil
+        }
+        return shortYear
     }
 
     /// Takes an event's start time and, if it has one, its stop time. Invalid times show nothing.
@@ -48,6 +59,11 @@ struct DateEvidence {
             if let order { require(order, sample(index)) }
         }
         let dayFirst = Self.moments(times, .dayFirst)
+        if dayFirst != nil, !excludesYearFirst {
+            let yearFirst = Self.moments(times, .yearFirst)
+            excludesYearFirst = yearFirst == nil
+            if yearFirst != dayFirst, yearFirst != monthFirst { shortYear = shortYear ?? sample(0) }
+        }
         guard shown.allSatisfy({ $0 == nil }), monthFirst != dayFirst else { return }
         if monthFirst != nil, dayFirst != nil {
             ambiguous = ambiguous ?? sample(0)
@@ -58,14 +74,21 @@ struct DateEvidence {
     }
 
     /// Why some dates may be misread in `order`; nil if nothing suggests it.
-    func warning(readAs order: DateOrder) -> String? {
+    /// `hasOtherApplications`: the file has dates of further applications, which may be misread too.
+    func warning(readAs order: DateOrder, hasOtherApplications: Bool) -> String? {
         let used = order.ofDayAndMonth
         if let day = requires[.dayFirst], let month = requires[.monthFirst] {
             return "the dates contradict each other: \(day) is day first, \(month) is month first. "
                 + "Dates that fit both orders are read \(used.phrase)"
         }
         let other: DateOrder = used == .dayFirst ? .monthFirst : .dayFirst
-        guard let ambiguous, let sample = requires[other] else { return nil }
+        guard let sample = requires[other] else { return nil }
+        guard let ambiguous else {
+            guard hasOtherApplications else { return nil }
+            return "\(sample) is \(other.phrase), against its application's order. Dates that fit "
+                + "both orders are read in the order of their own application. If that is wrong, "
+                + "use --date-order \(other.slug)"
+        }
         return "\(sample) is \(other.phrase), but dates such as \(ambiguous) are read "
             + "\(used.phrase). If that is wrong, use --date-order \(other.slug)"
     }

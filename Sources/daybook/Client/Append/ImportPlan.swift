@@ -21,10 +21,12 @@ struct ImportPlan {
     }
 
     private let preview: EventPreview
-    private let application: String?
+    let application: String?
     private let statedOrder: DateOrder?
     /// What requests carry; nil leaves the order to each event's application.
     private(set) var dateOrder: DateOrder?
+    /// Whether a gateway has ignored `dateOrder`.
+    private var isOrderIgnored = false
     private var isScanned = false
     private var members = EventMembers()
     /// By the name in the event. nil: the gateway refuses events with that name.
@@ -67,6 +69,17 @@ struct ImportPlan {
         }
         dateOrder = order
         let setting = dated[0].expected
+        if order != setting {
+            do {
+                validate(try preview.results(of: [Self.probe("")], dateOrder: order).head)
+            } catch is EventPreview.Refused {
+                // The response to the first events will show it.
+            }
+        }
+        guard !isOrderIgnored, dated[0].possiblyYearFirst == nil else {
+            for slug in evidence.keys.sorted() { warnOfDates(of: slug) }
+            return
+        }
         Warnings.print(
             "dates are read \(order.phrase) (\(order.slug)), as \(sample) shows"
                 + (order == setting ? "" : "; the gateway's default for them is \(setting.slug)"))
@@ -132,7 +145,7 @@ struct ImportPlan {
             warnings.printOnce(
                 "the token belongs to no application, so neither do these events: applications' "
                     + "tokens will not see them, and times without an offset are read as UTC. "
-                    + "Use --application SLUG")
+                    + "--application SLUG prevents that, but does not move recorded events")
         }
         if let slug = noteDates(of: name, line: event.line) { warnOfDates(of: slug) }
         guard let application else { return event }
@@ -174,7 +187,15 @@ struct ImportPlan {
                 "a pipe cannot be checked in advance: dates such as \(sample) are read "
                     + "\(order.ofDayAndMonth.phrase). State the order with --date-order")
         }
-        if let text = dates.warning(readAs: order) { warnings.printOnce(text) }
+        if statedOrder == nil, let sample = dates.possiblyYearFirst {
+            warnings.printOnce(
+                "dates such as \(sample) may be day first or year first, and are not read year "
+                    + "first. State the order with --date-order dmy or --date-order ymd")
+        }
+        let hasOthers = statedOrder == nil && evidence.count > 1
+        if let text = dates.warning(readAs: order, hasOtherApplications: hasOthers) {
+            warnings.printOnce(text)
+        }
     }
 
     // MARK: Responses
@@ -182,6 +203,7 @@ struct ImportPlan {
     /// Warns if the gateway ignored the date order, and that changes a date.
     mutating func validate(_ head: HTTPResponseHead) {
         guard let dateOrder, !head.confirmsDateOrder else { return }
+        isOrderIgnored = true
         for (_, dates) in evidence.sorted(by: { $0.key < $1.key }) {
             guard let sample = dates.ambiguous, statedOrder != nil || dates.expected != dateOrder
             else { continue }
@@ -194,8 +216,9 @@ struct ImportPlan {
 
     /// The first date that fits both orders, and how it is read.
     var ambiguousDate: (sample: DateEvidence.Sample, order: DateOrder)? {
-        evidence.values.compactMap { dates in
-            dates.ambiguous.map { ($0, (dateOrder ?? dates.expected).ofDayAndMonth) }
+        let order = isOrderIgnored ? nil : dateOrder
+        return evidence.values.compactMap { dates in
+            dates.ambiguous.map { ($0, (order ?? dates.expected).ofDayAndMonth) }
         }.min { $0.0.line < $1.0.line }
     }
 }
