@@ -192,6 +192,7 @@ def positions(suite: Suite, place: Path, checkpoint: list[str]) -> None:
         found = [result.get(name) for name in ("parent_log", "parent_root", "dropped_events")]
         equal(found, [checkpoint[0], checkpoint[2], 0], "name, root and dropped events")
         holds(any(item.startswith("Tokens: 1 token ") for item in result["checklist"]), str(result))
+        holds(any("not its name" in item for item in result["checklist"]), "no word of the writers' names")
 
 
 def examined(suite: Suite, place: Path) -> None:

@@ -70,7 +70,8 @@ struct RestoreChecklist {
         if case let tokens = restored.losses.voidedTokens, tokens > 0 {
             items.append(
                 "Tokens: \(Counted.text(tokens, "token")) of the old cluster and all sessions are "
-                    + "void. Create new ones, or restore again with --keep-tokens.")
+                    + "void, and old events show only the id of the token that wrote them, not its "
+                    + "name. Create new ones, or restore again with --keep-tokens.")
         }
         if case let mails = restored.losses.droppedMails, mails > 0 {
             items.append("Mail: \(Counted.text(mails, "unsent mail")) will not be sent.")
