@@ -29,7 +29,8 @@ def edit(directory, salt):
 
 
 def contents(directory):
-    return {path.name: path.read_bytes() for path in directory.iterdir()}
+    """All files but the note about a failed backup run."""
+    return {path.name: path.read_bytes() for path in directory.iterdir() if path.name != ".last-failure"}
 
 
 def post_signed(port, token, name, count=300):
@@ -116,7 +117,7 @@ def check_one_node(suite):
                 (newest,) = nightly.glob("2*Z")
                 holds((contents(backup), contents(newest)) == before, "a backup was changed")
                 box.run("doctor", nightly, "--to", "none").expect(1, "failed")
-                box.run("doctor", backup, "--to", "none").expect(0, "runs that were refused")
+                box.run("doctor", backup, "--to", "none").expect(1, "failed")
                 box.run("verify", node).expect(1, segment)
 
 

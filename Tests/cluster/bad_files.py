@@ -123,7 +123,8 @@ class Store:
 
 
 def contents(directory):
-    return {path.name: path.read_bytes() for path in directory.iterdir()}
+    """All files but the note about a failed backup run."""
+    return {path.name: path.read_bytes() for path in directory.iterdir() if path.name != ".last-failure"}
 
 
 def stored_files(directory):

@@ -22,8 +22,7 @@ enum BackupCommand {
                 if !(error is UsageError) { try? LastFailure.record("\(error)", in: path) }
                 throw error
             }
-            // A single backup of another history is evidence, so not even a file is added to it.
-            if BackupMarker(in: path) == nil { try? LastFailure.record(conflict.reason, in: path) }
+            try? LastFailure.record(conflict.reason, in: path)
             throw CommandFailure(.refused, conflict.reason)
         }
     }

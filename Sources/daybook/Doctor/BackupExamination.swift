@@ -8,9 +8,6 @@ import SegmentLog
 struct BackupExamination {
     /// Age at which the newest backup is late: a night was missed.
     private static let lateMicroseconds = 36 * 3_600 * 1_000_000
-    private static let refusedRuns: String =
-        "runs that were refused because the cluster has another history: they leave no trace in a "
-        + "single backup. Watch the exit code of `daybook backup`, or its --metrics"
 
     private let path: String
     private let generations: [Generation]
@@ -61,7 +58,7 @@ struct BackupExamination {
             lookedAt: [
                 "\(path): \(count), the newest of \(marker.createdAt) with \(marker.events); its age, and the "
                     + "beginnings and sizes of its files (every byte: `daybook verify \(word)`)"
-            ], unseen: generations.isEmpty ? [Self.refusedRuns] : [], findings: findings)
+            ], findings: findings)
     }
 
     /// Earlier releases wrote a single backup beside dated ones when --keep was left out.
