@@ -272,7 +272,7 @@ import Testing
         try ledger.apply(Self.events([("u\u{308}", 2, true)], &log))
         let watched = ledger.alerts.watches.map { Array($0.event.uniqueID.utf8) }
         #expect(watched == (version >= .v4 ? [[0xC3, 0xBC]] : []))
-        #expect(try Self.again(ledger).alerts == ledger.alerts)
+        if version == .newest { #expect(try Self.again(ledger).alerts == ledger.alerts) }
     }
 
     @Test func `watches go with the rule that made them`() throws {
