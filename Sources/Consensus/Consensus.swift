@@ -85,7 +85,7 @@ package struct Consensus: Sendable {
         let base = Configuration(voters: voters, learners: learners)
         // Entries of a term may reach the disk before the term itself; then nothing was said in it.
         owesVote = vote.term < log.last.term
-        self.vote = owesVote ? DurableVote(term: log.last.term, votedFor: nil) : vote
+        self.vote = owesVote ? vote.changed(term: log.last.term, votedFor: nil) : vote
         self.log = log
         self.log.begin(with: base, setBy: membersIndex)
         configuration = self.log.configuration ?? base
@@ -258,7 +258,7 @@ extension Consensus {
 
     private func storedForm(of vote: DurableVote) -> DurableVote {
         guard settings.plantedBugs.contains(.voteNotPersisted) else { return vote }
-        return DurableVote(term: vote.term, votedFor: nil)
+        return vote.changed(term: vote.term, votedFor: nil)
     }
 
     mutating func setVote(_ changed: DurableVote, into outcome: inout Outcome) {
@@ -267,6 +267,14 @@ extension Consensus {
             "\(vote) cannot become \(changed)")
         vote = changed
         if !isVoteDurable { outcome.voteToStore = storedForm(of: changed) }
+    }
+
+    /// Stores that this node does not lead alone before it has an entry of the current term. The vote is
+    /// written before the entries or the archive that follow.
+    mutating func awaitCurrentTerm(into outcome: inout Outcome) {
+        guard vote.awaitedTerm < vote.term else { return }
+        vote = DurableVote(term: vote.term, votedFor: vote.votedFor, awaitedTerm: vote.term)
+        outcome.voteToStore = storedForm(of: vote)
     }
 
     /// Sends `message`, or keeps it until term and vote are durable.
@@ -294,7 +302,7 @@ extension Consensus {
             verifiedIndex = .zero
             if !settings.plantedBugs.contains(.readRoundOutlivesTerm) { seenReadContext = 0 }
             heardLeader = nil
-            setVote(DurableVote(term: term, votedFor: nil), into: &outcome)
+            setVote(vote.changed(term: term, votedFor: nil), into: &outcome)
         }
         restartElectionTimer(now: now)
     }

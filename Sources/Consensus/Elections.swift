@@ -52,7 +52,7 @@ extension Consensus {
         }
         verifiedIndex = .zero
         seenReadContext = 0
-        setVote(DurableVote(term: vote.term.next, votedFor: id), into: &outcome)
+        setVote(vote.changed(term: vote.term.next, votedFor: id), into: &outcome)
         restartRetryTimer(now: now)
         broadcast(
             .voteRequest(term: vote.term, last: log.last, byOrder: byOrder), into: &outcome)
@@ -137,7 +137,7 @@ extension Consensus {
             term == vote.term && role == .follower && leader == nil && mayVote
             && (isUpToDate(last) || skips)
         if granted, vote.votedFor == nil {
-            setVote(DurableVote(term: term, votedFor: sender), into: &outcome)
+            setVote(vote.changed(term: term, votedFor: sender), into: &outcome)
         }
         if granted { restartElectionTimer(now: now) }
         send(.voteResponse(term: vote.term, granted: granted), to: sender, into: &outcome)

@@ -61,7 +61,12 @@ extension Consensus {
         if known < request.entries.count {
             let first = request.entries[known].position.index
             if first <= log.last.index { cut(from: first, now: now, into: &outcome) }
-            for entry in request.entries[known...] { log.append(entry) }
+            for entry in request.entries[known...] {
+                if entry.configuration?.voters == [id], entry.position.term < request.term {
+                    awaitCurrentTerm(into: &outcome)
+                }
+                log.append(entry)
+            }
             adoptConfiguration(now: now)
             outcome.acceptedEntries = known..<request.entries.count
             noteLogWrite(now: now)

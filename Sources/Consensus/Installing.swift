@@ -34,6 +34,7 @@ extension Consensus {
         follow(sender, term: term, now: now, into: &outcome)
         let isHeld = base.index <= commitIndex || log.contains(base)
         guard !isHeld || settings.plantedBugs.contains(.installGoesBack) else { return }
+        awaitCurrentTerm(into: &outcome)
         outcome.needsInstall = InstallHint(from: sender, base: base)
     }
 }

@@ -108,7 +108,11 @@ extension Consensus {
     /// Whether this node may stand for election: as a voter, and also when the newest entry takes its
     /// vote away and is not known to be committed. It may hold the only log that can win, and does
     /// not count itself then (dissertation 4.2.2).
+    ///
+    /// The only voter needs no vote, so nobody would tell it that its log is old: it waits for
+    /// `DurableVote.awaitedTerm`.
     var mayStand: Bool {
+        if configuration.voters == [id], log.last.term < vote.awaitedTerm { return false }
         let committed = log.configuration(at: commitIndex)?.hasVoter(id) ?? false
         return !isRetired && (configuration.hasVoter(id) || committed)
     }

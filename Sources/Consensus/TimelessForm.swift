@@ -89,6 +89,7 @@ extension Consensus {
     ) {
         bytes.append(UInt8(vote.term.value))
         bytes.append(vote.votedFor.map(name) ?? .max)
+        bytes.append(UInt8(vote.awaitedTerm.value))
     }
 
     private func append(

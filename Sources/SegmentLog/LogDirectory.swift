@@ -66,7 +66,7 @@ package enum LogDirectory {
         of recovered: Recovered, to term: Term, on disk: some Disk
     ) throws(DiskError) {
         guard term > recovered.vote.term else { return }
-        let vote = DurableVote(term: term, votedFor: nil)
+        let vote = recovered.vote.changed(term: term, votedFor: nil)
         try VoteRecord(counter: recovered.voteCounter + 1, vote: vote).store(on: disk)
     }
 

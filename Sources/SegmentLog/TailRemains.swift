@@ -19,7 +19,8 @@ package struct TailRemains<D: Disk> {
     package let recovered: Recovered
     package let tail: FaultyTail
     /// The latest term that this node promised, durably.
-    package private(set) var promised: Term
+    package var promised: Term { vote.term }
+    private var vote: DurableVote
     private var voteCounter: UInt64
     private let disk: D
     /// In the order of the files.
@@ -32,7 +33,7 @@ package struct TailRemains<D: Disk> {
         self.recovered = recovered
         self.tail = tail
         self.disk = disk
-        promised = recovered.vote.term
+        vote = recovered.vote
         voteCounter = recovered.voteCounter
         let names = try recovering { () throws(DiskError) in try disk.list() }
         for name in names where name >= tail.file {
@@ -119,10 +120,10 @@ package struct TailRemains<D: Disk> {
 
     private mutating func raiseTerm(to term: Term) throws(DiskError) {
         guard term > promised else { return }
-        let vote = DurableVote(term: term, votedFor: nil)
-        try VoteRecord(counter: voteCounter + 1, vote: vote).store(on: disk)
+        let raised = vote.changed(term: term, votedFor: nil)
+        try VoteRecord(counter: voteCounter + 1, vote: raised).store(on: disk)
         voteCounter += 1
-        promised = term
+        vote = raised
     }
 
     /// Makes durable what was read and is not written now: the write or the cut that was under way when an

@@ -35,7 +35,8 @@ struct VoteRecord: Equatable {
         counter = bytes.littleEndian(at: offset + 16)
         vote = DurableVote(
             term: Term(bytes.littleEndian(at: offset + 24)),
-            votedFor: hasVoted ? NodeID(bytes.littleEndian(at: offset + 36)) : nil)
+            votedFor: hasVoted ? NodeID(bytes.littleEndian(at: offset + 36)) : nil,
+            awaitedTerm: Term(bytes.littleEndian(at: offset + 40)))
         guard max(counter, vote.term.value) < LogIndex.limit else { return nil }
     }
 
@@ -47,6 +48,7 @@ struct VoteRecord: Equatable {
         bytes.put(littleEndian: vote.term.value, at: 24)
         bytes[32] = vote.votedFor == nil ? 0 : 1
         bytes.put(littleEndian: vote.votedFor?.value ?? 0, at: 36)
+        bytes.put(littleEndian: vote.awaitedTerm.value, at: 40)
         bytes.put(littleEndian: CRC32C.checksum(bytes.span.extracting(0..<60)), at: 60)
         return bytes
     }
