@@ -162,7 +162,12 @@ extension GatewayServer {
         {
             surface = route.surface
         }
-        let refusal = Refusal(.notReady, "No node that takes events has been heard yet.")
+        let advice: String =
+            " No node answers this gateway. If its nodes were replaced or moved, start it with "
+            + "--nodes ID=HOST:PORT of a current member."
+        let refusal = Refusal(
+            .notReady,
+            "No node that takes events has been heard yet." + (hasReachedNoNode ? advice : ""))
         respond(
             core.refuse(refusal, on: surface, requestID: connection.requestID), on: connection,
             now: now)

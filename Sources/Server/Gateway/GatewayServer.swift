@@ -66,8 +66,11 @@ package final class GatewayServer {
     /// Of answers that are made now.
     var date = HTTPDate()
     var links: [OutboundLink] = []
-    /// The term and entry of the members that `links` are of.
-    var membersAsOf = (term: Term.zero, entry: LogIndex.zero)
+    var known: KnownMembers
+    /// `known` has changed, and `links` not yet.
+    var areLinksOutdated: Bool = false
+    /// When to warn that no node has answered; nil once one has.
+    var noNodeWarningAt: Instant? = GatewayServer.now.advanced(byNanoseconds: 5_000_000_000)
     var slots: [ClientConnection?] = []
     var freeSlots: [Int] = []
     var slotOfToken: [UInt64: Int] = [:]
@@ -155,6 +158,7 @@ package final class GatewayServer {
             nodes: configuration.members.map(\.id),
             deadlineNanoseconds: configuration.settings.requestDeadlineNanoseconds,
             key: RandomBytes.make(count: KeyStream.keyByteCount))
+        known = KnownMembers(configuration.members, overrides: configuration.addresses)
         links = configuration.members.map {
             OutboundLink(peer: $0.id, address: $0.address, security: configuration.security)
         }
@@ -470,6 +474,7 @@ package final class GatewayServer {
         listener?.resume(unidentified, token: Self.listenToken, now: now)
         if loops.areSeveral { loops.note(counters, of: place) }
         dropSilentLinks(now: now)
+        reportNoNode(now: now)
         Supervisor.present.beat(log.source, now: now.nanoseconds)
         if place == 0 {
             certificateWatch.look(at: ownCertificates, now: now, wall: Self.wall, log)

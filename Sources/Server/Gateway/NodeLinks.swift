@@ -30,9 +30,39 @@ extension GatewayServer {
             guard !link.isAdopted else {
                 throw NodeFailure("the node in this process has ended its connection")
             }
+            if link.attemptedAt != .zero, known.failedToReach(link.peer) {
+                retarget(link, now: now)
+                continue
+            }
             link.connect(
                 by: configuration.names, token: takeLinkToken(), poller: poller, now: now)
         }
+    }
+
+    /// Replaces a link that failed by one to its member's other address.
+    private func retarget(_ link: OutboundLink, now: Instant) {
+        guard let member = known.members.first(where: { $0.id == link.peer }),
+            let index = links.firstIndex(where: { $0 === link })
+        else { return }
+        links[index] = OutboundLink(
+            peer: member.id, address: member.address, security: configuration.security)
+        links[index].state = .waiting(
+            until: now.advanced(byNanoseconds: OutboundLink.longestBackoffNanoseconds / 2))
+    }
+
+    /// Whether no node has answered since the start: the addresses may all be out of date.
+    var hasReachedNoNode: Bool { noNodeWarningAt != nil }
+
+    /// Logs once a minute what to do when no node has answered since the start.
+    func reportNoNode(now: Instant) {
+        guard place == 0, let due = noNodeWarningAt, due <= now else { return }
+        noNodeWarningAt = now.advanced(byNanoseconds: 60_000_000_000)
+        log.write(
+            .warning, "no node has answered since the start",
+            [
+                ("tried", links.map { "\($0.peer)=\($0.address)" }.joined(separator: ",")),
+                ("fix", "if these were replaced or moved, name a member: --nodes ID=HOST:PORT"),
+            ])
     }
 
     func takeLink(_ event: Readiness, now: Instant) {
@@ -49,6 +79,7 @@ extension GatewayServer {
             let isOpen = connection.read(poller)
             link.heardAt = now
             if !takeFrames(of: link, connection, now: now) || !isOpen { drop(link, now: now) }
+            if areLinksOutdated { linkMembers() }
         }
     }
 
@@ -85,6 +116,7 @@ extension GatewayServer {
             }
             connection.frames.payloadLimit = Frame.payloadBytes
             link.opened(connection)
+            noNodeWarningAt = nil
             cluster.opened(link.peer, speaking: welcome.versions)
             log.write(.info, "linked", [("node", "\(link.peer)")])
         case .refusal:
@@ -96,10 +128,9 @@ extension GatewayServer {
             cluster.heard(status)
             note(status, now: now)
             if cluster.leader != leader { core.reportUsesAgain() }
-            if status.serves {
-                adoptDirectory(of: link)
-                follow(status)
-            }
+            if status.serves { adoptDirectory(of: link) }
+            // The link that is being read stays: `takeLink` changes the links afterwards.
+            if !link.isAdopted, known.heard(status) { areLinksOutdated = true }
         case .directoryPart: link.directoryBytes += bytes[payload]
         case .directory:
             let directory = link.directoryBytes + bytes[payload]
@@ -150,17 +181,10 @@ extension GatewayServer {
         }
     }
 
-    /// Keeps links to the members that a leader names, and to no others.
-    private func follow(_ status: NodeStatus) {
-        let asOf = (term: status.term, entry: status.membersIndex)
-        guard asOf > membersAsOf, !links.contains(where: \.isAdopted) else { return }
-        let isNew = asOf.entry != membersAsOf.entry
-        membersAsOf = asOf
-        guard isNew else { return }
-        let members = status.members.map { member in
-            configuration.addresses.first { $0.id == member.id }
-                ?? Member(id: member.id, address: member.address)
-        }
+    /// Keeps links to the known members, and to no others.
+    private func linkMembers() {
+        areLinksOutdated = false
+        let members: [Member] = known.members
         let isGone = { (link: OutboundLink) in
             !members.contains { $0.id == link.peer && $0.address == link.address }
         }
