@@ -85,6 +85,12 @@ package struct NodeStatus: Equatable, Sendable {
     // From `PeerVersion.v6` on.
     /// nil for older nodes.
     package var retention: RetentionStatus?
+    package var handovers: HandoverCounts = HandoverCounts()
+    /// nil for older nodes.
+    package var connectivity: Connectivity?
+    /// Everything acknowledged longer ago than this, when the status was made, is applied here.
+    /// `.max` when no such time is known; nil for older nodes.
+    package var staleMilliseconds: UInt32?
 
     package init(node: NodeID) {
         self.node = node
@@ -145,8 +151,16 @@ package struct NodeStatus: Equatable, Sendable {
                 throw ByteDefect(offset: cursor.offset - 8)
             }
         }
-        if cursor.remaining > 0, try cursor.flag(bytes) {
+        guard cursor.remaining > 0 else { return }
+        if try cursor.flag(bytes) {
             retention = try RetentionStatus(&cursor, bytes)
+        }
+        handovers = try HandoverCounts(&cursor, bytes)
+        if try cursor.flag(bytes) {
+            connectivity = try Connectivity(&cursor, bytes)
+        }
+        if try cursor.flag(bytes) {
+            staleMilliseconds = try cursor.integer(bytes, as: UInt32.self)
         }
         try cursor.finish()
     }
@@ -186,6 +200,11 @@ package struct NodeStatus: Equatable, Sendable {
         guard version >= .v6 else { return }
         payload.append(retention == nil ? 0 : 1)
         retention?.append(to: &payload)
+        handovers.append(to: &payload)
+        payload.append(connectivity == nil ? 0 : 1)
+        connectivity?.append(to: &payload)
+        payload.append(staleMilliseconds == nil ? 0 : 1)
+        if let staleMilliseconds { payload.append(littleEndian: staleMilliseconds) }
     }
 }
 

@@ -39,7 +39,9 @@ package struct Replica {
     var statusDeadline = Instant.zero
     var heardLeaderAt: Instant?
     var freshness = Freshness()
+    var probes: ProbeSchedule
     var clocks = ClockWatch()
+    var peerWatch: PeerWatch
     var oldestEvent = OldestEventWatch()
     /// Why a leader does not take this node for a member; nil when none has said so.
     var refusalByLeader: String?
@@ -59,7 +61,9 @@ package struct Replica {
         log = try ReplicatedLog(
             recovered: recovered, source: source, index: index, settings: settings, key: key,
             seed: seed, now: now)
+        probes = ProbeSchedule(nonce: seed)
         archive = Archive(settings, after: log.catalogue.lastIndex, seed: seed, now: now)
+        peerWatch = PeerWatch(now: now)
     }
 
     /// When the next turn is due if nothing arrives before.
@@ -104,6 +108,7 @@ package struct Replica {
         _ kind: FrameKind, _ payload: Range<Int>, in bytes: Span<UInt8>, from peer: NodeID,
         disk: Identifier = .unknown, _ turn: inout Turn
     ) {
+        peerWatch.note(peer, now: turn.now)
         if kind.isAnswer, !log.isTrusted(peer, disk: disk) { return }
         if kind == .voteRequest, log.isUnnamed { return }
         do {
@@ -121,6 +126,9 @@ package struct Replica {
                 if let clock = health.clock { clocks.note(clock, of: peer, now: turn.now) }
                 log.disks.note(health.disk, of: peer, now: turn.now)
                 tree.note(health, of: peer)
+            case .probe: receive(try Probe(payload, bytes), from: peer, disk: disk, &turn)
+            case .fitnessReport:
+                log.placement.note(try FitnessReport(payload, bytes), of: peer, now: turn.now)
             case .sealRequest:
                 let position = try SealRequest(payload, bytes).through
                 if log.catalogue.archive.lastPosition < position { log.extendArchive(&turn) }
@@ -142,7 +150,8 @@ package struct Replica {
         try log.receive(received, from: peer, &turn)
         if case .appendRequest(let request) = received.message, request.term == log.consensus.term {
             heardLeaderAt = turn.now
-            freshness.heard(commit: request.commit, at: turn.now)
+            // An older leader replies to no probes. Its append may have been long on its way.
+            if !isProbed(peer) { freshness.heard(commit: request.commit, at: turn.now) }
         }
         heed(&turn)
     }
@@ -199,6 +208,7 @@ package struct Replica {
         heed(&turn)
         answerSubmits(&turn)
         administrate(&turn)
+        reviewPlacement(&turn)
         heed(&turn)
         answerQueries(&turn)
         oldestEvent.advance(log, &turn)
@@ -212,6 +222,7 @@ package struct Replica {
             tree.proposeCheckpoint(&log, &turn)
         }
         heed(&turn)
+        sendProbes(&turn)
         reportStatus(&turn)
         log.endTurn()
     }
@@ -228,6 +239,7 @@ package struct Replica {
         if log.ledger.applied < log.consensus.commitIndex, count == log.settings.entriesPerTurn {
             turn.wantsTurn = true
         }
+        noteOwnCommit(now: turn.now)
         freshness.applied(log.ledger.applied)
         log.settleMembers()
     }

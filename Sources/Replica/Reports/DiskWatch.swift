@@ -73,6 +73,7 @@ extension Replica {
             log.disks.healthDeadline = .zero
         }
         clocks.read(turn.wall, now: turn.now)
+        peerWatch.sample(log, transfer: archive.progress, now: turn.now)
         if let ahead = logAhead(now: turn.now), clocks.tells(ahead: ahead, now: turn.now) {
             turn.notices.append(.logAhead(microseconds: ahead))
         }

@@ -36,6 +36,7 @@ extension Replica {
     package mutating func clientGone(_ client: ClientID) {
         clients.removeAll { $0.id == client }
         administration.forget(client)
+        log.placement.gateways.forget(client)
         reads.forget(client)
         openSubmits.removeAll { $0.client == client }
         refusals.forget(client)
@@ -90,6 +91,7 @@ extension Replica {
         status.lastIndex = log.consensus.lastPosition.index
         status.nextSequence = log.ledger.nextSequence
         status.heardMilliseconds = heardMilliseconds(now: now)
+        status.staleMilliseconds = staleMilliseconds(now: now)
         status.logBytes = UInt64(log.catalogue.byteCount)
         status.storage.disk = log.disks.own
         status.storage.bytesPerDay = log.disks.bytesPerDay(status.logBytes, now: now)
@@ -103,9 +105,11 @@ extension Replica {
             oldestEvent: oldestEvent.oldest)
         status.membersIndex = log.ledger.membership.index
         status.members = log.memberStatuses(now: now)
+        status.connectivity = peerWatch.report(log, now: now)
         status.rules = log.ledger.rules
         status.olderClients = olderClients
         status.clockDifference = clocks.difference(now: now)
+        status.handovers = log.placement.policy.counts
         status.elsewhere = elsewhere
         status.certificateEnd = certificateEnd
         status.logAhead = logAhead(now: now)
