@@ -33,12 +33,14 @@ extension Consensus {
     /// new entry is one more that the target lacks.
     package var transferTarget: NodeID? { transfer?.target }
 
-    /// The voter that can take over soonest: the one with the longest log among those that would
-    /// not be refused.
-    package func transferCandidate(now: Instant) -> NodeID? {
+    /// Among the voters that would not be refused, the one with the highest rank, and then with the
+    /// longest log: it can take over soonest.
+    package func transferCandidate(now: Instant, rank: (NodeID) -> Int = { _ in 0 }) -> NodeID? {
         guard role == .leader else { return nil }
         let able = progress.filter { transferRefusal(to: $0.id, now: now) == nil }
-        return able.max { ($0.matchIndex, $1.id) < ($1.matchIndex, $0.id) }?.id
+        return able.max {
+            (rank($0.id), $0.matchIndex, $1.id) < (rank($1.id), $1.matchIndex, $0.id)
+        }?.id
     }
 
     /// Begins to hand leadership to `target`. It is over when this node follows, or when an outcome
@@ -50,7 +52,7 @@ extension Consensus {
         if let refusal = transferRefusal(to: target, now: now) { throw refusal }
         transfer = Transfer(
             target: target,
-            deadline: now.advanced(byNanoseconds: settings.electionTimeoutNanoseconds))
+            deadline: now.advanced(byNanoseconds: electionTimeout(with: target)))
         for place in progress.indices where progress[place].id == target {
             replicate(to: place, now: now, into: &outcome)
         }
@@ -64,7 +66,7 @@ extension Consensus {
         }
         if let transfer { return .underWay(to: transfer.target) }
         let silence = now.nanoseconds(since: follower.lastHeard)
-        guard silence <= settings.electionTimeoutNanoseconds / 2 else {
+        guard silence <= electionTimeout(with: target) / 2 else {
             return .unreachable(target)
         }
         let (entryCount, byteCount) = lag(of: follower)

@@ -19,6 +19,10 @@ package enum FrameKind: UInt8, Sendable {
     case compactionReport = 27
     /// `PeerVersion.v5`.
     case sealRequest = 28
+    /// `PeerVersion.v6`.
+    case fitnessReport = 29
+    /// `PeerVersion.v6`.
+    case probe = 30
     // From a gateway or tool to a node.
     case submit = 32
     case query = 33
@@ -28,6 +32,8 @@ package enum FrameKind: UInt8, Sendable {
     case mailReports = 37
     /// `PeerVersion.v5`.
     case subscriptionUses = 38
+    /// `PeerVersion.v6`.
+    case gatewayPresence = 39
     // From a node to a gateway or tool.
     case receipts = 48
     case rows = 49
@@ -45,6 +51,7 @@ package enum FrameKind: UInt8, Sendable {
     package var isAnswer: Bool {
         switch self {
         case .voteResponse, .appendResponse, .compactionReport, .nodeHealth: true
+        case .fitnessReport: true
         default: false
         }
     }
@@ -136,6 +143,11 @@ package struct FrameBuffer {
         let payload = (start + Frame.headerByteCount)..<end
         start = end
         return (kind, payload)
+    }
+
+    /// The kind of the frame of which only a part has come, once `next` has returned nil.
+    package var unfinishedKind: FrameKind? {
+        bytes.count - start >= Frame.headerByteCount ? FrameKind(rawValue: bytes[start + 4]) : nil
     }
 
     /// Drops the frames that were taken.

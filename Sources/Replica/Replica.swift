@@ -118,8 +118,8 @@ package struct Replica {
             case .fetched:
                 archive.take(try Fetched(payload, bytes), from: peer, &log, &turn)
             case .fetch:
-                log.answer(
-                    try Fetch(payload, bytes), to: .peer(peer), tree: tree.report?.root, &turn)
+                archive.answer(
+                    try Fetch(payload, bytes), of: peer, tree: tree.report?.root, log, &turn)
             case .nodeHealth:
                 var cursor = ByteCursor(payload)
                 let health = try NodeHealth(&cursor, bytes)
@@ -194,6 +194,7 @@ package struct Replica {
     /// Ends the turn: proposes, applies, answers and reports.
     package mutating func endTurn(_ turn: inout Turn) {
         log.beginTurn(&turn)
+        log.checkClock(&turn)
         heed(&turn)
         judgeOpenSubmits(&turn)
         log.closeBatch(&turn)

@@ -50,6 +50,10 @@ package enum ReplicaNotice: Equatable, Sendable {
     /// This node does, and begins to fetch them.
     case needsInstall(InstallHint)
     case handsOver(to: NodeID)
+    /// The handover that has just begun is this leader's own decision.
+    case yields(to: NodeID, HandoverReason)
+    /// These voters' clocks differ from this leader's, and no majority supports it.
+    case leadsWithDisputedClock(by: [NodeID])
     case transferAbandoned(to: NodeID)
     case truncated(from: LogIndex)
     case sealed(LogIndex)

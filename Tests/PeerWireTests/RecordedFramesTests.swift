@@ -46,6 +46,7 @@ struct RecordedFramesTests {
         // for a log that differs from the majority's. The recorder causes neither.
         var absent: Set<FrameKind> = [.directoryPart, .sealRequest]
         if version < .v5 { absent.insert(.subscriptionUses) }
+        if version < .v6 { absent.formUnion([.probe, .fitnessReport, .gatewayPresence]) }
         let last = version <= .v5 ? FrameKind.directoryPart.rawValue : .max
         let known = Set((0...last).compactMap { FrameKind(rawValue: $0) }).subtracting(absent)
         #expect(kinds == known)

@@ -16,6 +16,14 @@ enum NodeMetrics {
 
     private static func appendLog(to text: inout NodeText) {
         text.status("daybook_node_term", "The node's term.") { $0.term.value }
+        text.status(
+            "daybook_node_gateway_handovers_total",
+            "Handovers begun because more gateways reached another node.", type: "counter"
+        ) { UInt64($0.handovers.forGateways) }
+        text.status(
+            "daybook_node_clock_handovers_total",
+            "Handovers begun because the node's clock was wrong.", type: "counter"
+        ) { UInt64($0.handovers.forClock) }
         text.status("daybook_node_commit_index", "The node's commit index.") { $0.commit.value }
         text.status("daybook_node_log_bytes", "Bytes of the node's log.") { $0.logBytes }
         text.status(

@@ -42,6 +42,10 @@ package struct ClusterClient {
     package internal(set) var nodes: [Node]
     package var frames: [Frames] = []
     package var deliveries: [Delivery] = []
+    /// Who this loop is, for the nodes that it hears; nil: it does not tell them.
+    package var presence: GatewayPresence?
+    var nextPresence: Instant = .zero
+    package var bulkWindow: BulkWindow = BulkWindow()
     /// Submits that were sent a second time or more, for the metrics.
     package private(set) var resentCount: UInt64 = 0
 
@@ -57,8 +61,10 @@ package struct ClusterClient {
     var requests: [PendingRequest] = []
     var fetches: [PendingFetch] = []
     private var waitingBytes = 0 {
-        didSet { hasRoom = waitingBytes < GatewayLimits.waitingBytes }
+        didSet { hasRoom = waitingBytes < waitingLimitBytes }
     }
+    /// Lower than the default under a memory limit.
+    package var waitingLimitBytes = GatewayLimits.waitingBytes
 
     /// `key`: 32 random bytes, others for each process.
     package init(nodes: [NodeID], deadlineNanoseconds: UInt64, key: [UInt8]) {
@@ -322,6 +328,7 @@ package struct ClusterClient {
     package mutating func endTurn(now: Instant) {
         closeBatch()
         giveUp(now: now)
+        reportPresence(now: now)
         let leader = leader
         if let leader { sendToLeader(leader) }
         sendQueries(leader: leader, now: now)

@@ -30,7 +30,7 @@ extension Administration {
         _ log: ReplicatedLog, _ turn: inout Turn
     ) -> ClusterReply.Outcome? {
         guard estimate == nil else { return nil }
-        let (run, step) = log.ledger.previewRun(order, at: log.nextTimestamp(wall: turn.wall))
+        let (run, step) = log.ledger.previewRun(order, at: log.nextTimestamp(turn))
         guard let rules = CompactionRules(step, log.ledger.retention) else {
             preconditionFailure("no rules for the policy \(order.policy)")
         }

@@ -11,6 +11,11 @@ extension Administration {
         _ turn: inout Turn
     ) -> ClusterReply.Outcome? {
         if node == log.consensus.id, log.serves { return .leads(node, log.consensus.term) }
+        if log.serves, log.voters.contains(node),
+            let refusal = log.placement.refusal(ofTransferTo: node, now: turn.now)
+        {
+            return refusal
+        }
         do throws(TransferRefusal) {
             try log.handOver(to: node, &turn)
             stage = .handsOver
@@ -52,13 +57,17 @@ extension Administration {
 }
 
 extension Replica {
-    /// Hands leadership to the voter that can take over soonest, for a node that is about to stop.
+    /// Hands leadership to the fittest voter that can take over, for a node that is about to stop.
     /// False when it does not lead or nobody can: then there is nothing to wait for.
     package mutating func handOver(_ turn: inout Turn) -> Bool {
         if log.consensus.transferTarget != nil { return true }
         // What it adds may be more than a candidate may lack.
         log.closeBatch(&turn)
-        guard let target = log.consensus.transferCandidate(now: turn.now) else { return false }
+        let candidates: [HandoverPolicy.Candidate] = log.handoverCandidates(turn)
+        let rank: (NodeID) -> Int = { id in candidates.first { $0.id == id }?.rank ?? -1 }
+        guard let target = log.consensus.transferCandidate(now: turn.now, rank: rank) else {
+            return false
+        }
         do throws(TransferRefusal) {
             try log.handOver(to: target, &turn)
         } catch {

@@ -34,7 +34,7 @@ struct ScheduledRuns {
     /// Proposes a run if one is due, and returns its entry.
     mutating func beginRun(_ log: inout ReplicatedLog, _ turn: inout Turn) -> LogIndex? {
         guard let schedule = log.settings.compactionSchedule, history.isKnown,
-            nextRun(schedule, log).map({ turn.wall >= $0 }) ?? true
+            nextRun(schedule, log).map({ log.cappedTime(turn.wall, now: turn.now) >= $0 }) ?? true
         else {
             check = nil
             return nil
@@ -45,7 +45,7 @@ struct ScheduledRuns {
         check = nil
         log.closeBatch(&turn)
         if seals { log.seal(&turn) }
-        let order: CompactionOrder = order(schedule, sealsFirst: seals, log, wall: turn.wall)
+        let order: CompactionOrder = order(schedule, sealsFirst: seals, log, turn)
         var record: [UInt8] = []
         let details: String = "{\"policy\":\"\(order.policy.slug)\",\"schedule\":true}"
         RecordEncoder.appendAdministration(
@@ -84,8 +84,8 @@ struct ScheduledRuns {
         guard let (finder, end, _) = check else { return nil }
         switch finder.state {
         case .found(let recordedAt):
-            let order: CompactionOrder = order(schedule, sealsFirst: true, log, wall: turn.wall)
-            return recordedAt < order.timeBound(at: log.nextTimestamp(wall: turn.wall))
+            let order: CompactionOrder = order(schedule, sealsFirst: true, log, turn)
+            return recordedAt < order.timeBound(at: log.nextTimestamp(turn))
         case .unreadable: return true
         case .searching where finder.next >= end: return false
         case .searching, .waiting:
@@ -96,13 +96,13 @@ struct ScheduledRuns {
 
     /// The order for the log's next entry. To hold the bound back, it keeps more than the policy.
     private func order(
-        _ schedule: CompactionSchedule, sealsFirst: Bool, _ log: ReplicatedLog, wall: Timestamp
+        _ schedule: CompactionSchedule, sealsFirst: Bool, _ log: ReplicatedLog, _ turn: Turn
     ) -> CompactionOrder {
         var kept: UInt64 = schedule.order.keptMicroseconds
         if let previous = history.previous, log.limitsTimeBound(of: schedule) {
             let limit: Timestamp = previous.timeBound.advanced(
                 byMicroseconds: Self.catchUpPeriods * Int(schedule.periodMicroseconds))
-            let age: Int64 = log.nextTimestamp(wall: wall).microseconds - limit.microseconds
+            let age: Int64 = log.nextTimestamp(turn).microseconds - limit.microseconds
             kept = max(kept, UInt64(clamping: age))
         }
         return CompactionOrder(
@@ -130,11 +130,6 @@ struct ScheduledRuns {
 extension ReplicatedLog {
     fileprivate func limitsTimeBound(of schedule: CompactionSchedule) -> Bool {
         schedule.order.policy == .newerThan && voters.count == 1
-    }
-
-    /// The time that the next entry gets.
-    func nextTimestamp(wall: Timestamp) -> Timestamp {
-        timestamp(after: catalogue.lastHeader, wall: wall)
     }
 
     /// The first event of the newest sealed segment.

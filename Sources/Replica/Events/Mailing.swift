@@ -36,7 +36,7 @@ extension Replica {
     mutating func proposeMail(_ turn: inout Turn) {
         mailing.deadline = nil
         guard log.serves, mailing.proposed <= log.ledger.applied else { return }
-        let time = log.timestamp(after: log.catalogue.lastHeader, wall: turn.wall)
+        let time = log.nextTimestamp(turn)
         let news = mailing.reports.filter { log.ledger.directory.isNews($0, at: time) }
         let reports = Array(news.prefix(MailReport.limit))
         mailing.reports = Array(news.dropFirst(MailReport.limit))

@@ -67,6 +67,7 @@ extension Replica {
         _ payload: Range<Int>, in bytes: Span<UInt8>, from client: ClientID, _ turn: inout Turn
     ) throws(ByteDefect) {
         let (id, oldest) = try Submit.head(payload, bytes)
+        log.placement.gateways.heard(client, now: turn.now)
         let items = Submit.items(payload)
         // Before any event is acted on, so that a malformed frame changes nothing.
         var offset = items.lowerBound

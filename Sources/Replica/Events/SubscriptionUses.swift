@@ -57,7 +57,7 @@ extension Replica {
     /// Proposes one entry for the uses that wait.
     mutating func proposeSubscriptionUses(_ turn: inout Turn) {
         guard log.serves, !subscribing.isEmpty else { return }
-        let time = log.timestamp(after: log.catalogue.lastHeader, wall: turn.wall)
+        let time = log.nextTimestamp(turn)
         let uses = subscribing.take(now: turn.now).filter {
             log.ledger.directory.isNews($0, at: time)
         }

@@ -29,7 +29,7 @@ extension ReplicatedLog {
         return propose(
             Entry(
                 kind: kind, term: consensus.term, after: previous, recordCount: records,
-                timestamp: timestamp(after: previous, wall: turn.wall), body: body), &turn)
+                timestamp: nextTimestamp(turn), body: body), &turn)
     }
 
     @discardableResult
@@ -66,9 +66,14 @@ extension ReplicatedLog {
         let previous = catalogue.lastHeader
         let entry = Entry(
             sealing: &batch.bytes, kind: .events, term: consensus.term, after: previous,
-            recordCount: batch.count, timestamp: timestamp(after: previous, wall: turn.wall))
+            recordCount: batch.count, timestamp: nextTimestamp(turn))
         batch.count = 0
         _ = propose(entry, &turn)
+    }
+
+    /// The time that the next entry gets.
+    func nextTimestamp(_ turn: borrowing Turn) -> Timestamp {
+        timestamp(after: catalogue.lastHeader, wall: cappedTime(turn.wall, now: turn.now))
     }
 
     /// The time of the entry after `previous`: the wall clock's, but always later than the log.
@@ -112,9 +117,11 @@ extension ReplicatedLog {
                 timestamp: timestamp(after: previous, wall: .absent)), &turn)
     }
 
-    /// Serves once an entry of this term is committed and applied, and not while it hands over.
+    /// Serves once an entry of this term is committed and applied, and not while it hands over or
+    /// checks its clock.
     mutating func startServing(_ turn: inout Turn) {
         guard !serves, leadership != nil, consensus.transferTarget == nil,
+            !placement.isCheckingClock(now: turn.now),
             PlantedBug.servesBeforeOwnCommit.isPlanted
                 || consensus.hasCommittedInTerm
                     && ledger.applied == consensus.lastPosition.index

@@ -33,6 +33,7 @@ struct ReplicatedLog {
     var speakers = Speakers()
     /// What is known of the room on the disks of this node and its peers.
     var disks = DiskWatch()
+    var placement: Placement = Placement()
 
     var cache = EntryCache()
     /// The entry that was read back last: answers about one often come in a row.

@@ -1,3 +1,4 @@
+import Crypto
 import Gateway
 import Linux
 import Records
@@ -27,6 +28,8 @@ final class GatewayLoops: Sendable {
     }
 
     let places: [Place]
+    /// By which nodes recognize the loops as one gateway.
+    let id: Identifier = Identifier(high: RandomBytes.makeSeed(), low: RandomBytes.makeSeed())
     /// The first loop asks witnesses, and all tell what these signed.
     let cosigned = Locked(CosignedNote())
     /// Of the newest directory by which a command was answered.

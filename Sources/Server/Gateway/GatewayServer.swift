@@ -162,11 +162,19 @@ package final class GatewayServer {
         links = configuration.members.map {
             OutboundLink(peer: $0.id, address: $0.address, security: configuration.security)
         }
+        cluster.waitingLimitBytes = configuration.memory.waitingBytes
+        cluster.presence = GatewayPresence(
+            gateway: loops.id, loop: UInt16(place), loopCount: UInt16(loops.places.count))
         input.reserveCapacity(256 * 1_024)
         if let listener {
             try unidentified.register(
                 listener.socket.descriptor, token: Self.listenToken, interest: .read)
-            log.write(.info, "listens", [("address", configuration.listen)])
+            log.write(
+                .info, "listens",
+                [
+                    ("address", configuration.listen), ("loops", "\(configuration.loopCount)"),
+                    ("loop_memory_mib", "\(configuration.memory.totalBytes >> 20)"),
+                ])
             if !Scrypt.isAvailable {
                 log.write(
                     .warning, "OpenSSL has no scrypt",

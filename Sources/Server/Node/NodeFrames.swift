@@ -30,6 +30,10 @@ extension NodeServer: NodeSpeaker {
         replica.refused(by: peer, refusal, &turn)
     }
 
+    func arriving(_ kind: FrameKind, from peer: NodeID) {
+        replica.arriving(kind, from: peer, &turn)
+    }
+
     func gone(_ client: ClientID) { replica.clientGone(client) }
 
     func take(
@@ -52,6 +56,8 @@ extension NodeServer: NodeSpeaker {
         case .sessionUses: replica.noteUses(try SessionUsesFrame.uses(payload, bytes))
         case .subscriptionUses:
             replica.noteUses(try SubscriptionUsesFrame.uses(payload, bytes))
+        case .gatewayPresence:
+            replica.notePresence(try GatewayPresence(payload, bytes), from: client, &turn)
         case .mailReports: replica.noteMail(try MailReportsFrame.reports(payload, bytes))
         case .fetch: replica.fetch(try Fetch(payload, bytes), from: client, &turn)
         default: throw FrameDefect.kind(kind.rawValue)

@@ -69,6 +69,7 @@ extension NodeServer {
             log.write(
                 .warning, "no majority made the same files; the compaction is given up",
                 [("entry", "\(index)")])
+        case .yields, .leadsWithDisputedClock: warn(event)
         case .diskLow, .logAhead, .tooLong, .treeDiffers: warn(event)
         case .sealed(let index): log.write(.info, "sealed a segment", [("entry", "\(index)")])
         case .membersChange(let index):
@@ -97,6 +98,18 @@ extension NodeServer {
                 .warning, "short of disk: events are not taken", [("free_bytes", "\(free)")])
         case .diskLow(false, let free):
             log.write(.info, "there is room again", [("free_bytes", "\(free)")])
+        case .yields(let node, .gateways(let here, let there)):
+            log.write(
+                .warning, "hands over: more gateways reach another node",
+                [("to", "\(node)"), ("gateways_here", "\(here)"), ("gateways_there", "\(there)")])
+        case .yields(let node, .clock(let seconds)):
+            log.write(
+                .warning, "hands over: its clock differs from the majority's",
+                [("to", "\(node)"), ("seconds_ahead", "\(seconds)")])
+        case .leadsWithDisputedClock(let nodes):
+            log.write(
+                .warning, "leads although its clock differs from other voters' by over a minute",
+                [("nodes", nodes.map { "\($0)" }.joined(separator: " "))])
         case .logAhead(let microseconds):
             log.write(
                 .warning, "the log's time is ahead of this node's clock",

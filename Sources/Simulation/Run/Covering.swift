@@ -34,6 +34,7 @@ extension Simulation {
         case .fetchedWrong: statistics.cover(.fetchedWrong)
         case .rulesRaised: statistics.cover(.rulesRaised)
         case .diskLow(let isLow, free: _): statistics.cover(isLow ? .diskLow : .diskRoomAgain)
+        case .yields, .leadsWithDisputedClock: break
         case .serving, .followerNeedsInstall, .sealed, .compacted, .fetched, .damaged,
             .peerRefused, .membersChange, .retired, .tooLong,
             .logAhead, .treeDiffers:
