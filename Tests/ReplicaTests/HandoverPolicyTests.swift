@@ -1,6 +1,8 @@
 import Bytes
+import Consensus
 import PeerWire
 import Records
+import SegmentLog
 import Testing
 
 @testable import Replica
