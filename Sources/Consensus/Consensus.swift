@@ -50,6 +50,8 @@ package struct Consensus: Sendable {
     /// The latest read round seen in this term.
     var seenReadContext: UInt64 = 0
     var electionDeadline: Instant
+    /// When an unfinished frame of the leader's may be answered again.
+    var arrivalResponseDeadline: Instant = .zero
     /// A peer said that this node is no member any more, and no leader has spoken to it since.
     package internal(set) var isRetired = false
 
@@ -63,6 +65,7 @@ package struct Consensus: Sendable {
     var reads = PendingReads()
     var transfer: Transfer?
 
+    var roundTrips: RoundTrips = RoundTrips()
     var random: RandomSource
     var reported: Standing
     /// The term was taken from the log and is to be stored with the first input.

@@ -3,7 +3,8 @@ package import BugZoo
 /// The numbers that the core works with. The same on all members.
 package struct ConsensusSettings: Sendable {
     /// A follower that hears no leader for this long, and up to half as long again, stands for
-    /// election; a leader that hears no majority for this long steps down. Ten round trips or more.
+    /// election; a leader that hears no majority for this long steps down. Distant peers get
+    /// more: `Consensus.electionTimeout(with:)`.
     package var electionTimeoutNanoseconds: UInt64 = 500_000_000
     /// How often an idle leader speaks. At most a quarter of the election timeout.
     package var heartbeatNanoseconds: UInt64 = 100_000_000

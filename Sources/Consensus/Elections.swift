@@ -9,7 +9,7 @@ extension Consensus {
     /// From one to one and a half election timeouts, so that a follower stands before long and
     /// never inside the time in which the others still refuse.
     mutating func restartElectionTimer(now: Instant) {
-        let timeout = settings.electionTimeoutNanoseconds
+        let timeout = electionTimeout(with: leader)
         electionDeadline = now.advanced(byNanoseconds: timeout + random.below(timeout / 2))
     }
 
@@ -54,6 +54,8 @@ extension Consensus {
         seenReadContext = 0
         setVote(vote.changed(term: vote.term.next, votedFor: id), into: &outcome)
         restartRetryTimer(now: now)
+        // Votes that come after the next round has begun are lost.
+        electionDeadline = electionDeadline.advanced(byNanoseconds: voteTravelNanoseconds)
         broadcast(
             .voteRequest(term: vote.term, last: log.last, byOrder: byOrder), into: &outcome)
         countOwnVote(now: now, into: &outcome)
@@ -83,7 +85,7 @@ extension Consensus {
     private func believesInLeader(now: Instant) -> Bool {
         if role == .leader { return true }
         guard leader != nil, let heardLeader else { return false }
-        return now.nanoseconds(since: heardLeader) < settings.electionTimeoutNanoseconds
+        return now.nanoseconds(since: heardLeader) < electionTimeout(with: leader)
     }
 
     private func isUpToDate(_ last: LogPosition) -> Bool {

@@ -1,5 +1,5 @@
 internal import BugZoo
-internal import Records
+package import Records
 
 // A follower's log: Raft paper section 5.3; acknowledging only what is durable.
 
@@ -27,6 +27,18 @@ extension Consensus {
         if outcome.acceptedEntries == nil || settings.plantedBugs.contains(.acknowledgeBeforeSync) {
             acknowledgeVerified(into: &outcome)
         }
+    }
+
+    /// A long frame of the leader's is arriving, and heartbeats wait behind it. This counts as one,
+    /// and is answered like one, so that the leader hears its majority. The response repeats what
+    /// is known already: it confirms no newer entry or read.
+    package mutating func leaderIsSending(now: Instant, into outcome: inout Outcome) {
+        guard role == .follower, leader != nil, heardLeader != nil else { return }
+        heardLeader = now
+        restartElectionTimer(now: now)
+        guard now >= arrivalResponseDeadline else { return }
+        arrivalResponseDeadline = now.advanced(byNanoseconds: settings.heartbeatNanoseconds / 2)
+        acknowledgeVerified(into: &outcome)
     }
 
     /// Follows the leader of `term`, which is at least this node's own.

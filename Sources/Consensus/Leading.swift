@@ -44,19 +44,16 @@ extension Consensus {
 
     /// When a majority, this node included, will not have been heard for an election timeout.
     func quorumDeadline() -> Instant {
-        let never = Instant(nanoseconds: .max)
-        let heard = majorityHeard(ownTime: never)
-        guard heard < never else { return never }
-        return heard.advanced(byNanoseconds: settings.electionTimeoutNanoseconds)
+        configuration.agreed { voter in
+            progress(of: voter)?.lastHeard.advanced(byNanoseconds: electionTimeout(with: voter))
+                ?? Instant(nanoseconds: .max)
+        }
     }
 
     /// The last time at which a majority had been heard, this node always; nil unless it leads.
     package func majorityHeardAt(now: Instant) -> Instant? {
-        role == .leader ? majorityHeard(ownTime: now) : nil
-    }
-
-    private func majorityHeard(ownTime: Instant) -> Instant {
-        configuration.agreed { voter in progress(of: voter)?.lastHeard ?? ownTime }
+        guard role == .leader else { return nil }
+        return configuration.agreed { voter in progress(of: voter)?.lastHeard ?? now }
     }
 
     /// Speaks to every follower, with entries where there are some to send.

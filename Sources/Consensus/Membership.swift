@@ -87,7 +87,7 @@ extension Consensus {
         if member == id { return true }
         guard let follower = progress(of: member), follower.hasAnswered else { return false }
         let silence = now.nanoseconds(since: follower.lastHeard)
-        return silence <= settings.electionTimeoutNanoseconds / 2
+        return silence <= electionTimeout(with: member) / 2
     }
 
     /// The follower's log is not what it was: a disk that went back to an earlier state. What it
@@ -98,6 +98,7 @@ extension Consensus {
         progress[place].readContext = 0
         progress[place].hasAnswered = false
         progress[place].lastHeard = .zero
+        progress[place].confirmedAt = .zero
         progress[place].state = .probing(awaitsAnswer: false)
     }
 

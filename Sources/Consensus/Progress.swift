@@ -22,6 +22,8 @@ package struct Progress: Equatable, Sendable {
     package internal(set) var nextIndex: LogIndex
     /// When the follower last answered in this term.
     package internal(set) var lastHeard: Instant
+    /// At this time it had not yet entered a later term, as a round trip has shown.
+    var confirmedAt: Instant = .zero
     /// Whether it has answered in this term at all.
     package internal(set) var hasAnswered = false
     /// How often the leader has gone back with this follower. A rejection counts if it answers what

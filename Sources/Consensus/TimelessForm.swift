@@ -10,9 +10,9 @@ extension Consensus {
     package static let statedProperties = [
         "id", "settings", "configuration", "vote", "log", "logEpoch", "durableVote",
         "durableIndex", "logOwedSince", "held", "role", "leader", "commitIndex", "heardLeader",
-        "verifiedIndex", "seenReadContext", "electionDeadline", "isRetired",
-        "grantedBy", "progress",
-        "heartbeatDeadline", "reads", "transfer", "random", "reported", "owesVote",
+        "verifiedIndex", "seenReadContext", "electionDeadline", "arrivalResponseDeadline",
+        "isRetired", "grantedBy", "progress",
+        "heartbeatDeadline", "reads", "transfer", "roundTrips", "random", "reported", "owesVote",
     ]
 
     /// Makes everything that happened have happened at `now`, and the draws of chance the same for

@@ -95,8 +95,8 @@ extension Replica {
 
     /// Milliseconds by which what is applied here may be behind what was committed. A leader that
     /// nobody follows any more may not know it yet.
-    private func staleMilliseconds(now: Instant) -> UInt32 {
-        milliseconds(since: log.consensus.majorityHeardAt(now: now) ?? freshness.time, now: now)
+    func staleMilliseconds(now: Instant) -> UInt32 {
+        milliseconds(since: freshness.time, now: now)
     }
 
     private func milliseconds(since time: Instant?, now: Instant) -> UInt32 {

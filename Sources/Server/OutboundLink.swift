@@ -25,8 +25,11 @@ final class OutboundLink {
     let security: PeerSecurity
     var state: State
     private var backoffNanoseconds = OutboundLink.firstBackoffNanoseconds
-    /// How long connecting and greeting may take; then it is tried anew.
-    static let openingNanoseconds: UInt64 = 2_000_000_000
+    /// How long connecting may take; then it is tried anew.
+    static let connectingNanoseconds: UInt64 = 2_000_000_000
+    /// How long it may take together with TLS and the greeting: several round trips on a line whose
+    /// queue may be full.
+    static let openingNanoseconds: UInt64 = 6_000_000_000
     /// When the attempt to connect began.
     var attemptedAt = Instant.zero
     /// One end of a pair inside this process: never silent, and never opened again.
@@ -89,7 +92,9 @@ final class OutboundLink {
     var openingDeadline: Instant? {
         switch state {
         case .waiting, .open: nil
-        case .connecting, .greeting:
+        case .connecting:
+            isAdopted ? nil : attemptedAt.advanced(byNanoseconds: Self.connectingNanoseconds)
+        case .greeting:
             isAdopted ? nil : attemptedAt.advanced(byNanoseconds: Self.openingNanoseconds)
         }
     }

@@ -11,8 +11,10 @@ struct Freshness {
     private var awaited: Heard?
     private var latest: Heard?
 
-    /// The leader said at `time` that it had committed this much.
+    /// Everything that was committed at `time` is at or before `commit`.
     mutating func heard(commit: LogIndex, at time: Instant) {
+        // A deposed leader, or a late reply, says nothing new.
+        if let latest, time < latest.time { return }
         if awaited == nil { awaited = (commit, time) }
         latest = (commit, time)
     }

@@ -20,6 +20,8 @@ protocol NodeSpeaker: AnyObject {
     func take(
         _ kind: FrameKind, _ payload: Range<Int>, _ bytes: Span<UInt8>, from other: Handshake,
         as client: ClientID, now: Instant) throws
+    /// Bytes of a frame have come from a node, and more are missing.
+    func arriving(_ kind: FrameKind, from peer: NodeID)
     /// The gateway's connection is closed.
     func gone(_ client: ClientID)
 }
@@ -222,6 +224,11 @@ final class NodeConnections {
                     guard isLetIn else { return false }
                 }
             }
+            if let kind = connection.frames.unfinishedKind,
+                let peer = (link.map(\.welcome) ?? accepted[connection.token]?.hello)?.node
+            {
+                speaker.arriving(kind, from: peer)
+            }
             connection.frames.compact()
             return true
         } catch FrameDefect.tls where link == nil {
@@ -253,6 +260,7 @@ final class NodeConnections {
             refuse(connection, refusal)
             return false
         }
+        dropConnections(replacedBy: hello, token: connection.token, for: speaker, now: now)
         accepted[connection.token]?.hello = hello
         unidentified.remove(connection.token)
         connection.frames.payloadLimit = Frame.payloadBytes
@@ -261,6 +269,20 @@ final class NodeConnections {
         }
         send([], on: connection)
         return true
+    }
+
+    /// A node keeps one link to each peer, so it has given up its older ones. Nothing is written on
+    /// them here, and a close that was lost in an outage would never be noticed.
+    private func dropConnections(
+        replacedBy hello: Handshake, token: UInt64, for speaker: some NodeSpeaker, now: Instant
+    ) {
+        guard hello.role == .node else { return }
+        for (older, found) in accepted where older < token {
+            guard let known = found.hello, known.role == .node, known.node == hello.node,
+                known.incarnation == hello.incarnation
+            else { continue }
+            drop(older, for: speaker, now: now)
+        }
     }
 
     /// Hears the answer to this node's hello. False when it is not the peer's.

@@ -152,6 +152,10 @@ extension RepairServer: NodeSpeaker {
 
     func meet(_ welcome: Handshake) -> HandshakeRefusal? { nil }
     func refused(by peer: NodeID, _ refusal: HandshakeRefusal) {}
+    func arriving(_ kind: FrameKind, from peer: NodeID) {
+        if kind == .fetched { repair.receiving(from: peer, now: NodeServer.now) }
+    }
+
     func gone(_ client: ClientID) {}
 
     func take(
