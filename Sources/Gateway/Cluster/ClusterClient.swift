@@ -46,6 +46,8 @@ package struct ClusterClient {
     package var presence: GatewayPresence?
     var nextPresence: Instant = .zero
     package var bulkWindow: BulkWindow = BulkWindow()
+    /// The newest erasure that is known. No read goes to a node that has not applied this entry.
+    package var erasedThrough: LogIndex = .zero
     /// Submits that were sent a second time or more, for the metrics.
     package private(set) var resentCount: UInt64 = 0
 
@@ -211,6 +213,7 @@ package struct ClusterClient {
     }
 
     package mutating func heard(_ status: NodeStatus) {
+        erasedThrough = max(erasedThrough, status.erasureBound)
         update(status.node) {
             $0.status = status
             $0.isRefusing = false

@@ -1,4 +1,5 @@
 import Gateway
+import Records
 
 /// A bulk request on its way: one window of events at a time, so that events of one unique_id keep
 /// their order whatever happens to the leader.
@@ -20,6 +21,10 @@ final class BulkExchange {
     private(set) var waitingCount = 0
     /// Of the window's events, as they are submitted, and of lines that were decided at once.
     private var byteCount = 0
+    /// At it the window is full.
+    private var byteLimit: Int
+    /// When the window's first event was submitted, and the bytes of all that were.
+    private(set) var submitted: (since: Instant, byteCount: Int)?
     /// unique_ids of events that are to be sent again. The client sends later ones behind them, which must
     /// not be recorded first.
     private var unsettled: Set<[UInt8]> = []
@@ -27,14 +32,15 @@ final class BulkExchange {
     /// No event of the body is left.
     var isAtEnd = false
 
-    init(reading: BulkParsing, isDryRun: Bool) {
+    init(reading: BulkParsing, isDryRun: Bool, window: BulkWindow) {
+        byteLimit = window.bytes
         self.reading = reading
         self.isDryRun = isDryRun
     }
 
     /// Nothing more is read before the lines of the window are written.
     var isFull: Bool {
-        isAtEnd || lines.count >= Self.windowEvents || byteCount >= GatewayLimits.submitBytes
+        isAtEnd || lines.count >= Self.windowEvents || byteCount >= byteLimit
     }
     var awaitsReceipts: Bool { isFull && waitingCount > 0 }
 
@@ -44,7 +50,8 @@ final class BulkExchange {
         byteCount += line.count
     }
 
-    func add(waiting uniqueID: [UInt8], refusalOfNew: Refusal?, byteCount: Int) {
+    func add(waiting uniqueID: [UInt8], refusalOfNew: Refusal?, byteCount: Int, now: Instant) {
+        submitted = (submitted?.since ?? now, (submitted?.byteCount ?? 0) + byteCount)
         lines.append(.waiting(uniqueID: uniqueID, refusalOfNew: refusalOfNew))
         waitingCount += 1
         self.byteCount += byteCount
@@ -62,7 +69,9 @@ final class BulkExchange {
     }
 
     /// Its lines are written.
-    func beginWindow() {
+    func beginWindow(_ window: BulkWindow) {
+        byteLimit = window.bytes
+        submitted = nil
         lines.removeAll(keepingCapacity: true)
         byteCount = 0
     }

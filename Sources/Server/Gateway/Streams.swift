@@ -47,7 +47,9 @@ extension GatewayServer {
             let (bytes, body) = connection.http.takeBody()
             let reading = try BulkParsing(
                 bytes, in: body, isArray: isArray, credential: credential, dateOrder: dateOrder)
-            begin(.bulk(BulkExchange(reading: reading, isDryRun: isDryRun)), connection)
+            let bulk: BulkExchange = BulkExchange(
+                reading: reading, isDryRun: isDryRun, window: cluster.bulkWindow)
+            begin(.bulk(bulk), connection)
         } catch {
             return respond(
                 core.refuse(error, on: .native, requestID: connection.requestID), on: connection,
@@ -70,7 +72,11 @@ extension GatewayServer {
         }
         if bulk.isFull {
             write(bulk.lines, connection, now: now)
-            bulk.beginWindow()
+            if let (since, byteCount) = bulk.submitted {
+                cluster.bulkWindow.completed(
+                    byteCount: byteCount, nanoseconds: now.nanoseconds(since: since))
+            }
+            bulk.beginWindow(cluster.bulkWindow)
             if bulk.isAtEnd {
                 connection.exchange = .none
                 endStream(connection, now: now)
@@ -144,7 +150,7 @@ extension GatewayServer {
                     exchange: connection.exchangeID, item: bulk.lines.count, now: now)
                 bulk.add(
                     waiting: uniqueID, refusalOfNew: refusalOfNew,
-                    byteCount: core.draft.count - start)
+                    byteCount: core.draft.count - start, now: now)
             }
         }
     }
@@ -192,9 +198,11 @@ extension GatewayServer {
         _ admission: ReplayAdmission, _ connection: ClientConnection, now: Instant
     ) {
         guard connection.http.head.method != .head else {
-            return respond(
-                Answer(status: 200, contentType: admission.form.contentType, body: []),
-                on: connection, now: now)
+            // The length is unknown, so the head is that of a stream (RFC 9110 section 8.6).
+            begin(.none, connection)
+            beginStream(connection, as: admission.form.contentType, now: now)
+            endStream(connection, now: now)
+            return queue(connection)
         }
         let replay = ReplayExchange(admission, now: now)
         begin(.replay(replay), connection)
@@ -226,6 +234,7 @@ extension GatewayServer {
             case .replay(var replay) = connection.exchange
         else { return }
         replay.isAsking = false
+        replay.stalledSince = nil
         guard head.outcome == .found else {
             log.write(
                 .error, "a replay met damage",
@@ -336,17 +345,37 @@ extension GatewayServer {
         return ask(connection, now: now)
     }
 
-    /// A slice did not come: who follows asks again, other replays end.
+    /// A slice did not come. A followed stream asks again until it has stalled for too long; other
+    /// replays end at once. It does not move to a follower, which may not have applied an erasure yet.
     func failReplay(
         _ connection: ClientConnection, _ refusal: Refusal = Refusal(.notReady), now: Instant
     ) {
         guard case .replay(var replay) = connection.exchange else { return }
         replay.isAsking = false
+        let stalledSince: Instant = replay.stalledSince ?? now
+        replay.stalledSince = isIdle(replay) ? nil : stalledSince
         connection.exchange = .replay(replay)
-        if replay.hasBegun, replay.follow {
+        let isStuck: Bool =
+            replay.stalledSince != nil
+            && now.nanoseconds(since: stalledSince) >= Self.stallNanoseconds
+        if replay.hasBegun, replay.follow, !isStuck {
             ask(connection, now: now)
         } else {
             breakOff(connection, refusal, hasBegun: replay.hasBegun, now: now)
         }
+    }
+
+    /// How long a followed stream goes on asking after its first failure. A little less than the
+    /// default request deadline, so that the second timeout ends it.
+    private static let stallNanoseconds: UInt64 = 4_500_000_000
+
+    /// Whether the leader confirms that there is nothing to send. A node holds a waiting read for
+    /// longer than a short request deadline.
+    private func isIdle(_ replay: ReplayExchange) -> Bool {
+        let leader: NodeID? = cluster.leader
+        guard let status = cluster.nodes.first(where: { $0.id == leader })?.status else {
+            return false
+        }
+        return replay.slice.waits && status.nextSequence <= replay.slice.from
     }
 }
