@@ -6,6 +6,7 @@ import threading
 import time
 import urllib.parse
 
+import network
 from history import Acknowledged, History, Read
 from support.wire import CREATE, JSON_TYPE, Closed, Connection, bearer, event, json_lines
 
@@ -19,10 +20,10 @@ WRITERS = 3
 class Clients:
     """Threads that load the cluster until they are told to stop, each with its own connection."""
 
-    def __init__(self, ports, token, admin_token, seed, bulk_notes):
+    def __init__(self, gateways, token, admin_token, seed, bulk_notes):
         """`admin_token`: follows the whole log. `bulk_notes`: bytes in the notes of each event that is posted in bulk."""
         self.bulk_notes = bulk_notes
-        self.ports = ports
+        self.gateways = gateways
         self.token = token
         self.admin_token = admin_token
         self.history = History()
@@ -57,7 +58,7 @@ class Clients:
 
     def run(self, body, name, seed):
         try:
-            body(Line(self.ports, random.Random(f"{seed} {name}")), name)
+            body(Line(self.gateways, random.Random(f"{seed} {name}")), name)
         except AssertionError as failure:
             self.fail(f"{name}: {failure}")
 
@@ -189,18 +190,20 @@ class Clients:
 
 
 class Line:
-    """A connection to one gateway, and to the next one when it breaks."""
+    """A connection to one gateway, and to the next one when it breaks. Gateways are (host, port)."""
 
-    def __init__(self, ports, chance):
-        self.ports = ports
+    def __init__(self, gateways, chance):
+        self.gateways = gateways
         self.chance = chance
-        self.turn = chance.randrange(len(ports))
+        self.turn = chance.randrange(len(gateways))
         self.connection = None
 
     def open(self):
         if self.connection is None:
-            self.turn = (self.turn + 1) % len(self.ports)
-            self.connection = Connection(self.ports[self.turn], timeout=PATIENCE_SECONDS)
+            self.turn = (self.turn + 1) % len(self.gateways)
+            host, port = self.gateways[self.turn]
+            with network.entered(host):
+                self.connection = Connection(port, timeout=PATIENCE_SECONDS)
         return self.connection
 
     def close(self):

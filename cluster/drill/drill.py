@@ -22,13 +22,14 @@ import faults  # noqa: E402
 import history  # noqa: E402
 import network  # noqa: E402
 import scenario as grammar  # noqa: E402
+import uplink  # noqa: E402
 from members import BINARY  # noqa: E402
 from run import Run  # noqa: E402
 
 PROGRAMS = {"nft": "nftables", "ip": "iproute2", "tc": "iproute2", "unshare": "util-linux",
             "nsenter": "util-linux", "setpriv": "util-linux", "mount": "mount", "mkfs.ext4": "e2fsprogs", "cc": "gcc"}
 # A run that takes so much longer than its load is ended.
-MOST_SECONDS = 240
+MOST_SECONDS = 600
 EXAMPLES = """examples:
   tools/drill                            every scenario of cluster/scenarios, 30 s each
   tools/drill --scenario leader-stop     one of them
@@ -100,9 +101,10 @@ def obstacle():
     return done.stderr.strip() or "unshare failed" if done.returncode else None
 
 
-def missing():
+def missing(needs_delay):
     """Packages whose programs are not there."""
-    return sorted({package for name, package in PROGRAMS.items() if shutil.which(name) is None})
+    packages = sorted({package for name, package in PROGRAMS.items() if shutil.which(name) is None})
+    return packages or (uplink.missing_packages() if needs_delay else [])
 
 
 # Inside the namespaces
@@ -173,14 +175,14 @@ def inside(options, say):
 # Outside
 
 
-def enter(arguments, directory):
-    """Runs this program again in namespaces of its own; returns its exit code.
+def enter(arguments, directory, program="drill.py"):
+    """Runs the program again in namespaces of its own; returns its exit code.
 
     Whatever ends this process ends `unshare` and, by the kernel, all that was started inside.
     """
     child = subprocess.Popen(
         ["setpriv", "--pdeathsig", "KILL", "unshare", "--mount", "--net", "--pid", "--fork",
-         "--kill-child=KILL", "--mount-proc", sys.executable, os.path.join(HERE, "drill.py"),
+         "--kill-child=KILL", "--mount-proc", sys.executable, os.path.join(HERE, program),
          *arguments, "--inside", directory], stdin=subprocess.DEVNULL, start_new_session=True)
 
     for number in (signal.SIGTERM, signal.SIGHUP, signal.SIGINT):
@@ -221,7 +223,7 @@ def outside(options, arguments, say):
             first = scenario.text.splitlines()[0].lstrip("# ")
             print(scenario.text if options.seed is not None else f"{scenario.name:<24}{first}")
         return 0
-    if lacking := missing():
+    if lacking := missing(any(scenario.sites for scenario in scenarios)):
         say(f"tools/drill: missing {', '.join(lacking)}: run tools/setup --drill")
         return 1
     if not os.path.exists(BINARY):

@@ -1,5 +1,6 @@
 """The processes of a drill: nodes, each in its network namespace, and gateways; what they say."""
 
+import contextlib
 import os
 import re
 import signal
@@ -9,14 +10,16 @@ import time
 
 import network
 from faults import Faults
+from support.harness import until
+from support.wire import Closed, ask, bearer
 
 ROOT = os.path.realpath(os.path.join(os.path.dirname(os.path.realpath(__file__)), "..", ".."))
 BINARY = os.path.abspath(
     os.environ.get("DAYBOOK_TEST_BINARY", os.path.join(ROOT, ".build", "release", "daybook")))
 PORT = 7700
-GATEWAYS = (PORT, PORT + 1)
 GATEWAY = network.GATEWAY
 ELECTION_TIMEOUT_SECONDS = 0.5
+READY_SECONDS = 60
 
 
 def daybook(*arguments):
@@ -36,17 +39,21 @@ class Members:
         self.nodes = nodes
         self.network = net
         self.library = library
+        hosts = [host for host in net.hosts if host in network.GATEWAY_HOSTS]
+        # name: (host, port). A single host runs two.
+        self.gateways = {host: (host, PORT) for host in hosts}
+        if len(hosts) == 1:
+            self.gateways[f"{GATEWAY}-{PORT + 1}"] = (GATEWAY, PORT + 1)
+        # More flags for a member's next start.
+        self.flags = {}
+        self.gateway_address = "127.0.0.1"
         self.children = {}
         self.stopped = set()
         # Nodes that may end by themselves, because their disk was made to fail.
         self.excused = set()
         self.faults = {}
-        for member in [*nodes, *self.gateways()]:
+        for member in [*nodes, *self.gateways]:
             self.faults[member] = Faults(os.path.join(directory, f"faults-{member}"))
-
-    @staticmethod
-    def gateways():
-        return [GATEWAY] + [f"{GATEWAY}-{port}" for port in GATEWAYS[1:]]
 
     def path(self, name):
         return os.path.join(self.directory, name)
@@ -55,7 +62,7 @@ class Members:
         return self.path(f"node-{node}")
 
     def log(self, member):
-        return self.path(f"{member if member in self.gateways() else f'node-{member}'}.log")
+        return self.path(f"{member if member in self.gateways else f'node-{member}'}.log")
 
     @property
     def token(self):
@@ -89,11 +96,39 @@ class Members:
                 f"http://127.0.0.1:{PORT}", "--token-file", self.path("admin-token"),
                 "--out", self.path("token"))
 
+    def client(self, host: network.Host, *arguments: str, token: str = "admin-token",
+               to: str = "127.0.0.1") -> list[str]:
+        """The command line of a client on this host."""
+        return [*self.network.prefix(host), BINARY, *arguments, "--to", f"http://{to}:{PORT}",
+                "--token-file", self.path(token)]
+
+    def is_ready(self, gateway: str) -> bool:
+        host, port = self.gateways[gateway]
+        with contextlib.suppress(OSError, Closed), network.entered(host):
+            return ask(port, "GET", "/health/ready", timeout=5).status == 200
+        return False
+
+    def until_ready(self) -> None:
+        for gateway in self.gateways:
+            until(lambda name=gateway: self.is_ready(name), READY_SECONDS, f"{gateway} is ready")
+
+    def view(self) -> dict:
+        """The cluster as the first gateway sees it."""
+        return ask(PORT, "GET", "/v1/cluster", headers=bearer(self.admin_token)).json
+
+    def make_leader(self, node: int) -> None:
+        def leads() -> bool:
+            subprocess.run(self.client(GATEWAY, "transfer", str(node)), capture_output=True,
+                           timeout=120, check=False)
+            return self.view()["leader"] == node
+        until(leads, READY_SECONDS, f"node {node} leads")
+
     def command(self, member):
-        if member in self.gateways():
+        if member in self.gateways:
             listed = ",".join(f"{network.address(node)}:{PORT}" for node in self.nodes)
-            port = GATEWAYS[self.gateways().index(member)]
-            return [BINARY, "gateway", "--listen", f"127.0.0.1:{port}", "--nodes", listed,
+            host, port = self.gateways[member]
+            return [*self.network.prefix(host), BINARY, "gateway", "--listen",
+                    f"{self.gateway_address}:{port}", "--nodes", listed,
                     "--genesis", self.path("genesis"), *self.certificate("gateway-drill")]
         milliseconds = str(int(ELECTION_TIMEOUT_SECONDS * 1000))
         return [*self.network.prefix(member), BINARY, "node", "--data", self.data(member),
@@ -107,11 +142,12 @@ class Members:
         self.excused.discard(member)
         with open(self.log(member), "ab") as output:
             self.children[member] = subprocess.Popen(
-                self.command(member), stdin=subprocess.DEVNULL, stdout=output, stderr=output,
+                [*self.command(member), *self.flags.get(member, ())],
+                stdin=subprocess.DEVNULL, stdout=output, stderr=output,
                 env={**os.environ, **self.faults[member].environment(self.library)})
 
     def start_all(self):
-        for member in [*self.nodes, *self.gateways()]:
+        for member in [*self.nodes, *self.gateways]:
             self.start(member)
 
     def runs(self, member):

@@ -8,19 +8,21 @@ import time
 
 import history
 from clients import Clients
+from imports import Import
+from scenario import NEUTRAL
 from support.files import until_same_segments
 from support.harness import until
-from members import ELECTION_TIMEOUT_SECONDS, GATEWAY, GATEWAYS, PORT, Members, Watcher, text_of
-from network import Network
+from members import ELECTION_TIMEOUT_SECONDS, PORT, Members, Watcher, text_of
+from network import GATEWAY, GATEWAY_HOSTS, Network
 from support.wire import ask, bearer, replay
 
 # What a busy machine may add to a bound of time.
 SLACK_SECONDS = 1.0
-READY_SECONDS = 60
 HEALED_SECONDS = 60
+AWAIT_SECONDS = 180
 PORTION_ROWS = 2000
 # Actions that take a leader from its office, when they are done to it.
-DEPOSING = ("kill", "terminate", "stop", "cut", "disk")
+DEPOSING = ("kill", "terminate", "stop", "cut", "disk", "clock")
 
 
 class Run:
@@ -35,6 +37,9 @@ class Run:
         self.is_timed = is_timed
         self.old = None
         self.begun = None
+        # Seconds spent in `await`, by which later actions are postponed.
+        self.awaited = 0
+        self.imports = []
         # (moment, node, the action's words): leaders to whom something deposing was done.
         self.blows = []
         # (moment, whether it mends)
@@ -53,10 +58,16 @@ class Run:
         os.makedirs(self.directory)
         nodes = list(range(1, self.scenario.nodes + 1))
         with contextlib.ExitStack() as stack:
-            self.network = Network(nodes)
+            self.network = Network([*nodes, *self.scenario.gateway_hosts], self.scenario.sites)
             stack.callback(self.network.close)
             self.members = Members(self.directory, nodes, self.network, self.library)
+            if self.scenario.sites:
+                # Linux's default. Loss slows it far more than BBR, which some machines use.
+                self.network.use_congestion_control("cubic")
+            if size := self.scenario.segment_bytes:
+                self.members.flags = {node: ["--segment-bytes", str(size)] for node in nodes}
             stack.callback(self.unmount)
+            stack.callback(lambda: [running.end() for running in self.imports])
             stack.callback(self.members.end)
             self.members.found()
             for node, megabytes in self.scenario.disks.items():
@@ -64,11 +75,15 @@ class Run:
             self.watcher = Watcher(self.members)
             stack.callback(self.watcher.stop)
             self.members.start_all()
-            self.until_ready()
+            self.members.until_ready()
             self.members.make_token()
+            if first := self.scenario.first_leader:
+                self.members.make_leader(first)
+                until(lambda: self.watcher.leader() == self.members.view()["leader"], HEALED_SECONDS,
+                      "the leader's log is read")
             self.clients = Clients(
-                GATEWAYS, self.members.token, self.members.admin_token, self.seed,
-                self.scenario.notes)
+                list(self.members.gateways.values()), self.members.token, self.members.admin_token,
+                self.seed, self.scenario.notes)
             self.load(seconds)
             self.judge()
         return self.result(time.monotonic() - start)
@@ -107,16 +122,6 @@ class Run:
 
     # The load and the faults
 
-    def until_ready(self):
-        for port in GATEWAYS:
-            until(lambda at=port: self.is_ready(at), READY_SECONDS, f"gateway {port} is ready")
-
-    @staticmethod
-    def is_ready(port):
-        with contextlib.suppress(OSError):
-            return ask(port, "GET", "/health/ready", timeout=5).status == 200
-        return False
-
     def load(self, seconds):
         """Clients work while the actions are carried out; then everything is healed."""
         self.clients.start()
@@ -129,9 +134,9 @@ class Run:
         self.failures += self.clients.history.errors
 
     def act(self, seconds):
-        # What is expected of a rate needs all measures.
-        measures = [action.at for action in self.scenario.actions if action.verb == "measure"]
-        seconds = max([seconds] + [at + 1 for at in measures])
+        # What is expected of a rate needs all measures, and each `await` is a check.
+        needed = [action.at for action in self.scenario.actions if action.verb in NEUTRAL]
+        seconds = max([seconds] + [at + 1 for at in needed])
         left_out = 0
         for action in self.scenario.actions:
             if action.at >= seconds:
@@ -150,7 +155,7 @@ class Run:
         for member, words in self.members.deaths():
             self.failures.append(words)
             self.members.children.pop(member)
-        time.sleep(max(0, moment - time.monotonic()))
+        time.sleep(max(0, moment + self.awaited - time.monotonic()))
 
     def heal(self):
         """Everything is well again; service and agreement must come back by themselves."""
@@ -161,6 +166,7 @@ class Run:
         healed = time.monotonic()
         until(lambda: self.clients.served_since(healed), HEALED_SECONDS, "service after healing")
         self.healed_seconds = time.monotonic() - healed
+        until(self.are_imports_done, AWAIT_SECONDS, "the imports end")
 
     def members_of(self, words, sets_old):
         """The members that the words of an action mean now."""
@@ -181,8 +187,12 @@ class Run:
                 found.append(next(node for node in nodes if node != leader or len(nodes) == 1))
             elif word == "all":
                 found += nodes
+            elif word == "gateways":
+                found += self.scenario.gateway_hosts
+            elif word in self.scenario.sites:
+                found += self.scenario.sites[word]
             else:
-                found.append(word if word == GATEWAY else int(word))
+                found.append(word if word in GATEWAY_HOSTS else int(word))
         return list(dict.fromkeys(found))
 
     def carry_out(self, action):
@@ -196,7 +206,7 @@ class Run:
         sets = [self.members_of(word, sets_old=False) for word in words]
         leader = self.watcher.leader()
         moment = time.monotonic()
-        if action.verb != "measure":
+        if action.verb not in NEUTRAL:
             self.moments.append((moment, action.mends))
         if action.verb in DEPOSING and not action.mends and leader in sets[0] + sets[-1]:
             self.blows.append((moment, leader, action.text))
@@ -237,11 +247,44 @@ class Run:
         self.network.cut(self.pairs(fields, who, whom))
 
     def do_loss(self, fields, who, whom):
-        self.network.lose(self.pairs(fields, who, whom), int(fields["percent"]))
+        if "bytes" in fields:
+            self.network.lose_large(self.pairs(fields, who, whom), int(fields["bytes"]))
+        else:
+            self.network.lose(self.pairs(fields, who, whom), int(fields["percent"]))
 
-    def do_rate(self, fields, who):
-        for member in who:
-            self.network.limit(member, fields["rate"])
+    def do_rate(self, fields, _):
+        for word in fields["who"].split(","):
+            if word in self.scenario.sites:
+                self.network.uplinks[word].limit(fields["rate"])
+            else:
+                for member in self.members_of(word, sets_old=False):
+                    self.network.limit(member, fields["rate"])
+
+    def do_delay(self, fields: dict[str, str]) -> None:
+        for site in fields["sites"].split(","):
+            self.network.uplinks[site].delay(float(fields["milliseconds"]))
+
+    def do_import(self, fields: dict[str, str]) -> None:
+        running = Import(self.members, GATEWAY, f"import-{len(self.imports)}", int(fields["count"]))
+        self.imports.append(running)
+        with self.clients.lock:
+            self.clients.history.sent |= {posted["unique_id"]: posted for posted in running.events}
+
+    def are_imports_done(self) -> bool:
+        return all(running.is_done() for running in self.imports)
+
+    def do_await(self, fields: dict[str, str]) -> None:
+        def positions(name: str) -> list[int]:
+            return [node.get(name) or 0 for node in self.members.view()["nodes"]]
+        start = time.monotonic()
+        if fields["what"] == "import":
+            until(self.are_imports_done, AWAIT_SECONDS, "the imports end")
+        else:
+            goal = max(positions("commit"))
+            until(lambda: min(positions("applied")) >= goal, AWAIT_SECONDS, "all nodes catch up", 0.1)
+        seconds = time.monotonic() - start
+        self.awaited += seconds
+        self.notes.append(f"waited {seconds:.1f} s for {fields['what']}")
 
     def do_heal(self, _):
         self.network.heal()
@@ -283,6 +326,10 @@ class Run:
             self.failures.append(words)
         self.rows = self.all_rows()
         self.verdict = history.check(self.clients.history, self.rows)
+        stored = {row.get("unique_id") for row in self.rows}
+        for posted in (posted for running in self.imports for posted in running.events):
+            if posted["unique_id"] not in stored:
+                self.verdict.add("lost", f"{posted['unique_id']} was imported")
         self.failures += self.verdict.words
         self.compare_files()
         for verb, fields in self.scenario.expectations:

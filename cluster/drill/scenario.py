@@ -6,9 +6,12 @@ The grammar is in docs/internals/drill.md.
 import dataclasses
 import random
 import re
+from collections.abc import Callable
+
+from network import GATEWAY_HOSTS
 
 LENGTH_SECONDS = 30
-NODE_WORDS = ("leader", "old", "others", "followers", "follower", "gateway", "all")
+NODE_WORDS = ("leader", "old", "others", "followers", "follower", "gateways", "all")
 DISK_STATES = ("ok", "hang", "slow", "full", "eio", "enospc")
 ACTIONS = {
     "kill": r"(?P<who>\S+)",
@@ -17,7 +20,9 @@ ACTIONS = {
     "continue": r"(?P<who>\S+)",
     "terminate": r"(?P<who>\S+)",
     "cut": r"(?P<who>\S+) (?P<arrow>->|<->) (?P<whom>\S+)",
-    "loss": r"(?P<who>\S+) (?P<arrow>->|<->) (?P<whom>\S+) (?P<percent>\d+)%",
+    "loss": r"(?P<who>\S+) (?P<arrow>->|<->) (?P<whom>\S+) "
+            r"(?:(?P<percent>\d+)%|over (?P<bytes>\d+))",
+    "delay": r"(?P<sites>\S+) (?P<milliseconds>\d+(?:\.\d+)?)ms",
     "rate": r"(?P<who>\S+) (?P<rate>\d+[km]bit)",
     "heal": r"",
     "disk": r"(?P<who>\S+) (?P<state>\w+)(?: (?P<milliseconds>\d+)ms)?",
@@ -25,7 +30,11 @@ ACTIONS = {
     "empty": r"(?P<who>\S+)",
     "clock": r"(?P<who>\S+) (?P<seconds>[+-]?\d+)",
     "measure": r"(?P<name>\w+)",
+    "import": r"(?P<count>[1-9]\d*)",
+    "await": r"(?P<what>import|level)",
 }
+# Actions that neither break nor repair anything.
+NEUTRAL = ("measure", "import", "await")
 # Actions after which the member or network is well again.
 MENDING = ("start", "continue", "heal", "empty")
 EXPECTATIONS = {
@@ -66,6 +75,10 @@ class Scenario:
     nodes: int = 3
     notes: int = 200
     disks: dict = dataclasses.field(default_factory=dict)
+    segment_bytes: int | None = None
+    first_leader: int | None = None
+    gateway_hosts: tuple = GATEWAY_HOSTS[:1]
+    sites: dict = dataclasses.field(default_factory=dict)
     actions: list = dataclasses.field(default_factory=list)
     expectations: list = dataclasses.field(default_factory=list)
 
@@ -84,13 +97,28 @@ def check_members(scenario, fields, fail):
     """Members are named by numbers, joined by commas, or by one of the words."""
     for key in ("who", "whom"):
         for part in fields.get(key, "").split(",") if key in fields else []:
-            if part in NODE_WORDS:
+            if part in (*NODE_WORDS, *scenario.gateway_hosts, *scenario.sites):
                 continue
             if not part.isdigit() or not 1 <= int(part) <= scenario.nodes:
                 fail(f"no member {part!r}: numbers up to {scenario.nodes}, "
-                     f"or {', '.join(NODE_WORDS)}")
+                     f"or {', '.join([*NODE_WORDS, *scenario.gateway_hosts, *scenario.sites])}")
+    for site in fields["sites"].split(",") if "sites" in fields else []:
+        if site not in scenario.sites:
+            fail(f"no site {site!r}: only the line of a site has a delay")
     if fields.get("state", "ok") not in DISK_STATES:
         fail(f"no state of a disk {fields['state']!r}: {', '.join(DISK_STATES)}")
+
+
+def add_site(scenario: Scenario, name: str, words: list[str], fail: Callable[[str], None]) -> None:
+    if name in (*NODE_WORDS, *GATEWAY_HOSTS, *scenario.sites):
+        fail(f"the name {name!r} is taken")
+    hosts = [int(word) if word.isdecimal() else word for word in words]
+    for host in hosts:
+        if host not in (*range(1, scenario.nodes + 1), *scenario.gateway_hosts):
+            fail(f"no node or gateway {host!r}: `nodes` and `gateways` come before `site`")
+        if any(host in others for others in scenario.sites.values()):
+            fail(f"{host} is at another site already")
+    scenario.sites[name] = hosts
 
 
 def parse(name, text, seconds=LENGTH_SECONDS):
@@ -111,6 +139,14 @@ def parse_line(scenario, words, seconds, fail):
     first, _, rest = words.partition(" ")
     if first == "nodes" and rest in ("1", "3", "5", "7"):
         scenario.nodes = int(rest)
+    elif first == "gateways" and rest in ("2", "3"):
+        scenario.gateway_hosts = GATEWAY_HOSTS[:int(rest)]
+    elif first == "site" and (match := re.fullmatch(r"([a-z]+) (\S+)", rest)):
+        add_site(scenario, match[1], match[2].split(","), fail)
+    elif first == "leader" and rest.isdecimal() and 1 <= int(rest) <= scenario.nodes:
+        scenario.first_leader = int(rest)
+    elif first == "segments" and (match := re.fullmatch(r"(\d+)K", rest)):
+        scenario.segment_bytes = int(match[1]) * 1024
     elif first == "notes" and rest.isdigit() and int(rest) <= 60000:
         scenario.notes = int(rest)
     elif first == "disk" and (match := re.fullmatch(r"(\d+) (\d+)M", rest)):
@@ -131,8 +167,8 @@ def parse_line(scenario, words, seconds, fail):
     elif first == "expect":
         scenario.expectations.append(fields_of("expectation", EXPECTATIONS, rest, fail))
     else:
-        fail(f"{words!r} begins with none of: nodes N, notes BYTES, disk N SIZEM, at TIME, "
-             "every PERIOD from TIME, expect")
+        fail(f"{words!r} begins with none of: nodes N, gateways N, site NAME HOSTS, leader N, "
+             "segments SIZEK, notes BYTES, disk N SIZEM, at TIME, every PERIOD from TIME, expect")
 
 
 # Random scenarios

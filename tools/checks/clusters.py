@@ -7,6 +7,8 @@ from checks.amounts import Amounts, sample_begin
 from checks.log import ROOT, Failed, Log, matched
 from checks.results import PASSED, Result, script_result, skipped
 
+# Part of every sample: no other scenario has distant lines.
+CONSTANT_DRILL = "three-sites"
 DRILL_COUNTS = re.compile(
     r"^(\d+) scenarios, \d+ seconds, (\d+) events acknowledged, (\d+) lost, (\d+) duplicated, "
     r"(\d+) reordered, (\d+) altered(?:; (\d+) skipped)?$",
@@ -55,8 +57,9 @@ def drill(amounts: Amounts) -> Callable[[Log], Result]:
         log.run("tools/drill", "--self-test")
         names = sorted(path.stem for path in (ROOT / "cluster" / "scenarios").glob("*.txt"))
         if amounts.drills:
-            begin = sample_begin(amounts.drills, len(names))
-            names = (names + names)[begin : begin + amounts.drills]
+            names.remove(CONSTANT_DRILL)
+            begin = sample_begin(amounts.drills - 1, len(names))
+            names = [CONSTANT_DRILL, *(names + names)[begin : begin + amounts.drills - 1]]
         return PASSED + run_drills(log, names, amounts.drill_seconds, amounts.is_timed)
 
     return check

@@ -51,7 +51,8 @@ def _has_open(pid: int, name: str) -> bool:
 
 
 def _each(parties: Parties) -> list[Party]:
-    return [parties] if isinstance(parties, int | str) else list(parties)
+    """A string names a gateway with each letter."""
+    return [parties] if isinstance(parties, int) else list(parties)
 
 
 class LinedCluster(Nodes):
