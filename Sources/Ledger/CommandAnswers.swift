@@ -76,7 +76,7 @@ extension CommandAnswer {
         case .directory(.createUser(let row)): self = .user(row.id)
         case .directory(.registerClient(let change)), .directory(.updateUser(let change)):
             self = .user(change.id)
-        case .directory(.createSession(let row)): self = .session(row.id)
+        case .directory(.createSession(let row, _)): self = .session(row.id)
         case .directory(.useSessions), .directory(.mail(.reports)), .directory(.useSubscriptions):
             return nil
         case .directory: self = .changed

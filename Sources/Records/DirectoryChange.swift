@@ -63,7 +63,8 @@ package enum DirectoryChange: Equatable, Sendable {
     case deleteUser(UserID)
     /// A user without records becomes a client, by a session of its own.
     case registerClient(UserChange)
-    case createSession(SessionRow)
+    /// `rehashed`, from `LogRules.v4` on: the user's password at a higher cost, with the same salt.
+    case createSession(SessionRow, rehashed: PasswordHash? = nil)
     case deleteSession(TokenID)
     /// Bookkeeping, without an administrative event.
     case useSessions([SessionUse])
@@ -137,6 +138,9 @@ package enum DirectoryChange: Equatable, Sendable {
         case 30:
             let id = SubscriptionID(try cursor.integer(bytes))
             self = .pauseSink(id, try cursor.flag(bytes))
+        case 31:
+            let row = try SessionRow(&cursor, bytes)
+            self = .createSession(row, rehashed: try PasswordHash(&cursor, bytes))
         default: return nil
         }
     }
@@ -149,9 +153,10 @@ package enum DirectoryChange: Equatable, Sendable {
             bytes.append(9)
             bytes.append(littleEndian: id.value)
         case .registerClient(let change): change.append(to: &bytes, kind: 10)
-        case .createSession(let row):
-            bytes.append(11)
+        case .createSession(let row, let rehashed):
+            bytes.append(rehashed == nil ? 11 : 31)
             row.append(to: &bytes)
+            rehashed?.append(to: &bytes)
         case .deleteSession(let id):
             bytes.append(12)
             bytes.append(littleEndian: id.value)

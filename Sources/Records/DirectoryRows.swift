@@ -112,8 +112,10 @@ package struct PasswordHash: Equatable, Sendable {
             self.p = p
         }
 
-        /// 32 MiB for some tens of milliseconds.
-        package static let current = Cost(logN: 15, r: 8, p: 1)
+        /// 32 MiB, three times in a row: one of OWASP's minimum settings.
+        package static let current = Cost(logN: 15, r: 8, p: 3)
+        /// What releases up to 0.2.0 write.
+        package static let legacy = Cost(logN: 15, r: 8, p: 1)
     }
 
     package let cost: Cost

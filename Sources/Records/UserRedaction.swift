@@ -31,6 +31,7 @@ extension DirectoryChange {
         case .createUser(let row): .createUser(row.redacted)
         case .updateUser(let change): .updateUser(change.redacted)
         case .registerClient(let change): .registerClient(change.redacted)
+        case .createSession(let row, _): .createSession(row)
         case .useSubscriptions: .useSubscriptions([])
         default: self
         }
@@ -42,6 +43,7 @@ extension DirectoryChange {
         case .createUser(let row): row == row.redacted ? nil : row.id
         case .updateUser(let change), .registerClient(let change):
             change == change.redacted ? nil : change.id
+        case .createSession(let row, let rehashed): rehashed == nil ? nil : row.user
         default: nil
         }
     }

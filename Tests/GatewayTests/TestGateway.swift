@@ -181,7 +181,7 @@ struct TestGateway {
         case .directory(.createUser(let row)): return .done(.user(row.id))
         case .directory(.updateUser(let change)), .directory(.registerClient(let change)):
             return .done(.user(change.id))
-        case .directory(.createSession(let row)): return .done(.session(row.id))
+        case .directory(.createSession(let row, _)): return .done(.session(row.id))
         default: return .done(.changed)
         }
     }

@@ -140,6 +140,21 @@ import Testing
         }
     }
 
+    @Test(arguments: [UInt8(1), 2])
+    func `a login's stronger hash never replaces a password that changed meanwhile`(
+        salt: UInt8
+    ) {
+        var change = UserChange(id: UserID(10))
+        change.password = PasswordHash(
+            cost: .legacy, salt: [UInt8](repeating: salt, count: 16), digest: Self.digest)
+        let stronger = PasswordHash(
+            cost: .current, salt: [UInt8](repeating: 1, count: 16), digest: Self.digest)
+        let directory = Self.founded([
+            .updateUser(change), .createSession(Self.session(101, of: 10), rehashed: stronger),
+        ])
+        #expect(directory.user(UserID(10))?.password == (salt == 1 ? stronger : change.password))
+    }
+
     @Test func `a user's hundred-and-first session takes the place of the least used`() {
         var directory = Self.founded()
         for id in 101...200 as ClosedRange<UInt64> {

@@ -13,18 +13,11 @@ from unittest import mock
 
 from support.harness import BINARY, ROOT, Cluster, Daybook, Suite, is_ready, until
 from support.ports import allocate
+from support.preload import build_library
 from support.wire import CREATE, ask, bearer, equal, event, holds, post, replay, sensitive
 
 PORT = allocate(10)
 CRASH_LINE = re.compile(r"^\S+Z level=error from=process event=crashed (.*)$", re.MULTILINE)
-
-
-def build_library(folder):
-    library = folder / "failing_calls.so"
-    source = Path(__file__).parent / "support" / "failing_calls.c"
-    flags = ["-O1", "-shared", "-fPIC", "-include", "openssl/rand.h", "-include", "openssl/kdf.h"]
-    subprocess.run(["clang", *flags, "-o", library, source], check=True)
-    return {"LD_PRELOAD": str(library)}
 
 
 def run(*arguments, environment=None):

@@ -17,6 +17,9 @@ package struct PasswordWork: Sendable {
     package let salt: [UInt8]
     package let cost: PasswordHash.Cost
     package let purpose: Purpose
+    /// A second hash to compute, with the same salt. While any user has a hash of the legacy cost, every
+    /// check computes both costs, so that its time says nothing about the user.
+    package var otherCost: PasswordHash.Cost?
 }
 
 /// Somebody who says who they are.
@@ -89,29 +92,45 @@ extension GatewayCore {
         let remembersMe = flag(.rememberMe)
         try judgeFaults()
         let attempt = try judgeLogin(email)
-        let known = directory?.user(email: email)?.password
-        return .hash(
-            PasswordWork(
-                password: Array(password.utf8), salt: known?.salt ?? Self.noSalt,
-                cost: known?.cost ?? .current,
-                purpose: .login(
-                    Login(
-                        email: email, application: application, remembersMe: remembersMe,
-                        redirect: redirect, view: view, sessionView: reading.sessionView,
-                        applicationView: reading.applicationView, entropy: entropy,
-                        attempt: attempt))))
+        return check(
+            password, against: directory?.user(email: email)?.password,
+            for: .login(
+                Login(
+                    email: email, application: application, remembersMe: remembersMe,
+                    redirect: redirect, view: view, sessionView: reading.sessionView,
+                    applicationView: reading.applicationView, entropy: entropy, attempt: attempt)))
     }
 
-    /// Goes on with a request whose password is hashed.
+    private func check(
+        _ password: String, against known: PasswordHash?, for purpose: PasswordWork.Purpose
+    ) -> Admission {
+        var work = PasswordWork(
+            password: Array(password.utf8), salt: known?.salt ?? Self.noSalt,
+            cost: known?.cost ?? .current, purpose: purpose)
+        if directory?.users.contains(where: { $0.password?.cost == .legacy }) ?? false {
+            work.otherCost = work.cost == .legacy ? .current : .legacy
+        }
+        return .hash(work)
+    }
+
+    /// Goes on with a request whose password is hashed. `otherDigest` is that of `work.otherCost`;
+    /// `rules` are the log's, as far as they are known.
     package mutating func resume(
-        _ work: PasswordWork, digest: [UInt8], at moment: Moment, requestID: String
+        _ work: PasswordWork, digest: [UInt8], otherDigest: [UInt8]? = nil, rules: LogRules? = nil,
+        at moment: Moment, requestID: String
     ) -> Admission {
         self.moment = moment
         let hash = PasswordHash(cost: work.cost, salt: work.salt, digest: digest)
+        // Another login may replace the stored hash meanwhile, so either of the two may match.
+        var hashes = [hash]
+        if let cost = work.otherCost, let otherDigest {
+            hashes.append(PasswordHash(cost: cost, salt: work.salt, digest: otherDigest))
+        }
         do throws(Refusal) {
             switch work.purpose {
-            case .login(let login): return try admit(login, hash).validated()
-            case .renewal(let renewal): return try admit(renewal, hash)
+            case .login(let login):
+                return try admit(login, hashes, mayRehash: rules ?? .v1 >= .v4).validated()
+            case .renewal(let renewal): return try admit(renewal, hashes)
             case .change(let command): return try Admission.command(command.with(hash)).validated()
             }
         } catch {
@@ -137,26 +156,25 @@ extension GatewayCore {
             credential, request)
         // The session is gone by then.
         admitted.views = Views()
-        return .hash(
-            PasswordWork(
-                password: Array(present.utf8), salt: user.password?.salt ?? Self.noSalt,
-                cost: user.password?.cost ?? .current,
-                purpose: .renewal(
-                    Renewal(
-                        user: user.id, password: Array(password.utf8), salt: entropy.salt,
-                        command: admitted, attempt: attempt))))
+        return check(
+            present, against: user.password,
+            for: .renewal(
+                Renewal(
+                    user: user.id, password: Array(password.utf8), salt: entropy.salt,
+                    command: admitted, attempt: attempt)))
     }
 
     private mutating func admit(
-        _ renewal: Renewal, _ hash: PasswordHash
+        _ renewal: Renewal, _ hashes: [PasswordHash]
     ) throws(Refusal) -> Admission {
-        guard let password = directory?.user(renewal.user)?.password, password.fits(hash) else {
+        guard let password = directory?.user(renewal.user)?.password,
+            hashes.contains(where: password.fits)
+        else {
             throw Refusal.judging([
                 ParameterFault("password", .unrecognized, "the present password")
             ])
         }
-        limits.logins.succeeded(
-            email: renewal.attempt.email, from: renewal.attempt.source, at: moment.now)
+        limits.loginSucceeded(renewal.attempt, at: moment.now)
         return .hash(
             PasswordWork(
                 password: renewal.password, salt: renewal.salt, cost: .current,
@@ -164,15 +182,14 @@ extension GatewayCore {
     }
 
     private mutating func admit(
-        _ login: Login, _ hash: PasswordHash
+        _ login: Login, _ hashes: [PasswordHash], mayRehash: Bool
     ) throws(Refusal) -> Admission {
         guard let directory, let user = directory.user(email: login.email) else {
             throw Refusal(.emailNotFound)
         }
         guard let password = user.password else { throw Refusal(.userHasNoPassword) }
-        guard password.fits(hash) else { throw Refusal(.invalidPassword) }
-        limits.logins.succeeded(
-            email: login.attempt.email, from: login.attempt.source, at: moment.now)
+        guard hashes.contains(where: password.fits) else { throw Refusal(.invalidPassword) }
+        limits.loginSucceeded(login.attempt, at: moment.now)
         let isClient = !user.records.isEmpty
         if directory.keepsOut(user) { throw .keptOut }
         let administers = user.standing.contains(.administersCluster)
@@ -184,8 +201,11 @@ extension GatewayCore {
         let row = SessionRow(
             id: id, user: user.id, application: login.application,
             secretDigest: self.hash.hash(secret), remembersMe: login.remembersMe)
+        let rehashed =
+            mayRehash && password.cost == .legacy ? hashes.first { $0.cost == .current } : nil
         let command = DirectoryCommand(
-            request: login.entropy.request, author: id, change: .directory(.createSession(row)))
+            request: login.entropy.request, author: id,
+            change: .directory(.createSession(row, rehashed: rehashed)))
         let text = TokenText(kind: .session, id: id, secret: secret).text
         return .command(
             CommandAdmission(
@@ -201,6 +221,6 @@ extension PasswordHash {
     /// Whether both are of the same password. They have a salt of their own each, unless one was made to
     /// be held against the other.
     fileprivate func fits(_ other: PasswordHash) -> Bool {
-        salt == other.salt && ConstantTime.equal(digest, other.digest)
+        cost == other.cost && salt == other.salt && ConstantTime.equal(digest, other.digest)
     }
 }

@@ -41,7 +41,9 @@ extension Directory {
             userTable.remove(id)
             mail.forget(id)
             sessionTable.removeAll { $0.user == id }
-        case .createSession(let row): return create(row, at: time)
+        case .createSession(let row, let rehashed):
+            guard create(row, at: time) else { return false }
+            if let rehashed { rehash(row.user, to: rehashed) }
         case .deleteSession(let id): sessionTable.remove(id)
         case .useSessions(let uses): for use in uses { note(use, at: time) }
         case .createApplication(let slug, let name, let roles, let times):
@@ -112,6 +114,13 @@ extension Directory {
         // Whoever knew the old one is not to stay.
         if change.password != nil { sessionTable.removeAll { $0.user == change.id } }
         return true
+    }
+
+    /// Another salt means that the password was changed during the login: the new one stays.
+    private mutating func rehash(_ user: UserID, to hash: PasswordHash) {
+        userTable.update(user) { row in
+            if row.password?.salt == hash.salt { row.password = hash }
+        }
     }
 
     private mutating func register(_ change: UserChange, at time: Timestamp) -> Bool {

@@ -41,7 +41,7 @@ extension Directory {
     package func judge(
         _ change: DirectoryCommand.Change, author: TokenID, application: String, at now: Timestamp
     ) throws(DirectoryObjection) {
-        if case .directory(.createSession(let row)) = change { return try judge(row, at: now) }
+        if case .directory(.createSession(let row, _)) = change { return try judge(row, at: now) }
         switch standing(of: author, at: now) {
         case .usable: break
         case .expired: throw .expired

@@ -74,6 +74,7 @@ extension ReplicatedLog {
             case .useSessions, .mail(.reports), .mail(.owe), .mail(.erase), .mail(.heldBack),
                 .knowOwners, .useSubscriptions:
                 return .refused
+            case .createSession(_, .some) where ledger.rules.version < .v4: return .refused
             default: return nil
             }
         case .compact: return ledger.retention.run == nil ? nil : .running

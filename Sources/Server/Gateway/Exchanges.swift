@@ -39,7 +39,8 @@ extension GatewayServer {
         let limit = RouteTable.bodyLimit(head.method, path: head.path, in: bytes.span)
         if limit == GatewayLimits.bulkBodyBytes {
             var refusal = core.refusalBeforeBody(head, in: bytes.span, at: moment(now))
-            if refusal == nil, bulkBytes >= GatewayLimits.bulkBytesHeld, !makeBulkRoom(now: now) {
+            if refusal == nil, bulkBytes >= configuration.memory.bulkBytes, !makeBulkRoom(now: now)
+            {
                 refusal = Refusal(
                     .notReady, "Too many bulk requests are being read. Send it again.")
             }
@@ -67,6 +68,10 @@ extension GatewayServer {
         {
             return wait(connection, isOversized: isOversized)
         }
+        if awaitsNewStatus(now: now), core.knowsDirectory, asksDirectory(connection) {
+            judgedVersion = nil
+            return wait(connection, isOversized: isOversized)
+        }
         let (admission, route) = core.admit(
             connection.http.head, body: connection.http.body, isOversized: isOversized,
             in: connection.http.bytes.span, requestID: connection.requestID,
@@ -74,6 +79,7 @@ extension GatewayServer {
             at: moment(now),
             entropy: { RandomBytes.make(count: Entropy.byteCount) })
         connection.access?.credential = core.credentialID
+        connection.credentialID = core.credentialID
         if core.credentialID != nil { connection.isIdentified = true }
         if !core.knowsDirectory, route.map(needsDirectory) ?? false {
             wait(connection, isOversized: isOversized)
@@ -109,9 +115,13 @@ extension GatewayServer {
             case .thread = connection.exchange
         else { return }
         let requestID = connection.requestID
+        let leader = cluster.leader
+        let rules = cluster.nodes.first { $0.id == leader }?.status?.rules.version
         let admission =
             result.digest.map {
-                core.resume(result.work, digest: $0, at: moment(now), requestID: requestID)
+                core.resume(
+                    result.work, digest: $0, otherDigest: result.otherDigest, rules: rules,
+                    at: moment(now), requestID: requestID)
             } ?? .answer(core.refuse(.cannotHash, on: .compatible, requestID: requestID))
         carryOut(admission, connection, now: now)
         drive(connection, now: now)
@@ -133,7 +143,7 @@ extension GatewayServer {
     /// Goes on with the requests that came before the directory was known, or before it showed their
     /// session's use, and gives up those that have waited too long for it.
     func resumeAwaitingDirectory(now: Instant) {
-        guard !awaitingDirectory.isEmpty else { return }
+        guard !awaitingDirectory.isEmpty, !awaitsNewStatus(now: now) else { return }
         let version = core.directory?.version
         let hasNews = version != judgedVersion
         judgedVersion = version

@@ -30,6 +30,8 @@ package struct GatewayConfiguration: Sendable {
     package var accessLog: AccessLog?
     /// Event loops, each on a thread of its own.
     package var loopCount = 1
+    /// Of each loop.
+    package var memory = MemoryBudget.full
     /// Connections at once.
     package private(set) var connectionLimit = GatewayServer.connectionLimit
 

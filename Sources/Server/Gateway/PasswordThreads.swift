@@ -19,6 +19,8 @@ final class PasswordThreads: Sendable {
         let work: PasswordWork
         /// nil when OpenSSL could not hash the password.
         let digest: [UInt8]?
+        /// At `work.otherCost`.
+        let otherDigest: [UInt8]?
     }
 
     private let threads: WorkerThreads<Job>
@@ -31,11 +33,14 @@ final class PasswordThreads: Sendable {
     }
 
     private static func run(_ job: Job) -> Result {
-        let cost = job.work.cost
-        let digest = Scrypt.hash(
-            job.work.password, salt: job.work.salt, logN: cost.logN, r: cost.r, p: cost.p,
-            byteCount: PasswordHash.digestByteCount)
-        return Result(exchange: job.exchange, work: job.work, digest: digest)
+        func digest(_ cost: PasswordHash.Cost) -> [UInt8]? {
+            Scrypt.hash(
+                job.work.password, salt: job.work.salt, logN: cost.logN, r: cost.r, p: cost.p,
+                byteCount: PasswordHash.digestByteCount)
+        }
+        return Result(
+            exchange: job.exchange, work: job.work, digest: digest(job.work.cost),
+            otherDigest: job.work.otherCost.flatMap(digest))
     }
 
     func perform(_ job: Job) { threads.perform(job, number: Int(job.exchange >> 32)) }

@@ -67,7 +67,7 @@ struct Posters {
                             id: TokenID(row.id.value), user: row.id,
                             application: Self.applications[0],
                             secretDigest: [UInt8](repeating: 2, count: 32), remembersMe: true))))
-        case .directory(.createSession(let row)):
+        case .directory(.createSession(let row, _)):
             all.append(Poster(credential: row.id, application: row.application, user: row.user))
         default: break
         }

@@ -123,7 +123,7 @@ struct AccessGateway {
             try directory.judge(
                 command.change, author: command.author, application: application, at: gateway.wall)
             guard mayErase(command, as: application) else { throw .permission }
-            guard case .directory(.createSession(let row)) = command.change else {
+            guard case .directory(.createSession(let row, _)) = command.change else {
                 return Self.success
             }
             gateway.make(.createSession(row), at: gateway.wall)

@@ -1,21 +1,27 @@
 // Loaded before the program by the tests: makes library calls fail as they do on unusual hosts, or crash.
 //
 // FAILING_CALLS names the faults. CRASH_TRIGGER is a file with the name of a thread and the suffix of a file
-// name: while it exists, that thread crashes when it reads such a file.
+// name: while it exists, that thread crashes when it reads such a file. SCRYPT_LOG is a file that gets the
+// cost and the salt of each password hash.
 
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/filter.h>
+#include <linux/seccomp.h>
 #include <openssl/evp.h>
 #include <openssl/kdf.h>
 #include <openssl/rand.h>
+#include <sched.h>
+#include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/epoll.h>
 #include <sys/prctl.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #define NEXT(name) ((__typeof__(name) *)dlsym(RTLD_NEXT, #name))
@@ -29,6 +35,13 @@ int EVP_PBE_scrypt(
     const char *password, size_t length, const unsigned char *salt, size_t salt_length, uint64_t n,
     uint64_t r, uint64_t p, uint64_t memory, unsigned char *key, size_t key_length) {
     if (fails("scrypt")) return 0;
+    FILE *log = getenv("SCRYPT_LOG") ? fopen(getenv("SCRYPT_LOG"), "a") : NULL;
+    if (log) {
+        fprintf(log, "%lu %lu %lu ", n, r, p);
+        for (size_t i = 0; i < salt_length; i++) fprintf(log, "%02x", salt[i]);
+        fputc('\n', log);
+        fclose(log);
+    }
     return NEXT(EVP_PBE_scrypt)(password, length, salt, salt_length, n, r, p, memory, key, key_length);
 }
 
@@ -44,11 +57,32 @@ int RAND_bytes(unsigned char *bytes, int count) {
     return fails("random") ? 0 : NEXT(RAND_bytes)(bytes, count);
 }
 
-int epoll_pwait2(
-    int epoll, struct epoll_event *events, int count, const struct timespec *timeout, const sigset_t *mask) {
-    if (!fails("epoll_pwait2")) return NEXT(epoll_pwait2)(epoll, events, count, timeout, mask);
-    errno = EPERM;
+// A seccomp filter, as in a container: the program makes this call without the C library's wrapper.
+__attribute__((constructor)) static void refuse_epoll_pwait2(void) {
+    if (!fails("epoll_pwait2")) return;
+    struct sock_filter steps[] = {
+        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_epoll_pwait2, 0, 1),
+        BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | EPERM),
+        BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),
+    };
+    struct sock_fprog program = {sizeof steps / sizeof steps[0], steps};
+    if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) || prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &program)) abort();
+}
+
+// As a kernel that was started with ipv6.disable=1.
+int socket(int family, int type, int protocol) {
+    if (family != AF_INET6 || !fails("ipv6")) return NEXT(socket)(family, type, protocol);
+    errno = EAFNOSUPPORT;
     return -1;
+}
+
+// As a host with 32 cores.
+int sched_getaffinity(pid_t process, size_t size, cpu_set_t *cores) {
+    if (!fails("many_cores")) return NEXT(sched_getaffinity)(process, size, cores);
+    CPU_ZERO_S(size, cores);
+    for (int core = 0; core < 32; core++) CPU_SET_S(core, size, cores);
+    return 0;
 }
 
 int symlink(const char *target, const char *path) {

@@ -1,0 +1,12 @@
+"""Builds failing_calls.c, which makes library calls behave as they do on unusual hosts."""
+
+import subprocess
+from pathlib import Path
+
+
+def build_library(folder: Path) -> dict[str, str]:
+    """Returns the environment that loads it."""
+    library = folder / "failing_calls.so"
+    source = Path(__file__).parent / "failing_calls.c"
+    subprocess.run(["clang", "-O1", "-shared", "-fPIC", "-o", library, source], check=True)
+    return {"LD_PRELOAD": str(library)}
