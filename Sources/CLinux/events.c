@@ -7,6 +7,7 @@
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <sys/signalfd.h>
+#include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -37,7 +38,8 @@ static int wait_for(int epoll, struct epoll_event *ready, int capacity, int64_t 
     if (nanoseconds < 0) return epoll_wait(epoll, ready, capacity, -1);
     if (nanoseconds == 0) return epoll_wait(epoll, ready, capacity, 0);
     struct timespec limit = {nanoseconds / 1000000000, nanoseconds % 1000000000};
-    int count = epoll_pwait2(epoll, ready, capacity, &limit, NULL);
+    // The C library has a wrapper only from glibc 2.35 on.
+    int count = (int)syscall(SYS_epoll_pwait2, epoll, ready, capacity, &limit, NULL, (size_t)0);
     if (count >= 0 || (errno != ENOSYS && errno != EPERM)) return count;
     // Older container filters refuse calls that they do not know with EPERM.
     // A kernel before 5.11 counts in milliseconds: rounded up, so that no deadline comes early.
@@ -80,6 +82,18 @@ int daybook_signal_watch(void) {
     struct sigaction ignore = {.sa_handler = SIG_IGN};
     if (sigaction(SIGPIPE, &ignore, NULL) < 0) return -errno;
     return checked(signalfd(-1, &signals, SFD_CLOEXEC | SFD_NONBLOCK));
+}
+
+static void exit_on_signal(int number) { _exit(128 + number); }
+
+void daybook_signal_defaults_for_init(void) {
+    if (getpid() != 1) return;
+    const int numbers[] = {SIGTERM, SIGINT, SIGHUP};
+    for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++) {
+        struct sigaction before, action = {.sa_handler = exit_on_signal};
+        if (sigaction(numbers[i], NULL, &before) == 0 && before.sa_handler == SIG_DFL)
+            sigaction(numbers[i], &action, NULL);
+    }
 }
 
 int daybook_signal_next(int descriptor) {

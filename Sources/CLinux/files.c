@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
@@ -111,6 +112,11 @@ int daybook_copy_file(int from, int to) {
         if (count < 0 && errno == EINTR) continue;
         if (count <= 0) return count < 0 ? -errno : 0;
     }
+}
+
+int64_t daybook_file_system_type(const char *path) {
+    struct statfs status;
+    return statfs(path, &status) < 0 ? -errno : (int64_t)(uint32_t)status.f_type;
 }
 
 int daybook_room(int descriptor, struct daybook_room *room) {

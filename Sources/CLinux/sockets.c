@@ -66,15 +66,34 @@ int daybook_limit_silence(int descriptor, unsigned milliseconds) {
         : 0;
 }
 
-int daybook_listen(const uint8_t *address, uint32_t length, int backlog) {
-    int descriptor = make_socket(address);
+static int bind_and_listen(int descriptor, const uint8_t *address, uint32_t length, int backlog) {
     int on = 1;
-    if (descriptor < 0) return failed(descriptor);
     if (setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) < 0 ||
         bind(descriptor, (const struct sockaddr *)address, length) < 0 ||
         listen(descriptor, backlog) < 0)
         return failed(descriptor);
     return descriptor;
+}
+
+int daybook_listen(const uint8_t *address, uint32_t length, int backlog) {
+    int descriptor = make_socket(address);
+    if (descriptor < 0) return failed(descriptor);
+    return bind_and_listen(descriptor, address, length, backlog);
+}
+
+int daybook_listen_everywhere(const uint8_t *address, uint32_t length, int backlog) {
+    struct sockaddr_in given;
+    memcpy(&given, address, sizeof given);
+    struct sockaddr_in6 any = {.sin6_family = AF_INET6, .sin6_port = given.sin_port};
+    int descriptor = make_socket((const uint8_t *)&any);
+    int off = 0;
+    // net.ipv6.bindv6only may have changed the default.
+    if (descriptor < 0 || setsockopt(descriptor, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off) < 0) {
+        if (descriptor >= 0) close(descriptor);
+        return daybook_listen(address, length, backlog);
+    }
+    int result = bind_and_listen(descriptor, (const uint8_t *)&any, sizeof any, backlog);
+    return result == -EADDRNOTAVAIL ? daybook_listen(address, length, backlog) : result;
 }
 
 int daybook_reserve_descriptors(int descriptor, int count) {
@@ -153,6 +172,14 @@ int daybook_socket_name(int descriptor, int peer, char *text, size_t capacity) {
     int code = peer ? getpeername(descriptor, (struct sockaddr *)&address, &length)
                     : getsockname(descriptor, (struct sockaddr *)&address, &length);
     if (code < 0) return -errno;
+    struct sockaddr_in6 six;
+    memcpy(&six, &address, sizeof six);
+    if (address.ss_family == AF_INET6 && IN6_IS_ADDR_V4MAPPED(&six.sin6_addr)) {
+        struct sockaddr_in four = {.sin_family = AF_INET, .sin_port = six.sin6_port};
+        memcpy(&four.sin_addr, six.sin6_addr.s6_addr + 12, sizeof four.sin_addr);
+        memcpy(&address, &four, sizeof four);
+        length = sizeof four;
+    }
     char host[NI_MAXHOST], port[NI_MAXSERV];
     int flags = NI_NUMERICHOST | NI_NUMERICSERV;
     if (getnameinfo((struct sockaddr *)&address, length, host, sizeof host, port, sizeof port,

@@ -65,6 +65,10 @@ package enum Process {
     /// Cores that this process may run on, at least 1.
     package static var coreCount: Int { max(1, Int(daybook_processor_count())) }
 
+    /// Lets SIGTERM, SIGINT and SIGHUP end the first process of a container, as they end any other.
+    /// A `SignalWatch` still takes them over.
+    package static func restoreSignalDefaultsAsInit() { daybook_signal_defaults_for_init() }
+
     /// Raises the limit of open descriptors to what the system allows, and returns it.
     package static func raiseDescriptorLimit() throws(SystemError) -> Int {
         Int(try checked(daybook_raise_file_limit(), "raise the limit of open files"))

@@ -55,6 +55,9 @@ package struct SocketAddress: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
+    /// Whether it was given as `*:PORT`. A listener then takes IPv6 too, where the host has it.
+    var isEveryAddress: Bool { description.hasPrefix("*:") }
+
     /// Whether no other machine can reach it.
     package var isLoopback: Bool {
         // sockaddr_in has the address at 4, sockaddr_in6 at 8.

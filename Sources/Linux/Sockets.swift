@@ -20,8 +20,11 @@ package struct ListeningSocket: ~Copyable, Sendable {
 
     /// Binds and listens, with SO_REUSEADDR. Port 0 lets the kernel choose.
     package init(_ address: SocketAddress) throws(SystemError) {
-        let number = unsafe daybook_listen(
-            address.bytes, UInt32(address.bytes.count), Self.backlog)
+        let length = UInt32(address.bytes.count)
+        let number =
+            unsafe address.isEveryAddress
+            ? daybook_listen_everywhere(address.bytes, length, Self.backlog)
+            : daybook_listen(address.bytes, length, Self.backlog)
         descriptor = FileDescriptor(adopting: try checked(number, "listen on \(address)"))
     }
 

@@ -130,7 +130,7 @@ enum CommandTable {
         "config", "FILE",
         "settings as lines `name = value`; variables and flags come before them")
     private static let listen = Flag.value(
-        "listen", "ADDRESS", "address to listen on", standard: "127.0.0.1:7400")
+        "listen", "ADDRESS", "address to listen on", standard: ServerCommands.defaultListenAddress)
     private static let requestDeadline = Flag.value(
         "request-deadline-ms", "N", "how long a request waits for the cluster", standard: "5000")
     private static let clientRegistration = Flag.value(

@@ -1,4 +1,5 @@
 import Linux
 
 CrashReport.install(version: Version.current.withCommit)
+Process.restoreSignalDefaultsAsInit()
 Process.exit(CommandLineProgram.run(Process.arguments).rawValue)

@@ -4,6 +4,11 @@
 set -eu
 
 directory=${1:?name the directory that daybook setup made}
+if ! [ -r "$directory/ca.key" ]; then
+    echo "cannot read $directory/ca.key. The service has no access to other users' directories:" \
+        "move the directory to /srv/daybook-setup, give it to root, and set SETUP_DIRECTORY" >&2
+    exit 4
+fi
 daybook tls renew --dir "$directory"
 
 # A broken connection must not leave a key without its certificate, so the archive arrives first.

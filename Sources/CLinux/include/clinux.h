@@ -50,6 +50,9 @@ int daybook_resolve(
 /// Whether the code says that a host is no numeric address.
 int daybook_is_name(int code);
 int daybook_listen(const uint8_t *address, uint32_t length, int backlog);
+/// Listens on every address of IPv6 and IPv4 at the port of `address`, which is 0.0.0.0. On a host
+/// without IPv6 it listens on `address`.
+int daybook_listen_everywhere(const uint8_t *address, uint32_t length, int backlog);
 /// Lets the kernel make its table of this process's descriptors long enough for `count` of them.
 int daybook_reserve_descriptors(int descriptor, int count);
 /// Bounds what the kernel keeps for each connection to come: bytes that were received and not read
@@ -68,7 +71,8 @@ int daybook_shutdown_write(int descriptor);
 int daybook_connection_is_over(int descriptor);
 /// Ends the connection once sent bytes are unacknowledged for so long (TCP_USER_TIMEOUT).
 int daybook_limit_silence(int descriptor, unsigned milliseconds);
-/// Writes "host:port" (numeric, IPv6 in brackets) of this end or of the peer.
+/// Writes "host:port" (numeric, IPv6 in brackets) of this end or of the peer. An IPv4 client of an
+/// IPv6 socket gets its IPv4 address.
 int daybook_socket_name(int descriptor, int peer, char *text, size_t capacity);
 
 // Files.
@@ -100,6 +104,8 @@ struct daybook_room {
     uint64_t total_bytes;
 };
 int daybook_room(int descriptor, struct daybook_room *room);
+/// The magic number of the file system that holds `path` (statfs(2)).
+int64_t daybook_file_system_type(const char *path);
 /// Appends all that follows in one regular file to another; a file system that can shares the bytes.
 int daybook_copy_file(int from, int to);
 
@@ -107,6 +113,9 @@ int daybook_copy_file(int from, int to);
 /// Blocks SIGTERM, SIGINT and SIGHUP for this thread and those it starts later, ignores SIGPIPE,
 /// and returns a non-blocking descriptor that delivers the blocked ones.
 int daybook_signal_watch(void);
+/// The kernel drops signals that process 1 does not handle. In that process, this makes SIGTERM, SIGINT
+/// and SIGHUP end it with 128 and the signal's number, unless they are blocked or ignored.
+void daybook_signal_defaults_for_init(void);
 /// The next signal, 0 when none waits.
 int daybook_signal_next(int descriptor);
 /// Raises the soft limit of open files to the hard one and returns it.

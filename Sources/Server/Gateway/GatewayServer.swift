@@ -162,6 +162,7 @@ package final class GatewayServer {
         links = configuration.members.map {
             OutboundLink(peer: $0.id, address: $0.address, security: configuration.security)
         }
+        core.shareLogins { change in loops.logins.withLock(change) }
         cluster.waitingLimitBytes = configuration.memory.waitingBytes
         cluster.presence = GatewayPresence(
             gateway: loops.id, loop: UInt16(place), loopCount: UInt16(loops.places.count))
@@ -232,6 +233,7 @@ package final class GatewayServer {
                 }
             }
             try openLinks(now: now)
+            cluster.erasedThrough = loops.newestErasure(knowing: cluster.erasedThrough)
             logDoubts()
             reportUses(now: now)
             cluster.endTurn(now: now)

@@ -15,8 +15,8 @@ extension GatewayServer {
             bulkBytes += held - connection.heldBytes
         }
         connection.heldBytes = held
-        while bulkBytes > GatewayLimits.bulkBytesHeld, makeBulkRoom(now: now) {}
-        while heldBytes > GatewayLimits.connectionBytesHeld {
+        while bulkBytes > configuration.memory.bulkBytes, makeBulkRoom(now: now) {}
+        while heldBytes > configuration.memory.connectionBytes {
             var largest: ClientConnection?
             for case let other? in slots
             where other.bulkSince == nil && other.heldBytes > largest?.heldBytes ?? 0 {

@@ -42,7 +42,8 @@ extension GatewayServer {
     func packer(for connection: ClientConnection) -> Deflation? {
         let (head, bytes) = (connection.http.head, connection.http.bytes)
         guard connection.isIdentified, head.minorVersion == 1, connection.http.canStream,
-            heldBytes < GatewayLimits.packingBytesHeld, ContentCoding.wantsGzip(head, bytes.span)
+            heldBytes < configuration.memory.packingBytes,
+            ContentCoding.wantsGzip(head, bytes.span)
         else { return nil }
         // Higher levels make a tenth less of events, in twice the time.
         return Deflation(level: 1, isSmall: true)

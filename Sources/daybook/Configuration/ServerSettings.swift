@@ -55,7 +55,8 @@ enum ServerSettings {
     /// A sentence for each DAYBOOK_ variable that no command reads. Values may be secrets.
     private static func unknownVariables(for server: String) -> [String] {
         let commands: [Command] = CommandTable.commands
-        let known: Set<String> = Set(commands.flatMap(\.flags).map(\.variable) + ["DAYBOOK_TOKEN"])
+        let others: [String] = ["DAYBOOK_TOKEN", ServerCommands.defaultListenVariable]
+        let known: Set<String> = Set(commands.flatMap(\.flags).map(\.variable) + others)
         let flags: [Flag] = commands.first { $0.name == server }?.flags ?? []
         let prefix: String = "DAYBOOK_"
         // Without the common prefix, which would make all short names look alike.

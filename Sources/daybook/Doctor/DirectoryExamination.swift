@@ -46,6 +46,12 @@ struct DirectoryExamination {
         do throws(SystemError) {
             try lookAtOwners()
             seen += try isLocked() ? "a node runs on it; " : "no node runs on it; "
+            let type = try FileSystemType(of: path)
+            seen += "file system \(type)"
+            seen +=
+                type.isCopyOnWrite
+                ? " (copy-on-write: a node may not start once it is full, and snapshots keep "
+                    + "erased events); " : "; "
         } catch { throw .local(error) }
         let disk: DirectoryDisk
         do throws(SystemError) {

@@ -168,9 +168,7 @@ enum ServerCommands {
             try configuration.security.check(member.address)
         }
         configuration.share(descriptors: try Process.raiseDescriptorLimit())
-        configuration.loopCount =
-            try arguments.number("loops", in: 1...64).map { Int($0) }
-            ?? min(max(1, Process.coreCount / 2), 8)
+        configuration.fitToHost(loops: try arguments.number("loops", in: 1...64).map { Int($0) })
         let server = try GatewayServer(configuration)
         try signals.stop(server.stopper)
         renew(try webFiles(arguments), signals, server.renewer)
@@ -210,8 +208,17 @@ enum ServerCommands {
         }
     }
 
+    /// Changes where `serve` and `gateway` listen by default. The image sets it: DAYBOOK_LISTEN would
+    /// move nodes too, and override a configuration file.
+    static let defaultListenVariable: String = "DAYBOOK_DEFAULT_LISTEN"
+
+    static var defaultListenAddress: String {
+        Environment.value(defaultListenVariable).flatMap { $0.isEmpty ? nil : $0 }
+            ?? "127.0.0.1:7400"
+    }
+
     static func listenAddress(_ arguments: Arguments) -> String {
-        arguments.value("listen") ?? "127.0.0.1:7400"
+        arguments.value("listen") ?? defaultListenAddress
     }
 
     private static func webFiles(_ arguments: Arguments) throws -> TLSFiles? {
@@ -294,6 +301,7 @@ enum ServerCommands {
         var gatewayConfiguration = try gatewayConfiguration(
             arguments, clusterID: genesis.clusterID, members: genesis.members)
         gatewayConfiguration.share(descriptors: try Process.raiseDescriptorLimit())
+        gatewayConfiguration.fitToHost(loops: 1)
         var nodeConfiguration = NodeConfiguration(directory: data)
         nodeConfiguration.inProcess = true
         nodeConfiguration.settings = try replicaSettings(arguments)
@@ -304,9 +312,19 @@ enum ServerCommands {
             renew(files, signals, renewer)
             if let log = gatewayConfiguration.accessLog { signals.onHangUp { log.reopen() } }
             Supervisor.present.ready("listens on \(listenAddress(arguments))")
+            let host = reachableHost(of: listenAddress(arguments))
             StandardStream.error.write(
-                "daybook serves \(files == nil ? "http" : "https")://127.0.0.1:\(port), "
+                "daybook serves \(files == nil ? "http" : "https")://\(host):\(port), "
                     + "with a console at /console/; administrator's token: \(tokenPath)\n")
+        }
+    }
+
+    /// The host part of a URL at which this machine reaches a server that listens on `address`.
+    private static func reachableHost(of address: String) -> Substring {
+        switch address[..<(address.lastIndex(of: ":") ?? address.endIndex)] {
+        case "*", "0.0.0.0": "127.0.0.1"
+        case "[::]": "[::1]"
+        case let host: host
         }
     }
 }

@@ -31,6 +31,7 @@ struct AddHosts {
         let hosts = try setup.plan(try SetupHosts.names(in: names), from: first)
         try setup.write(hosts, days: days)
         StandardStream.output.write(Printable.lines(setup.nextSteps(hosts)))
+        HostFiles.warnIfPrivileged(setup.port)
         return .done
     }
 

@@ -19,6 +19,20 @@ struct HostFiles {
 
     var nodePort: UInt16 { port + 1 }
 
+    /// Warns if the packaged services, which have no privileges, cannot listen on a gateway's port.
+    static func warnIfPrivileged(_ port: UInt16) {
+        guard port < 1_024 else { return }
+        StandardStream.error.write(
+            """
+            daybook: warning: the services cannot listen on port \(port), which is below 1024. Before \
+            you start them, run on each host as root:
+              for unit in node gateway; do install -D -m 644 /usr/share/daybook/low-ports.conf \\
+                /etc/systemd/system/daybook-$unit.service.d/low-ports.conf; done
+              systemctl daemon-reload
+
+            """)
+    }
+
     /// The host as a name of files.
     static func folder(of host: String) -> String {
         host.map { $0 == ":" ? "-" : String($0) }.joined()
@@ -72,7 +86,7 @@ struct HostFiles {
     /// Where a server listens: at its own address, or at all of the host when that is a name, which may
     /// mean loopback on the host itself.
     private func listen(_ port: UInt16) -> String {
-        SetupHosts.endpoint(SetupHosts.isAddress(host) ? host : "0.0.0.0", port: port)
+        SetupHosts.endpoint(SetupHosts.isAddress(host) ? host : "*", port: port)
     }
 
     var nodeSettings: String {

@@ -49,6 +49,7 @@ enum SetupCommand {
                         ? ". Remove it before you run the command again" : ""))
         }
         StandardStream.output.write(next(hosts, directory, port, restored))
+        HostFiles.warnIfPrivileged(port)
         if let restored, let source {
             let checklist = RestoreChecklist(restored, lostNode: source.lostNode, hasNewTLS: true)
             StandardStream.output.write(checklist.text)

@@ -216,7 +216,7 @@ def renew(site: Site) -> None:
         return [host for host in HOSTS if site.certificate(host) != before[host]]
 
     # Nothing is due, and the archives that found nodes still lie there.
-    site.run(guide("daybook-renew.timer") + "systemctl start daybook-renew")
+    site.run(guide("daybook-renew.timer"))
     site.run("test ! -e /etc/daybook/founding", DB1)
     equal(renewed(), [], "renewed too early")
     with site.load("renewal", *HOSTS):
