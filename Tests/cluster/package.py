@@ -20,7 +20,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-from support import harness, versions
+from support import harness, image, versions
 from support.harness import BINARY, ROOT, Daybook, Suite, is_ready, until
 from support.load import Load, account_for
 from support.machine import Booted, Machine, Service, apart, run_in
@@ -30,7 +30,7 @@ from support.wire import CREATE, ask, equal, event, holds, post, replay
 
 PORT = allocate(20)
 TOOL = os.path.join(ROOT, "tools", "package")
-TOOLS = ("chrpath", "dpkg-shlibdeps", "lintian", "skopeo", "strip", "umoci")
+TOOLS = ("chrpath", "dpkg-shlibdeps", "lintian", "/usr/sbin/logrotate", "skopeo", "strip", "umoci")
 FRESH = "--fresh" in sys.argv
 APT = ("apt-get", "--quiet", "--yes", "--no-install-recommends")
 
@@ -223,25 +223,6 @@ def remove(suite, machine):
 # The others
 
 
-def image(suite, packages, scratch):
-    with suite.check("the image serves as a user without rights"):
-        archive = glob.glob(f"{packages}/*-image-*.tar")[0]
-        told = subprocess.run(
-            ["skopeo", "inspect", "--config", f"oci-archive:{archive}"], check=True, capture_output=True
-        )
-        config = json.loads(told.stdout)["config"]
-        layout, bundle = os.path.join(scratch, "layout"), os.path.join(scratch, "bundle")
-        os.mkdir(layout)
-        subprocess.run(["tar", "--extract", "--file", archive, "--directory", layout], check=True)
-        subprocess.run(["umoci", "unpack", "--image", f"{layout}:daybook", bundle], check=True)
-        variables = dict(line.split("=", 1) for line in config["Env"])
-        holds(config["User"].split(":")[0] not in ("", "0", "root"), config["User"])
-        command = [*config["Entrypoint"], *config["Cmd"]]
-        variables["DAYBOOK_LISTEN"] = f"127.0.0.1:{PORT}"
-        with Service(os.path.join(bundle, "rootfs"), config["User"], command, variables):
-            until_ready()
-
-
 def archive(suite, packages, scratch):
     with suite.check("the archive for other systems has the program and its units"):
         file = glob.glob(f"{packages}/*.tar.gz")[0]
@@ -252,6 +233,18 @@ def archive(suite, packages, scratch):
         holds(said.startswith(b"daybook "), said)
         units = sorted(name for name in os.listdir(f"{ROOT}/cluster/systemd") if name.startswith("daybook-"))
         equal(sorted(os.listdir(f"{place}/lib/systemd/system")), units, "units")
+    with suite.check("the archive's file for logrotate rotates the access log"):
+        logs = Path(scratch, "logs")
+        logs.mkdir(mode=0o750)
+        (logs / "access.log").write_text("a line\n")
+        text = harness.read_text(f"{place}/share/daybook/logrotate").replace("/var/log/daybook", str(logs))
+        # Without the user and the services of an installation.
+        text = re.sub(r"(?s)su daybook daybook|postrotate.*endscript", "", text)
+        Path(scratch, "rotation").touch(0o600)
+        Path(scratch, "rotation").write_text(text)
+        rotate = ["/usr/sbin/logrotate", "--force", "--state", f"{scratch}/state", f"{scratch}/rotation"]
+        subprocess.run(rotate, check=True)
+        equal((logs / "access.log.1").read_text(), "a line\n", "the rotated log")
     with suite.check("a crash of the packaged program names its source line"):
         arguments = ("serve", "--data", f"{scratch}/crashed", "--listen", f"127.0.0.1:{PORT}")
         with Daybook(*arguments, binary=f"{place}/bin/daybook") as server:
@@ -326,6 +319,7 @@ def main():
             return suite.finish()
         packages = make(suite, scratch)
         archive(suite, packages, scratch)
+        image.check_format(suite, Path(packages))
         versions.check_packages(suite, Path(packages), Path(scratch))
         versions.check_other_commits(suite, Path(scratch))
         deb = glob.glob(f"{packages}/*.deb")[0]
@@ -336,7 +330,7 @@ def main():
             text=True,
         )
         if os.environ.get("DAYBOOK_TEST_APART"):
-            image(suite, packages, scratch)
+            image.check_servers(suite, Path(packages), Path(scratch))
             system = fresh_system(scratch) if FRESH else "/"
             machine, old = Machine(system), older(deb, scratch)
             install(suite, machine, old)

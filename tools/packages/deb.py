@@ -29,7 +29,7 @@ def make_root(tree: Path, root: Path, changelog: str) -> None:
     # postinst copies these to /etc. Some systems do not install /usr/share/doc.
     shutil.copytree(share / "doc" / "daybook" / "examples", share / "daybook" / "settings")
     (root / "etc" / "logrotate.d").mkdir(parents=True)
-    shutil.copyfile(DEBIAN / "logrotate", root / "etc" / "logrotate.d" / "daybook")
+    (share / "daybook" / "logrotate").rename(root / "etc" / "logrotate.d" / "daybook")
     shutil.copyfile(DEBIAN / "copyright", share / "doc" / "daybook" / "copyright")
     (share / "lintian" / "overrides").mkdir(parents=True)
     shutil.copyfile(DEBIAN / "overrides", share / "lintian" / "overrides" / "daybook")

@@ -1,5 +1,6 @@
 """The image for containers: the program and the packages of Debian that it needs, without a shell."""
 
+import json
 import shutil
 import time
 from pathlib import Path
@@ -8,8 +9,11 @@ from packages.archive import tar
 from packages.failure import Failure, run
 from packages.release import ROOT, Release
 
-# Beside the libraries: time zones, and the authorities that certify mail servers and sinks.
-MORE_PACKAGES = ["ca-certificates", "tzdata"]
+# Beside the libraries: /etc/os-release, without which scanners skip the packages, the authorities that
+# certify mail servers and sinks, and time zones.
+MORE_PACKAGES = ["base-files", "ca-certificates", "tzdata"]
+# With a host, so that every engine gives it the same name and none looks for it in a public registry.
+NAME = "localhost/daybook:latest"
 CACHE = ROOT / ".build" / "debian"
 USER = 7400
 DATA = "var/lib/daybook"
@@ -17,7 +21,7 @@ AUTHORITIES = "etc/ssl/certs/ca-certificates.crt"
 SETTINGS = {
     "DAYBOOK_DATA": f"/{DATA}",
     # Other hosts reach the container only by published ports.
-    "DAYBOOK_LISTEN": "0.0.0.0:7400",
+    "DAYBOOK_DEFAULT_LISTEN": "*:7400",
     "DAYBOOK_INSECURE_PLAIN_HTTP": "true",
     "SSL_CERT_FILE": f"/{AUTHORITIES}",
 }
@@ -84,21 +88,37 @@ def describe(image: str, release: Release) -> None:
     )
 
 
+def name_for_engines(layout: Path) -> None:
+    """Docker's classic store reads manifest.json; containerd and podman read the index."""
+    index = json.loads((layout / "index.json").read_text())
+    (entry,) = index["manifests"]
+    entry["annotations"]["io.containerd.image.name"] = NAME
+    (layout / "index.json").write_text(json.dumps(index) + "\n")
+
+    def blob(descriptor: dict[str, str]) -> str:
+        return "blobs/" + descriptor["digest"].replace(":", "/")
+
+    manifest = json.loads((layout / blob(entry)).read_text())
+    layers = [blob(layer) for layer in manifest["layers"]]
+    image = {"Config": blob(manifest["config"]), "RepoTags": [NAME], "Layers": layers}
+    (layout / "manifest.json").write_text(json.dumps([image]) + "\n")
+
+
 def write_image(tree: Path, work: Path, libraries: list[str], release: Release, out: Path) -> Path:
-    """An archive with the layout of the Open Container Initiative."""
+    """An archive with the layout of the Open Container Initiative, which Docker loads too."""
     packages = download([*libraries, *MORE_PACKAGES], work)
     make_root(tree, packages, work / "root")
     layer, layout = work / "layer.tar", work / "layout"
     tar(layer, release, work / "root", *sorted(path.name for path in (work / "root").iterdir()))
     (work / "data" / DATA).mkdir(parents=True)
     tar(layer, release, work / "data", DATA, owner=USER)
-    # The tag is the name that `podman load` gives it.
     image = f"{layout}:daybook"
     run("umoci", "init", "--layout", layout)
     run("umoci", "new", "--image", image)
     run("umoci", "raw", "add-layer", "--no-history", "--image", image, layer)
     describe(image, release)
     run("umoci", "gc", "--layout", layout)
+    name_for_engines(layout)
     archive = out / f"daybook-{release.version}-image-{release.architecture}.tar"
     archive.unlink(missing_ok=True)
     tar(archive, release, layout, *sorted(path.name for path in layout.iterdir()))

@@ -41,6 +41,9 @@ def make_tree(tree: Path, binary: Path, program: Program, release: Release) -> N
     share = tree / "share"
     copy(SYSTEMD / "renew.sh", share / "daybook" / "renew.sh")
     (share / "daybook" / "renew.sh").chmod(0o755)
+    copy(SYSTEMD / "low-ports.conf", share / "daybook" / "low-ports.conf")
+    # logrotate reads /etc alone, where the archive puts nothing.
+    copy(Path(__file__).parent / "logrotate", share / "daybook" / "logrotate")
     for name, page in man_pages(program, release.epoch).items():
         put(page, share / "man" / "man1" / name)
     put(completions.bash(program), share / "bash-completion" / "completions" / "daybook")
