@@ -64,6 +64,11 @@ struct Sample: Sendable {
         status.retention = RetentionStatus(
             schedule: schedule,
             oldestEvent: .event(Sequence(8), recordedAt: Timestamp(microseconds: 9)))
+        status.connectivity = Connectivity(
+            uptimeMilliseconds: 16,
+            peers: [.init(id: NodeID(1), silentMilliseconds: 17, stalledMilliseconds: 18)])
+        status.connectivity?.isChangingMembers = true
+        status.connectivity?.transferStalledMilliseconds = 19
         status.members = [
             NodeStatus.Member(id: NodeID(1), address: "a:1", durable: LogIndex(6)),
             NodeStatus.Member(id: NodeID(2), address: "b:2", durable: LogIndex(10)),

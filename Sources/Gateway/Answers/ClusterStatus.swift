@@ -14,7 +14,8 @@ package enum ClusterStatus {
         at time: Timestamp = .absent, to output: inout [UInt8]
     ) {
         let statuses = nodes.compactMap(\.status)
-        let leader = leader(of: statuses)
+        let topology = ClusterTopology(nodes)
+        let leader = topology.leader
         var object = JSONObjectWriter(to: &output)
         object.member("cluster_id", clusterID.description, to: &output)
         object.member("version", version, to: &output)
@@ -28,6 +29,7 @@ package enum ClusterStatus {
         object.member("term", term.value, to: &output)
         object.member("serves", leader?.serves ?? false, to: &output)
         object.member("disks_full", disksAreFull(nodes), to: &output)
+        TopologyEncoder.append(topology, &object, to: &output)
         let newest = statuses.max { $0.commit < $1.commit }
         object.member("commit", newest?.commit.value ?? 0, to: &output)
         object.member("next_sequence", newest?.nextSequence.value ?? 0, to: &output)
@@ -63,7 +65,7 @@ package enum ClusterStatus {
         var array = JSONArrayWriter(to: &output)
         for node in nodes {
             array.element(to: &output)
-            append(node, leader, addresses.map { $0[node.id] ?? "" }, to: &output)
+            append(node, topology, addresses.map { $0[node.id] ?? "" }, to: &output)
         }
         array.close(to: &output)
         object.close(to: &output)
@@ -72,14 +74,10 @@ package enum ClusterStatus {
     /// Whether the leader refuses events for want of room, by the rule of `ReplicatedLog.lacksRoom`.
     package static func disksAreFull(_ nodes: [ClusterClient.Node]) -> Bool {
         let statuses = nodes.compactMap(\.status)
-        guard let leader = leader(of: statuses) else { return false }
+        guard let leader = ClusterTopology(nodes).leader else { return false }
         let voters = leader.members.filter { $0.role == .voter }.map(\.id)
         let low = statuses.count { $0.storage.disk.isLow && voters.contains($0.node) }
         return leader.storage.disk.isLow || low > (voters.count - 1) / 2
-    }
-
-    private static func leader(of statuses: [NodeStatus]) -> NodeStatus? {
-        statuses.filter { $0.role == .leader }.max { $0.term < $1.term }
     }
 
     private static func append(_ doubts: [ToldDoubt], to output: inout [UInt8]) {
@@ -125,11 +123,11 @@ package enum ClusterStatus {
     }
 
     private static func append(
-        _ node: ClusterClient.Node, _ leader: NodeStatus?, _ address: String?,
+        _ node: ClusterClient.Node, _ topology: ClusterTopology, _ address: String?,
         to output: inout [UInt8]
     ) {
         let status = node.status
-        let member = leader?.members.first { $0.id == node.id }
+        let member = topology.members.first { $0.id == node.id }
         var object = JSONObjectWriter(to: &output)
         object.member("id", UInt64(node.id.value), to: &output)
         // Programs of earlier releases look for it.
@@ -169,11 +167,14 @@ package enum ClusterStatus {
         append(
             status?.storage ?? StorageStatus(), withheld: status?.withheldDifference, &object,
             to: &output)
-        if let leader, let member {
+        TopologyEncoder.append(node, in: topology, &object, to: &output)
+        if let leader = topology.leader, let member {
             MemberAnswer.append(member, &object, to: &output)
             let durable = member.durable
             let lag = leader.lastIndex.value - min(durable.value, leader.lastIndex.value)
             object.member("lag_entries", lag, to: &output)
+        } else if let member {
+            object.member("member", MemberAnswer.slug(of: member.role), to: &output)
         }
         object.close(to: &output)
     }

@@ -134,6 +134,7 @@ package struct GatewayMetrics: Sendable {
         text.metric("daybook_node_up", "gauge", "Whether the gateway hears the node.")
         for node in nodes { text.sample("{node=\"\(node.id)\"}", node.status == nil ? 0 : 1) }
         members(nodes, leader, &text)
+        TopologyEncoder.appendMetrics(ClusterTopology(nodes), to: &text)
         NodeMetrics.append(nodes.compactMap(\.status), to: &text)
     }
 

@@ -44,6 +44,7 @@ package struct NodeCondition: Sendable {
             "daybook_node_leads", "gauge", "1 while it leads and serves.",
             absence == nil && status?.serves == true ? 1 : 0)
         NodeMetrics.append(status.map { [$0] } ?? [], to: &text)
+        if let status { TopologyEncoder.appendLinks(of: status, to: &text) }
         text.process(version, residentBytes: residentBytes, nanoseconds: processorNanoseconds)
         return Array(text.text.utf8)
     }

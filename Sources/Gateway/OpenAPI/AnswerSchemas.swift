@@ -136,6 +136,7 @@ enum AnswerSchemas {
     private static let changed = Schema.object([.required("changed", .constant(true))])
     private static let erased = Schema.object([
         .required("erased", .constant(true)), .required("events", .integer()),
+        .optional("log_index", .integer()),
     ])
 
     private static func index(_ row: Schema, summary: String) -> Schema {
@@ -408,6 +409,9 @@ enum AnswerSchemas {
             .required("term", .integer()), .required("commit", .integer()),
             .required("applied", .integer()), .required("last_index", .integer()),
             .required("next_sequence", .integer()), .required("log_bytes", .integer()),
+            .optional("hears", .array(.integer())), .optional("does_not_hear", .array(.integer())),
+            .optional("answers_leader", .flag), .optional("stalled", .flag),
+            .optional("no_progress_ms", .integer()), .optional("uptime_ms", .integer()),
         ], isOpen: true)
 
     private static let retention = Schema.object([
@@ -432,6 +436,9 @@ enum AnswerSchemas {
             .optional("sinks", .array(sink)),
             .required("doubted_settings", .array(doubt)),
             .optional("certificates", .array(certificate)), .optional("gateway_sends_mail", .flag),
+            .optional("unreached_leader", .integer()), .optional("members_changing", .flag),
+            .optional("survives_node_loss", .nullable(.flag)),
+            .optional("critical_nodes", .array(.integer())),
         ], isOpen: true)
 
     private static let certificate = Schema.object([

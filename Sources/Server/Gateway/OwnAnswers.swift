@@ -43,7 +43,12 @@ extension GatewayServer {
         if core.directory != nil, silence > GatewayCore.silenceNanoseconds {
             reasons.append("no leader was heard for more than 10 seconds")
         }
-        if cluster.leader == nil { reasons.append("no node leads and takes events") }
+        if cluster.leader == nil {
+            let unreached = ClusterTopology(cluster.nodes).unreachedLeader
+            reasons.append(
+                unreached.map { "node \($0) leads, and this gateway does not reach it" }
+                    ?? "no node leads and takes events")
+        }
         // Only as the one reason: load balancers take it to mean that reads go on.
         if reasons.isEmpty, ClusterStatus.disksAreFull(cluster.nodes) {
             reasons.append("the disks are full")

@@ -5,17 +5,24 @@ import Linux
 /// `daybook status`: what the cluster is and whether it takes events.
 enum StatusCommand {
     static func run(_ arguments: Arguments) throws -> ExitCode {
-        let client = try HTTPClient(arguments)
-        let body = try client.answer(to: HTTPRequest(target: "/v1/cluster"))
-        let (text, serves) = try describe(body)
+        let survey = try ClusterSurvey(arguments, until: \.serves)
+        for report in survey.reports where report.endpoint.url != survey.best.endpoint.url {
+            let line = "warning: \(report.endpoint.url): \(LinkText.noService(report.view))"
+            StandardStream.error.write(Printable.text(line) + "\n")
+        }
+        let body = survey.best.answer.bytes
+        let (text, serves) = try describe(body, survey.best.view)
         StandardStream.output.write(
             arguments.isSet("json") ? body + (body.last == 0x0A ? [] : [0x0A]) : Array(text.utf8))
         return serves ? .done : .notReady
     }
 
     /// The cluster's state for people, and whether it takes events.
-    static func describe(_ body: [UInt8]) throws(CommandFailure) -> (text: String, serves: Bool) {
+    static func describe(
+        _ body: [UInt8], _ known: ClusterView? = nil
+    ) throws(CommandFailure) -> (text: String, serves: Bool) {
         let answer = try JSONAnswer(body)
+        let view = known ?? ClusterView(answer)
         let root = answer.document.root
         let full = full(answer)
         let serves = answer.isTrue("serves", root) && full.isEmpty
@@ -38,11 +45,11 @@ enum StatusCommand {
             serves
             ? "takes events: node \(leader) leads in term \(answer.text("term", root))"
             : "takes no events at the moment: "
-                + (full.isEmpty ? "no node leads with a majority behind it" : full)
+                + (full.isEmpty ? LinkText.noService(view) : full)
         let text =
             Printable.text("cluster \(answer.text("cluster_id", root)), ")
             + Printable.text("version \(answer.text("version", root))") + "\n"
-            + Printable.text(verdict) + "\n" + RetentionLines.text(answer)
+            + Printable.text(verdict) + "\n" + LinkText.lines(view) + RetentionLines.text(answer)
             + compaction(answer) + takeovers(answer)
             + damage(answer) + trees(answer)
             + mail(answer) + sinks(answer) + AccessLines.text(answer) + doubts(answer)

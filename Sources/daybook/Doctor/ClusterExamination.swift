@@ -14,13 +14,15 @@ struct ClusterExamination {
     static let patienceMicroseconds = 600 * 1_000_000
 
     let answer: JSONAnswer
+    let view: ClusterView
     /// ` --to … --token-file …` for the commands that help.
     let flags: String
     let now: Timestamp
     var findings: [Finding] = []
 
-    init(_ answer: JSONAnswer, flags: String, now: Timestamp) {
+    init(_ answer: JSONAnswer, view: ClusterView? = nil, flags: String, now: Timestamp) {
         self.answer = answer
+        self.view = view ?? ClusterView(answer)
         self.flags = flags
         self.now = now
     }
@@ -38,10 +40,10 @@ struct ClusterExamination {
 
     /// What was looked at, for people.
     var seen: String {
-        let leader = answer.text("leader", root)
-        return "\(Counted.text(nodes.count, "node")), "
-            + (leader == "-" ? "none of which leads" : "led by node \(leader)")
-            + ", with disks, clocks, files, compactions, mail, sinks and releases"
+        let leader = (view.leader ?? view.unreachedLeader).map { "led by node \($0)" }
+        return "\(Counted.text(nodes.count, "node")), " + (leader ?? "with no leader known")
+            + ", with links, disks, clocks, files, compactions, mail, sinks and releases"
+            + (LinkText.tolerance(view).map { "; " + $0 } ?? "")
     }
 
     /// Everything that the answer alone shows, the gravest first.
@@ -49,6 +51,7 @@ struct ClusterExamination {
         lookAtService()
         for node in nodes where !isReachable(node) { lookAtSilence(of: node) }
         for node in nodes where isReachable(node) { lookAtLog(of: node) }
+        lookAtLinks()
         lookAtDamage()
         for node in nodes where isReachable(node) { lookAtRoom(of: node) }
         lookAtClocks()
@@ -100,7 +103,7 @@ struct ClusterExamination {
     var takesEvents: Bool { answer.isTrue("serves", root) && !lacksRoom }
 
     private mutating func lookAtService() {
-        guard !answer.isTrue("serves", root) else { return }
+        guard !answer.isTrue("serves", root), view.unreachedLeader == nil else { return }
         let count = "\(answeringVoters) of \(Counted.text(voters.count, "node"))"
         guard answeringVoters >= majority else {
             let missing = majority - answeringVoters
@@ -113,7 +116,8 @@ struct ClusterExamination {
                         + ", and \(majority) are needed.",
                     meaning:
                         "What was acknowledged is safe on the nodes' disks. Clients have to post again "
-                        + "what was refused. Start \(missing) more.",
+                        + "what was refused. Start \(missing) more. If they run, this gateway is cut off "
+                        + "from them, and others may still take events.",
                     host: down.map(host), command: "systemctl start daybook-node"))
             return
         }
@@ -140,7 +144,9 @@ struct ClusterExamination {
     }
 
     private mutating func lookAtSilence(of node: Int) {
-        let spare = answeringVoters - majority
+        if let finding = unreached(node) { return findings.append(finding) }
+        let working = view.voters.count { $0.answersLeader ?? $0.isReachable }
+        let spare = working - majority
         let meaning =
             if answer.text("member", node) == "learner" {
                 "It has no vote, so the cluster is as safe as before."
@@ -150,8 +156,10 @@ struct ClusterExamination {
                 "Events are taken, so other nodes reach it, and this gateway does not: look at its network."
             } else if spare < 0 {
                 "The cluster needs it, or another one, to take events."
-            } else if spare == 0 {
-                "Events are taken and safe on \(answeringVoters) nodes. If one more is lost, none are taken."
+            } else if !answer.isTrue("serves", root) {
+                "The cluster has one voter less."
+            } else if spare == 0 || view.survivesNodeLoss == false {
+                "Events are taken and safe on \(working) nodes. If one more is lost, none are taken."
             } else {
                 "Events are taken. \(Counted.text(spare, "more node")) may be lost before that ends."
             }
@@ -163,6 +171,7 @@ struct ClusterExamination {
 
     /// Whether it has the log that it should have.
     private mutating func lookAtLog(of node: Int) {
+        let state = view.node(number("id", node))
         if answer.isTrue("disk_went_back", node) {
             findings.append(
                 Finding(
@@ -173,6 +182,10 @@ struct ClusterExamination {
                     meaning: "Its vote does not count. Remove it, add it again and promote it, as "
                         + "docs/guides/members.md shows.",
                     command: daybook("member remove \(id(node))")))
+        } else if let state, state.isCutOff {
+            findings.append(cutOff(state, node))
+        } else if let state, state.isStalled == true {
+            findings.append(stalled(state, node))
         } else if let takeover = answer.member("takeover", node) {
             let (fetched, total) = (
                 number("fetched_bytes", takeover), number("total_bytes", takeover)
@@ -183,7 +196,8 @@ struct ClusterExamination {
                     problem: "\(title(node)) was far behind, and copies the archive of another: "
                         + "\(ByteText.text(Int(clamping: fetched))) of "
                         + "\(ByteText.text(Int(clamping: total))).",
-                    meaning: "Until it is done, new events are not on its disk. It needs no help.",
+                    meaning: "Until it is done, new events are not on its disk." + toleranceSentence
+                        + " If the number does not rise, check its network.",
                     command: daybook("status")))
         } else if case let lag = number("lag_entries", node), lag > Self.lagEntries {
             findings.append(

@@ -11,9 +11,25 @@ struct EntryRanges: Equatable, Sendable {
         }
     }
 
+    private init(ranges: [ClosedRange<UInt64>]) { self.ranges = ranges }
+
     var isEmpty: Bool { ranges.isEmpty }
 
     func overlaps(_ other: EntryRanges) -> Bool {
         ranges.contains { range in other.ranges.contains { $0.overlaps(range) } }
+    }
+
+    func intersection(_ other: EntryRanges) -> EntryRanges {
+        EntryRanges(
+            ranges: ranges.flatMap { range in
+                other.ranges.filter { $0.overlaps(range) }.map { $0.clamped(to: range) }
+            })
+    }
+
+    /// Whether each range of `other` lies within one of these.
+    func covers(_ other: EntryRanges) -> Bool {
+        other.ranges.allSatisfy { range in
+            ranges.contains { $0.contains(range.lowerBound) && $0.contains(range.upperBound) }
+        }
     }
 }

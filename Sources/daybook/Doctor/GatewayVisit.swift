@@ -5,8 +5,8 @@ import Records
 
 /// What gateways tell a doctor: which of them answer, and what the cluster behind them says of itself.
 struct GatewayVisit {
-    /// How long an election may take before it counts as trouble.
-    private static let electionNanoseconds: UInt64 = 3_000_000_000
+    /// How long an election, a missed heartbeat or a lag may last before it counts as trouble.
+    private static let settleNanoseconds: UInt64 = 5_000_000_000
     private static let pauseNanoseconds: UInt64 = 250_000_000
     /// Longest silence of a gateway that is asked whether it is ready.
     private static let silenceNanoseconds: UInt64 = 8_000_000_000
@@ -53,15 +53,18 @@ struct GatewayVisit {
         }
         let client = try HTTPClient(
             answering, token: gateways.token, security: security)
-        let answer = try settled(client)
+        let (answer, view) = try settled(client)
         cluster = answer
         var examination = ClusterExamination(
-            answer, flags: Self.flags(arguments), now: Founding.now)
+            answer, view: view, flags: Self.flags(arguments), now: Founding.now)
         examination.look()
         var diagnosis = Diagnosis(serves: examination.takesEvents)
         // The rest would be waited for in vain.
         if diagnosis.serves { try askFurther(client, &examination, &diagnosis) }
         diagnosis.findings = examination.findings + silent + unready(states, diagnosis.serves)
+        diagnosis.findings += states.filter { $0.1 == .ready && $0.0.url != first.url }
+            .compactMap { missedNodes(of: $0.0, view) }
+        if let unknown = LinkText.unknownLinks(view) { diagnosis.unseen.append(unknown) }
         diagnosis.lookedAt.insert("\(first.url): \(examination.seen)", at: 0)
         return diagnosis
     }
@@ -198,22 +201,55 @@ struct GatewayVisit {
             guard case .unready(let reason) = state else { return nil }
             return Finding(
                 name: "gateway-unready",
-                problem:
-                    "The gateway \(endpoint.url) is not ready: \(reason.split(separator: "\n").first ?? "").",
+                problem: "The gateway \(endpoint.url) is not ready: \(Self.reasons(in: reason)).",
                 meaning: "Its clients cannot post, while other gateways reach the cluster.",
                 host: endpoint.host, command: "journalctl -u daybook-gateway -n 50")
         }
     }
 
+    /// The reasons in the body of `/health/ready`, of a gateway whose cluster serves.
+    private static func reasons(in body: String) -> String {
+        let reasons = body.split(separator: "\n").filter { $0.hasPrefix("- ") }.map { line in
+            line.hasPrefix("- no node leads") ? "it reaches no leader" : line.dropFirst(2)
+        }
+        return reasons.isEmpty ? "it gives no reason" : reasons.joined(separator: "; ")
+    }
+
+    /// Nodes that the first gateway reaches, and this further one does not.
+    private func missedNodes(of endpoint: Endpoint, _ first: ClusterView) -> Finding? {
+        guard let client = try? HTTPClient([endpoint], token: gateways.token, security: security),
+            let view = try? ClusterView.fetch(client).1
+        else { return nil }
+        let missed = view.nodes.filter {
+            !$0.isReachable && $0.answersLeader != false && first.node($0.id)?.isReachable == true
+        }
+        guard !missed.isEmpty else { return nil }
+        return Finding(
+            name: "gateway-misses-nodes",
+            problem: "The gateway \(endpoint.url) does not reach "
+                + "\(LinkText.nodes(missed.map(\.id))), which another gateway does.",
+            meaning: "Its clients cannot post while a node leads that it does not reach. Check the "
+                + "network between them.",
+            host: endpoint.host, command: "journalctl -u daybook-gateway -n 50")
+    }
+
     // MARK: The cluster
 
-    /// The cluster's state, after an election that may be under way.
-    private func settled(_ client: HTTPClient) throws -> JSONAnswer {
-        let end = Clock.monotonicNanoseconds() + Self.electionNanoseconds
+    /// The cluster's state, after what may pass by itself: an election, a start, a short lag.
+    private func settled(_ client: HTTPClient) throws -> (JSONAnswer, ClusterView) {
+        let end = Clock.monotonicNanoseconds() + Self.settleNanoseconds
+        var first: ClusterView?
         while true {
-            let answer = try JSONAnswer(try client.answer(to: HTTPRequest(target: "/v1/cluster")))
-            let examination = ClusterExamination(answer, flags: "", now: Founding.now)
-            if examination.isSteady || Clock.monotonicNanoseconds() >= end { return answer }
+            let (answer, fetched) = try ClusterView.fetch(client)
+            var view = fetched
+            let motionless = view.motionless(since: first ?? view)
+            first = first ?? view
+            let examination = ClusterExamination(answer, view: view, flags: "", now: Founding.now)
+            if examination.isSteady, view.isSettled, motionless.isEmpty { return (answer, view) }
+            if Clock.monotonicNanoseconds() >= end {
+                view.markStalled(motionless, milliseconds: Self.settleNanoseconds / 1_000_000)
+                return (answer, view)
+            }
             client.pause(nanoseconds: Self.pauseNanoseconds)
         }
     }

@@ -1,0 +1,49 @@
+/// The views of a command's gateways, asked in turn until one is good enough.
+///
+/// `GET /v1/cluster` succeeds at a gateway that reaches no leader, so `HTTPClient` alone would
+/// stay with it.
+struct ClusterSurvey {
+    struct Report {
+        let endpoint: Endpoint
+        let client: HTTPClient
+        let answer: JSONAnswer
+        let view: ClusterView
+
+        /// Greater for a gateway that knows more.
+        fileprivate var rank: (Int, Int) {
+            (
+                view.serves ? 2 : view.unreachedLeader == nil ? 0 : 1,
+                view.nodes.count(where: \.isReachable)
+            )
+        }
+    }
+
+    let best: Report
+    /// The gateways that were asked, and answered.
+    let reports: [Report]
+
+    /// Throws if no gateway answers, or if the first one that does refuses the request.
+    init(_ arguments: Arguments, until isEnough: (ClusterView) -> Bool) throws {
+        let gateways = try Gateways(arguments)
+        let security = try gateways.security()
+        var reports: [Report] = []
+        var failures: [String] = []
+        for endpoint in gateways.endpoints {
+            let client = try HTTPClient([endpoint], token: gateways.token, security: security)
+            try arguments.notice.printOnce(for: client, gateways)
+            do throws(CommandFailure) {
+                let (answer, view) = try ClusterView.fetch(client)
+                reports.append(
+                    Report(endpoint: endpoint, client: client, answer: answer, view: view))
+                if isEnough(view) { break }
+            } catch {
+                guard error.code == .notReady || !reports.isEmpty else { throw error }
+                if !failures.contains(error.description) { failures.append(error.description) }
+            }
+        }
+        guard let best = reports.max(by: { $0.rank < $1.rank }) else {
+            throw CommandFailure(.notReady, failures.joined(separator: "; "))
+        }
+        (self.best, self.reports) = (best, reports)
+    }
+}
