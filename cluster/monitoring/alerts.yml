@@ -113,6 +113,69 @@ groups:
           description: New events have one copy less, as if the node were down.
           runbook_url: docs/guides/runbooks.md#a-node-lags
 
+      # Of a node that is down, DaybookNodeDown tells; of a disk that went back, its own alert.
+      - alert: DaybookNodeCutOff
+        expr: |
+          max without (instance) (daybook_member_answers_leader) == 0
+            and max without (instance) (daybook_node_up) == 1
+            unless max without (instance) (daybook_member_disk_went_back) == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: Node {{ $labels.node }} runs, but does not answer the leader.
+          description: New events have one copy less, as if the node were down.
+          runbook_url: docs/guides/runbooks.md#a-link-is-down
+
+      # Between two nodes that both answer the leader.
+      - alert: DaybookLinkDown
+        expr: |
+          max without (instance) (daybook_node_hears_peer) == 0
+            and ignoring (peer) max without (instance) (daybook_member_answers_leader) == 1
+            and ignoring (node) label_replace(
+              max without (instance) (daybook_member_answers_leader) == 1,
+              "peer", "$1", "node", "(.*)")
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Node {{ $labels.node }} does not hear node {{ $labels.peer }}.
+          description: Nothing is lost. But there may be no majority once the leader stops.
+          runbook_url: docs/guides/runbooks.md#a-link-is-down
+
+      - alert: DaybookGatewayMissesNode
+        expr: |
+          daybook_node_up == 0
+            and ignoring (instance) max without (instance) (daybook_node_up) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Gateway {{ $labels.instance }} does not reach node {{ $labels.node }}.
+          description: Other gateways do. This one takes no events while that node leads.
+          runbook_url: docs/guides/runbooks.md#a-link-is-down
+
+      # However few entries it lacks.
+      - alert: DaybookNodeStalled
+        expr: |
+          max without (instance) (daybook_member_no_progress_seconds) > 60
+            and max without (instance) (daybook_member_answers_leader) == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: Node {{ $labels.node }} lags, and makes no progress.
+          description: New events have one copy less, as if the node were down.
+          runbook_url: docs/guides/runbooks.md#a-node-lags
+
+      # Longer than a restart and its catch-up. One or two voters never survive a loss.
+      - alert: DaybookNoSpareNode
+        expr: |
+          max without (instance) (daybook_cluster_survives_node_loss) == 0
+            and max without (instance) (sum without (node) (daybook_member_voter)) > 2
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: The cluster does not survive the loss of another node.
+          description: Events are taken. `daybook doctor` says why. Stop no node meanwhile.
+          runbook_url: docs/guides/runbooks.md#stop-a-node-for-maintenance
+
       # Somebody forgot to promote or to add the node that replaces another.
       - alert: DaybookVoterMissing
         expr: max without (instance) (sum without (node) (daybook_member_voter)) % 2 == 0

@@ -115,10 +115,12 @@ tests:
       - expr: count by (alertname, node) (ALERTS{alertstate="firing"})
         eval_time: 6m45s
         exp_samples:
+          - {labels: '{alertname="DaybookGatewayMissesNode", node="3"}', value: 1}
           - {labels: '{alertname="DaybookNodeDown", node="4"}', value: 1}
       - expr: count by (alertname, node) (ALERTS{alertstate="firing"})
         eval_time: 7m
         exp_samples:
+          - {labels: '{alertname="DaybookGatewayMissesNode", node="3"}', value: 1}
           - {labels: '{alertname="DaybookNodeDown", node="2"}', value: 1}
           - {labels: '{alertname="DaybookNodeDown", node="4"}', value: 1}
 
@@ -155,6 +157,46 @@ tests:
         exp_samples:
           - {labels: '{alertname="DaybookDiskWentBack", node="5"}', value: 1}
           - {labels: '{alertname="DaybookNodeLags", node="2"}', value: 1}
+
+  - name: node 2 is cut off; 3 does not hear 4; 5 stalls; gateway b misses node 1
+    interval: 15s
+    input_series:
+      - {series: 'up{job="daybook", instance="a"}', values: '1x130'}
+      - {series: 'daybook_node_up{instance="a", node="1"}', values: '1x130'}
+      - {series: 'daybook_node_up{instance="b", node="1"}', values: '0x130'}
+      - {series: 'daybook_node_up{instance="a", node="2"}', values: '1x130'}
+      - {series: 'daybook_member_answers_leader{instance="a", node="2"}', values: '0x130'}
+      - {series: 'daybook_member_answers_leader{instance="a", node="3"}', values: '1x130'}
+      - {series: 'daybook_member_answers_leader{instance="a", node="4"}', values: '1x130'}
+      - {series: 'daybook_member_answers_leader{instance="a", node="5"}', values: '1x130'}
+      - {series: 'daybook_node_hears_peer{instance="a", node="2", peer="3"}', values: '0x130'}
+      - {series: 'daybook_node_hears_peer{instance="a", node="3", peer="2"}', values: '0x130'}
+      - {series: 'daybook_node_hears_peer{instance="a", node="3", peer="4"}', values: '0x130'}
+      - {series: 'daybook_node_hears_peer{instance="a", node="4", peer="3"}', values: '1x130'}
+      - {series: 'daybook_member_no_progress_seconds{instance="a", node="2"}', values: '61+15x130'}
+      - {series: 'daybook_member_no_progress_seconds{instance="a", node="5"}', values: '61+15x130'}
+      - {series: 'daybook_member_voter{instance="a", node="1"}', values: '1x130'}
+      - {series: 'daybook_member_voter{instance="a", node="2"}', values: '1x130'}
+      - {series: 'daybook_member_voter{instance="a", node="3"}', values: '1x130'}
+      - {series: 'daybook_cluster_survives_node_loss{instance="a"}', values: '0x130'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 1m45s}
+      - expr: count by (alertname, node) (ALERTS{alertstate="firing"})
+        eval_time: 4m45s
+        exp_samples:
+          - {labels: '{alertname="DaybookNodeCutOff", node="2"}', value: 1}
+          - {labels: '{alertname="DaybookNodeStalled", node="5"}', value: 1}
+      - expr: count by (alertname, node, peer) (ALERTS{alertstate="firing"})
+        eval_time: 29m45s
+        exp_samples:
+          - {labels: '{alertname="DaybookNodeCutOff", node="2"}', value: 1}
+          - {labels: '{alertname="DaybookNodeStalled", node="5"}', value: 1}
+          - {labels: '{alertname="DaybookLinkDown", node="3", peer="4"}', value: 1}
+          - {labels: '{alertname="DaybookGatewayMissesNode", node="1"}', value: 1}
+      - expr: count(ALERTS{alertstate="firing", alertname="DaybookNoSpareNode"})
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{}', value: 1}
 
   - name: nobody has what node 1 lost; node 2 gets it back from its peers
     interval: 15s
