@@ -60,14 +60,10 @@ package struct Maintainer<D: Disk> {
             try onDisk { disk throws(DiskError) in try state.store(on: disk) }
             return .done
         case .survey(let file, let digests, let isResumed):
-            let bad = try survey(file, digests)
-            if isResumed { try rewrite(file, digests, except: bad) }
-            return .surveyed(file: file, bad: bad)
+            return .surveyed(file: file, bad: try survey(file, digests, isResumed: isResumed))
+        case .resumeFetching(let segments): return .foundFetched(try resumeFetching(segments))
         case .store(let file, let offset, let bytes):
-            try onDisk { disk throws(DiskError) in
-                if try disk.byteCount(of: file) == nil { try disk.create(file, byteCount: 0) }
-                try disk.write([bytes], to: file, at: offset)
-            }
+            try store(bytes, in: file, at: offset)
             return .stored(file: file)
         case .install(let manifest, let state, let erased):
             try install(manifest, state, erased)
@@ -125,31 +121,6 @@ package struct Maintainer<D: Disk> {
         return table
     }
 
-    private func survey(
-        _ file: String, _ digests: ChunkDigests
-    ) throws(ReadFailure) -> [Int] {
-        let bad = try survey(file, digests, digests.chunks.indices)
-        try onDisk { disk throws(DiskError) in
-            if bad.isEmpty, try disk.byteCount(of: file) != digests.byteCount {
-                try disk.resize(file, byteCount: digests.byteCount)
-            }
-        }
-        return bad
-    }
-
-    /// The same bytes again, through to the disk.
-    private func rewrite(
-        _ file: String, _ digests: ChunkDigests, except bad: [Int]
-    ) throws(ReadFailure) {
-        try onDisk { disk throws(DiskError) in
-            for number in digests.chunks.indices where !bad.contains(number) {
-                let range = digests.range(of: number)
-                let bytes = try disk.read(file, at: range.lowerBound, count: range.count)
-                try disk.write([bytes], to: file, at: range.lowerBound)
-            }
-        }
-    }
-
     /// Takes over a peer's archive (Raft paper section 7, with files in place of a snapshot).
     ///
     /// The manifest is the one step that counts; nothing is given up before it. It says that the
@@ -162,6 +133,7 @@ package struct Maintainer<D: Disk> {
         // Those alone that were asked for: beside a segment that this node has, an attempt that was
         // given up may have left a part.
         let fetched = next.segments.filter { !manifest.names($0) }
+        try removeFetched(except: fetched)
         var next = next
         next.beginTakeover(from: manifest)
         let stale = tables.tables.filter { erased.contains(where: $0.sequences.contains) }

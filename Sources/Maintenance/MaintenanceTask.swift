@@ -15,7 +15,10 @@ package enum MaintenanceTask: Equatable, Sendable {
     /// `isResumed`: good ones may be what another process was writing when it was killed, in the
     /// page cache and not on the disk; they are written again.
     case survey(file: String, ChunkDigests, isResumed: Bool)
-    /// Verified bytes of an archived segment; the file is made when it is not there.
+    /// These segments are about to be fetched: fetched files of their earlier generations go.
+    case resumeFetching([SegmentDescriptor])
+    /// Verified bytes of an archived segment; the file is made when it is not there. A file of a
+    /// takeover is durable only after a survey without bad chunks.
     case store(file: String, offset: Int, [UInt8])
     /// The archive of a peer takes the place of this node's log: its segments are on this disk
     /// already, those that were fetched under names of their own. It has erased these events, of
@@ -63,6 +66,8 @@ package enum MaintenanceReport: Equatable, Sendable {
     /// when it has no events.
     case archived(Manifest, IndexTable?)
     case surveyed(file: String, bad: [Int])
+    /// The sizes of the files that are there already of the segments to be fetched, by name.
+    case foundFetched([String: Int])
     case stored(file: String)
     /// The log on the disk is another one now, or has to become one: everything has to be opened anew.
     case installed

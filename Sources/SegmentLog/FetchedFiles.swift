@@ -1,4 +1,5 @@
 import Crypto
+package import Records
 
 /// Segments of a peer's archive that lie beside this node's own until the manifest names them.
 ///
@@ -17,6 +18,12 @@ package enum FetchedFiles {
     /// Whether the file is one of these, of whatever takeover.
     package static func isName(_ name: String) -> Bool {
         name.hasSuffix(FileName.fetchedSuffix) || name.hasSuffix(FileName.verifiedSuffix)
+    }
+
+    /// The segment in the name of such a file; nil for other names.
+    package static func segment(named name: String) -> (firstIndex: LogIndex, generation: UInt32)? {
+        guard isName(name), let dot = name.lastIndex(of: ".") else { return nil }
+        return FileName.segment(named: String(name[..<dot]))
     }
 
     /// All chunks of these files were found good.

@@ -79,6 +79,8 @@ package final class ArchiveReader<D: Disk> {
     private let reader: LogReader<D>
     /// Used last at the end.
     private var kept: [Kept] = []
+    /// The chunk digests that were loaded last: each chunk that a peer fetches needs them.
+    private var keptDigests: [(root: Digest, digests: ChunkDigests)] = []
 
     package init(disk: D) {
         self.disk = disk
@@ -138,6 +140,17 @@ package final class ArchiveReader<D: Disk> {
 
     /// The digests of the chunks of a segment of `manifest`; `place` counts its segments.
     package func digests(
+        of place: Int, in manifest: Manifest
+    ) throws(ReadFailure) -> ChunkDigests {
+        let root = manifest.segments[place].digest
+        if let known = keptDigests.first(where: { $0.root == root }) { return known.digests }
+        let digests = try loadDigests(of: place, in: manifest)
+        if keptDigests.count == Self.keptSegments { keptDigests.removeFirst() }
+        keptDigests.append((root, digests))
+        return digests
+    }
+
+    private func loadDigests(
         of place: Int, in manifest: Manifest
     ) throws(ReadFailure) -> ChunkDigests {
         let segment = manifest.segments[place]

@@ -55,7 +55,8 @@ struct FetchJobTests {
         #expect(try answer(.stateTable(seal), of: node, log, speaking: .v4).outcome == .absent)
     }
 
-    @Test func `a long state table comes whole in parts`() throws {
+    @Test(arguments: [PeerVersion.v5, .v6])
+    func `a long state table comes whole in parts`(version: PeerVersion) throws {
         let node = try ScriptedNode.withArchive()
         let seal = node.replica.catalogue.archive.lastIndex
         let table = (0..<(3 << 20)).map { UInt8(truncatingIfNeeded: $0 >> 12) }
@@ -64,7 +65,7 @@ struct FetchJobTests {
         var count = 0
         while true {
             let part = try answer(
-                .stateTablePart(seal, from: gathered.offset), of: node, log, speaking: .newest)
+                .stateTablePart(seal, from: gathered.offset), of: node, log, speaking: version)
             count += 1
             let progress = gathered.take(part.bytes)
             guard progress == .more else {
@@ -72,6 +73,6 @@ struct FetchJobTests {
                 break
             }
         }
-        #expect(count == 3)
+        #expect(count == (version == .v5 ? 3 : 48))
     }
 }

@@ -56,13 +56,13 @@ struct FetcherTests {
             var fetcher = Fetcher(bytesPerSecond: rate, answerNanoseconds: patience, seed: 1)
             fetcher.want(.manifest, from: peers)
             #expect(asked(&fetcher, Instant(nanoseconds: 1)).count == 1)
-            for number in 0..<UInt32(Fetcher.window) {
+            for number in 0..<UInt32(8) {
                 let name = SegmentName(firstIndex: LogIndex(1), generation: 0)
-                fetcher.want(.chunk(name, number: number), from: peers)
+                fetcher.want(.chunk(name, number: number), from: peers, byteCount: 1_000)
             }
-            // The manifest's time is over too, so that it waits behind the others.
+            // The manifest's time is over too, so the other peer is asked for it.
             let later = Instant(nanoseconds: 1).advanced(byNanoseconds: idle)
-            #expect(asked(&fetcher, later).count == Fetcher.window)
+            #expect(asked(&fetcher, later).count == 9)
         }
     }
 

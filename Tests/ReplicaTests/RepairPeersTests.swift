@@ -33,6 +33,20 @@ import Testing
         return peers.whole != nil
     }
 
+    @Test func `a late answer counts, unless a newer one came or another entry is wanted`() {
+        var peers = RepairPeers(
+            of: NodeID(1), term: Term(1), last: .zero, members: MemberList(), changes: nil)
+        peers.meet(NodeID(2))
+        func time(_ seconds: UInt64) -> Instant { Instant(nanoseconds: seconds * 1_000_000_000) }
+        let asked = (1...4).map { peers.next(id: $0, now: time(3 * $0)) }
+        #expect(asked == [NodeID?](repeating: NodeID(2), count: 4))
+        let accepted = [2, 1, 3].map { peers.accept($0, from: NodeID(2), now: time(13)) }
+        #expect(accepted == [true, false, true])
+        peers.forgetAnswers()
+        let isAccepted = peers.accept(4, from: NodeID(2), now: time(14))
+        #expect(!isAccepted)
+    }
+
     @Test func `of two voters the other one says what was never committed`() throws {
         #expect(try isBelieved(LogPosition(term: Term(5), index: LogIndex(105))))
     }

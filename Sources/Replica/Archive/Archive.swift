@@ -18,8 +18,14 @@ struct Archive {
     /// At most one of these two is under way.
     var transfer: ArchiveTransfer?
     var outputs: OutputTransfer?
-    /// How far that one is; nil before it is known what to fetch.
-    var progress: Takeover?
+    /// What they fetch, and have fetched. It outlives them for as long as the files do.
+    var plan = TransferPlan()
+    /// `resumeFetching` tasks that are not done. Until they are, reports about fetched files are
+    /// of earlier rounds.
+    var pendingResumes = 0
+    /// The manifest whose parts each peer is fetching: it would never get all parts of one that
+    /// changes every few seconds.
+    var servedManifests: [NodeID: Manifest] = [:]
     /// Reads that wait until a segment is mended.
     var parkedReads: [ParkedRead] = []
     /// Chunks that were mended since the start.
@@ -39,6 +45,9 @@ struct Archive {
 
     /// Nothing is taken over.
     var isSettled: Bool { transfer == nil && outputs == nil }
+
+    /// How far the takeover is; nil without one, and before it is known what to fetch.
+    var progress: Takeover? { isSettled ? nil : plan.progress }
 
     /// The files are about to be other ones: from then on the log is not this node's to write.
     var isSwapping: Bool { transfer?.isSwapping ?? false }
@@ -81,6 +90,9 @@ struct Archive {
             log.adopt(manifest)
             turn.notices.append(.archived(through: manifest.lastIndex))
         case .surveyed, .stored: fetched(report, &log, &turn)
+        case .foundFetched(let sizes):
+            pendingResumes -= 1
+            if pendingResumes == 0 { plan.found(sizes, &fetches) }
         case .scrubbed(let segment, let chunk, let byteCount, let isGood):
             scrub.advance(
                 through: chunk, of: segment, byteCount: byteCount, log.catalogue.archive,

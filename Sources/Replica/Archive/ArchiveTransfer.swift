@@ -9,8 +9,8 @@ import Records
 import SegmentLog
 
 // A follower that needs entries which its leader has in the archive alone takes over that archive
-// (Raft paper section 7, with files in place of a snapshot): manifest and state table first, then
-// the segments whose digests it lacks, then one step that makes them its own. Meanwhile it votes and
+// (Raft paper section 7, with files in place of a snapshot): the manifest first, then the state
+// table and the segments that it lacks, then one step that makes them its own. Meanwhile it votes and
 // answers as before.
 
 /// How far that is.
@@ -23,7 +23,8 @@ struct ArchiveTransfer {
         case swapping
     }
 
-    let leader: NodeID
+    /// Who sent the newest hint; it is asked first.
+    var leader: NodeID
     var phase = Phase.manifest
     /// Events that the peer's archive has erased, and of which this node's index may have rows.
     var erased: [Sequence] = []
@@ -42,37 +43,58 @@ extension Archive {
             endTransfer(log)
             fetcher.forgetManifests()
         }
+        if let transfer, transfer.leader != hint.from {
+            self.transfer?.leader = hint.from
+            // The new leader may be none of the peers that were asked.
+            if case .manifest = transfer.phase { beginRound(from: hint.from, log) }
+        }
         guard isSettled else { return false }
-        transfer = ArchiveTransfer(leader: hint.from)
         // It has just spoken; another one may be no member any more, with nothing that is newer.
         fetcher.heard(hint.from)
-        fetcher.want(.manifest, from: log.peers(askedFirst: hint.from))
+        beginRound(from: hint.from, log)
         return true
+    }
+
+    private mutating func beginRound(from leader: NodeID, _ log: ReplicatedLog) {
+        transfer = ArchiveTransfer(leader: leader)
+        fetcher.forgetManifests()
+        fetcher.want(.manifest, from: log.peers(askedFirst: leader))
     }
 
     /// Nothing is taken over any more. What is fetched stays on the disk.
     mutating func endTransfer(_ log: ReplicatedLog) {
         transfer = nil
         outputs = nil
-        progress = nil
+        plan.endRound()
         compacting.fetchedLeft = log.catalogue.lastIndex
         for fetch in fetches where fetch.cause == .transfer { fetcher.forget(fetch.name) }
         fetches.removeAll { $0.cause == .transfer }
         fetcher.forgetStateTables()
     }
 
-    /// No peer has a piece any more: its archive went on meanwhile. What is fetched stays on the
-    /// disk; the leader's next hint, or the next try to take outputs over, begins again with the manifest
-    /// as it is then.
-    mutating func abandonTransfer(_ log: ReplicatedLog) {
-        switch transfer?.phase {
-        case .state, .segments: break
-        case .manifest, .swapping: return
-        case nil:
-            // Compactions go on while their outputs are fetched, and replace some of them.
-            guard case .segments = outputs?.phase, isFetching else { return }
+    /// Leaves out of this round what no peer has any more: their archives went on meanwhile.
+    mutating func skipMissing(_ log: ReplicatedLog, _ turn: inout Turn) {
+        guard !isSettled else { return }
+        var hasSkipped = fetcher.missesStateTable
+        if hasSkipped { fetcher.forgetStateTables() }
+        for name in fetcher.missingSegments {
+            guard
+                let index = fetches.firstIndex(where: { $0.cause == .transfer && $0.name == name })
+            else { continue }
+            fetcher.forget(fetches.remove(at: index).name)
+            hasSkipped = true
         }
+        guard hasSkipped else { return }
+        plan.isIncomplete = true
+        advanceTransfer(log, &turn)
+    }
+
+    /// Ends a round that has skipped something. The next one begins at once if this one got
+    /// further; otherwise with the leader's next hint, or the next try to take outputs over.
+    private mutating func endIncompleteRound(_ log: ReplicatedLog) {
+        let leader = plan.hasAdvanced ? transfer?.leader : nil
         endTransfer(log)
+        if let leader { beginRound(from: leader, log) }
     }
 
     /// Whether segments are on their way that this node takes over.
@@ -87,7 +109,7 @@ extension Archive {
         guard let (item, bytes) = fetcher.take(answer, from: peer, now: turn.now) else { return }
         let isRight =
             switch item {
-            case .manifest: takeManifest(bytes, log)
+            case .manifest: takeManifest(bytes, log, &turn)
             case .stateTable(let seal): takeState(seal, bytes, log)
             case .chunkDigests(let name), .chunk(let name, _):
                 takePiece(of: name, item, bytes, log, &turn)
@@ -100,9 +122,11 @@ extension Archive {
         advanceTransfer(log, &turn)
     }
 
-    private mutating func takeManifest(_ bytes: [UInt8], _ log: ReplicatedLog) -> Bool {
+    private mutating func takeManifest(
+        _ bytes: [UInt8], _ log: ReplicatedLog, _ turn: inout Turn
+    ) -> Bool {
         if case .manifest = outputs?.phase {
-            return log.manifest(bytes).map { takeOutputs($0, log) } ?? false
+            return log.manifest(bytes).map { takeOutputs($0, log, &turn) } ?? false
         }
         guard let transfer, case .manifest = transfer.phase else { return true }
         guard let manifest = log.manifest(bytes) else { return false }
@@ -118,6 +142,8 @@ extension Archive {
             .stateTable(manifest.lastIndex),
             from: peers.filter { log.speakers.version(of: $0) >= .v5 }
                 + peers.filter { log.speakers.version(of: $0) < .v5 })
+        let archive = log.catalogue.archive
+        fetch(manifest.segments.filter { !archive.names($0) }, from: transfer.leader, log, &turn)
         return true
     }
 
@@ -138,23 +164,19 @@ extension Archive {
             $0.removedBy.map { $0 > archive.compactedThrough } ?? true
         }.flatMap(\.sequences)
         self.transfer?.phase = .segments(manifest, state)
-        fetch(manifest.segments.filter { !archive.names($0) }, from: transfer.leader, log)
         return true
     }
 
     /// Asks for segments that are taken over, `first` before the other peers.
     mutating func fetch(
-        _ segments: [SegmentDescriptor], from first: NodeID, _ log: ReplicatedLog
+        _ segments: [SegmentDescriptor], from first: NodeID, _ log: ReplicatedLog,
+        _ turn: inout Turn
     ) {
         guard !segments.isEmpty else { return }
-        progress = Takeover(
-            fetchedBytes: 0, totalBytes: UInt64(segments.reduce(0) { $0 + $1.byteCount }))
-        let peers = log.peers(askedFirst: first)
-        let wanted = segments.map {
-            SegmentFetch($0, for: .transfer, file: FetchedFiles.name(of: $0), peers: peers)
-        }
-        wanted[0].begin(&fetcher)
-        fetches += wanted
+        turn.maintenance.append(.resumeFetching(segments))
+        pendingResumes += 1
+        plan.beginRound(segments, from: log.peers(askedFirst: first))
+        plan.beginSegments(&fetches, &fetcher)
     }
 
     private mutating func takePiece(
@@ -171,17 +193,23 @@ extension Archive {
     mutating func fetched(
         _ report: MaintenanceReport, _ log: inout ReplicatedLog, _ turn: inout Turn
     ) {
+        let file: String
         switch report {
-        case .surveyed(let file, let bad):
-            guard let place = fetches.firstIndex(where: { $0.file == file }) else { return }
-            fetches[place].surveyed(bad: bad, &fetcher)
-            if fetches[place].isDone { finishFetch(at: place, &log, &turn) }
-        case .stored(let file):
-            guard let place = fetches.firstIndex(where: { $0.file == file }) else { return }
-            if fetches[place].cause != .transfer { noteRepairedChunk(at: place, &turn) }
-            fetches[place].stored(&turn.maintenance)
+        case .surveyed(let name, _), .stored(let name): file = name
         default: return
         }
+        guard let index = fetches.firstIndex(where: { $0.file == file }) else { return }
+        let isTransfer = fetches[index].cause == .transfer
+        guard !isTransfer || pendingResumes == 0 else { return }
+        let lackingBytes = fetches[index].lackingBytes
+        if case .surveyed(_, let bad) = report {
+            fetches[index].surveyed(bad: bad, &fetcher)
+        } else {
+            if isTransfer { plan.hasAdvanced = true } else { noteRepairedChunk(at: index, &turn) }
+            fetches[index].stored(&fetcher, &turn.maintenance)
+        }
+        if isTransfer { plan.count(gainedBytes: lackingBytes - fetches[index].lackingBytes) }
+        if fetches[index].isDone { finishFetch(at: index, &log, &turn) }
         advanceTransfer(log, &turn)
     }
 
@@ -190,17 +218,19 @@ extension Archive {
     ) {
         let fetch = fetches.remove(at: place)
         guard fetch.cause == .transfer else { return finishRepair(fetch, &log, &turn) }
-        progress?.fetchedBytes += UInt64(fetch.segment.byteCount)
+        plan.finish(fetch.segment)
         turn.notices.append(
             .fetched(file: fetch.file, byteCount: fetch.segment.byteCount, of: progress))
-        fetches.first { $0.cause == .transfer }?.begin(&fetcher)
     }
 
     /// Once everything is here and the log writer has nothing to do, the archive is swapped; from
     /// then on no entries are taken until everything was opened anew. The term of its last entry is
     /// stored before: a node that peers do not speak to any more may not know of it.
     mutating func advanceTransfer(_ log: ReplicatedLog, _ turn: inout Turn) {
-        guard !isSettled, !isFetching else { return }
+        guard !isSettled else { return }
+        plan.beginSegments(&fetches, &fetcher)
+        guard !isFetching else { return }
+        if plan.isIncomplete { return endIncompleteRound(log) }
         if outputs != nil { return advanceOutputs(log, &turn) }
         guard let transfer, case .segments(let manifest, let state) = transfer.phase,
             log.owed.isEmpty,

@@ -40,14 +40,16 @@ package struct FetchJob: Sendable {
 
     /// `committed`: the last entry of which this node knows it. `version`: what the asker speaks.
     /// `partBytes`: of a state table. `log`: what is told of the tree over all events.
+    /// `manifest`: to be given instead of the catalogue's.
     package init(
         destination: Destination, fetch: Fetch, catalogue: Catalogue, standing: LogStanding,
         committed: LogIndex, speaking version: PeerVersion,
-        partBytes: Int = ReplicaSettings().filePartBytes, log: PublishedLog? = nil
+        partBytes: Int = ReplicaSettings().filePartBytes, log: PublishedLog? = nil,
+        manifest: Manifest? = nil
     ) {
         self.destination = destination
         self.fetch = fetch
-        manifest = catalogue.archive
+        self.manifest = manifest ?? catalogue.archive
         place =
             switch fetch.item {
             case .entry(let index, _), .entryAt(let index): catalogue.place(of: index)
@@ -165,6 +167,9 @@ package struct FetchJob: Sendable {
     }
 
     private func part(from offset: UInt64, of byteCount: Int, upTo limit: Int) -> Range<Int> {
+        var limit = limit
+        // Heartbeats wait for a whole part. Nodes of protocol 6 request several small ones at once.
+        if case .peer = destination, version >= .v6 { limit = min(limit, Fetcher.pieceBytes) }
         let start = min(Int(clamping: offset), byteCount)
         return start..<min(start + limit, byteCount)
     }

@@ -2,52 +2,57 @@ import PeerWire
 import Records
 
 // Invariants:
-// - every wanted item is either waiting or in flight, once
-// - at most `window` are in flight, and no more bytes than the rate allows
+// - a wanted item has one current request at most; the first good reply to any of its requests,
+//   however late, ends it
+// - no more is requested of a peer than its window allows, and of all than the rate allows
 
 /// Pieces of files that are asked of peers: bounded in flight and in rate, asked of the next peer
 /// when one does not have it or does not answer.
 struct Fetcher {
-    static let window = 8
-    /// What one answer is taken to weigh before it comes.
-    static let answerBytes = 64 * 1_024
+    /// A chunk, and a part of a file between nodes of protocol 6.
+    static let pieceBytes = 64 * 1_024
+    /// The expected size of a reply whose size is not known.
+    static let unknownBytes = 16 * 1_024
+    /// What the rate allows at once, at least.
+    static let burstBytes: UInt64 = 512 * 1_024
     /// How long an item that no peer has is left alone.
     static let pauseNanoseconds: UInt64 = 1_000_000_000
 
     private struct Wanted {
+        var serial: UInt64 = 0
         let item: FetchItem
-        /// The first is asked next.
+        /// Of the part, where the item comes in parts.
+        var offset: UInt64 = 0
+        var byteCount: Int
+        /// In the order of preference.
         var peers: [NodeID]
-        /// Peers that were asked since the last pause.
-        var tried = 0
-        var id: UInt64 = 0
-        /// Waiting: not before. In flight: no longer than.
-        var time = Instant.zero
-        /// What has come of it where it comes in parts.
-        var gathered = GatheredFile()
-        /// Whether a part was asked for last, and not the whole.
-        var isInParts = false
-
-        /// The question for it, to a peer that speaks `version`.
-        mutating func question(speaking version: PeerVersion) -> Fetch {
-            let part = version >= .v5 ? item.part(from: gathered.offset) : nil
-            isInParts = part != nil
-            return Fetch(id: id, item: part ?? item)
-        }
+        /// Peers that failed since the last pause.
+        var failed: [NodeID] = []
+        /// The request that is waited for.
+        var request: UInt64?
+        var notBefore = Instant.zero
+        /// A peer said that it lacks the item, or every peer was silent once already.
+        var isDoubtful = false
+        /// It pauses because no peer gave it.
+        var isMissing = false
     }
 
     /// Bytes in a second.
     private let rate: UInt64
-    /// In this time a peer that lives has answered.
+    /// The shortest timeout.
     private let answerNanoseconds: UInt64
-    private var waiting: [Wanted] = []
-    private var flying: [Wanted] = []
-    /// Peers that did not answer in time and have not been heard since: they are asked when nobody
-    /// else can be, or each of many items would wait for one that is down.
-    private var silent: [NodeID] = []
+    /// In the order of asking. Chunks come last, because the other items lead to more requests.
+    private var wanted: [Wanted] = []
+    private var assemblies: [FileAssembly] = []
+    private var lines: [FetchLine] = []
+    /// What `take` returned last, and who sent it.
+    private var taken: (wanted: Wanted, peer: NodeID)?
     private var nextID: UInt64
-    private var allowance: UInt64
+    private var nextSerial: UInt64 = 0
+    private var allowance = Self.burstBytes
     private var countedAt = Instant.zero
+    /// Zero after any change, until the next turn.
+    private var dueAt = Instant.zero
 
     /// `seed` begins the numbers of the questions: answers to those of an earlier life are known by
     /// it.
@@ -55,152 +60,241 @@ struct Fetcher {
         self.rate = rate
         self.answerNanoseconds = answerNanoseconds
         nextID = seed
-        allowance = UInt64(Self.window * Self.answerBytes)
     }
 
-    var isIdle: Bool { waiting.isEmpty && flying.isEmpty }
+    var isIdle: Bool { wanted.isEmpty }
 
-    /// Whether no peer had a state table, or a piece of one of these segments, when they were last
-    /// asked.
-    func missesTransfer(_ segments: [SegmentName]) -> Bool {
-        waiting.contains { wanted in
-            guard wanted.tried == 0, wanted.time > .zero else { return false }
-            if case .stateTable = wanted.item { return true }
-            return wanted.item.segment.map(segments.contains) ?? false
-        }
+    /// When `turn` has something to do.
+    var deadline: Instant { isIdle ? Instant(nanoseconds: .max) : dueAt }
+
+    /// The segments of which no peer gave a piece when they were last asked.
+    var missingSegments: [SegmentName] {
+        wanted.compactMap { $0.isMissing ? $0.item.segment : nil }
     }
 
-    mutating func want(_ item: FetchItem, from peers: [NodeID]) {
+    /// The same of a state table.
+    var missesStateTable: Bool { wanted.contains { $0.isMissing && $0.item.isStateTable } }
+
+    // MARK: Wanting
+
+    /// `byteCount`: the expected size of the reply.
+    mutating func want(_ item: FetchItem, from peers: [NodeID], byteCount: Int = unknownBytes) {
         guard !peers.isEmpty else { return }
-        waiting.append(Wanted(item: item, peers: peers))
+        for peer in peers where line(to: peer) == nil {
+            lines.append(FetchLine(peer: peer, minimumTimeoutNanoseconds: answerNanoseconds))
+        }
+        insert(Wanted(item: item, byteCount: byteCount, peers: peers))
+    }
+
+    private mutating func insert(_ new: Wanted) {
+        var new = new
+        new.serial = nextSerial
+        nextSerial += 1
+        let firstChunk = new.item.isChunk ? nil : wanted.firstIndex { $0.item.isChunk }
+        wanted.insert(new, at: firstChunk ?? wanted.count)
+        dueAt = .zero
     }
 
     /// Forgets what was asked for of a segment.
-    mutating func forget(_ name: SegmentName) {
-        waiting.removeAll { $0.item.segment == name }
-        flying.removeAll { $0.item.segment == name }
-    }
+    mutating func forget(_ name: SegmentName) { forget { $0.segment == name } }
 
     /// Forgets that a manifest was asked for: an answer that is under way is not waited for any more.
-    mutating func forgetManifests() {
-        waiting.removeAll { $0.item == .manifest }
-        flying.removeAll { $0.item == .manifest }
-    }
+    mutating func forgetManifests() { forget { $0 == .manifest } }
 
     /// Forgets the state tables that were asked for.
-    mutating func forgetStateTables() {
-        waiting.removeAll { $0.item.isStateTable }
-        flying.removeAll { $0.item.isStateTable }
+    mutating func forgetStateTables() { forget { $0.isStateTable } }
+
+    private mutating func forget(where matches: (FetchItem) -> Bool) {
+        wanted.removeAll { matches($0.item) }
+        assemblies.removeAll { matches($0.item) }
     }
 
-    /// When `turn` has something to do.
-    var deadline: Instant {
-        var earliest = Instant(nanoseconds: .max)
-        for wanted in flying { earliest = min(earliest, wanted.time) }
-        if flying.count < Self.window {
-            let lacking = UInt64(Self.answerBytes) - min(allowance, UInt64(Self.answerBytes))
-            let affordable = countedAt.advanced(byNanoseconds: lacking * 1_000_000_000 / rate)
-            for wanted in waiting { earliest = min(earliest, max(wanted.time, affordable)) }
-        }
-        return earliest
-    }
+    // MARK: Asking
 
-    /// Gives up what was not answered in time, and asks for what the window and the rate allow.
+    /// Turns to other peers for what is overdue, and asks for what the windows and the rate allow.
     /// `version`: what a peer speaks.
     mutating func turn(
         now: Instant, speaking version: (NodeID) -> PeerVersion = { _ in .v3 },
         ask: (NodeID, Fetch) -> Void
     ) {
-        for wanted in flying where wanted.time <= now {
-            if !silent.contains(wanted.peers[0]) { silent.append(wanted.peers[0]) }
-            postpone(wanted, now: now)
-        }
-        flying.removeAll { $0.time <= now }
+        guard now >= dueAt else { return }
+        expire(now: now)
         earn(now: now)
-        var place = 0
-        while place < waiting.count, flying.count < Self.window,
-            allowance >= UInt64(Self.answerBytes)
-        {
-            guard waiting[place].time <= now else {
-                place += 1
+        dueAt = Instant(nanoseconds: .max)
+        for index in wanted.indices where wanted[index].request == nil {
+            guard wanted[index].notBefore <= now else {
+                dueAt = min(dueAt, wanted[index].notBefore)
                 continue
             }
-            var wanted = waiting.remove(at: place)
-            if let heard = wanted.peers.firstIndex(where: { !silent.contains($0) }) {
-                wanted.peers.swapAt(0, heard)
+            guard let line = nextLine(for: wanted[index]), lines[line].hasRoom else { continue }
+            guard allowance >= UInt64(Self.pieceBytes) else {
+                let wait = (UInt64(Self.pieceBytes) - allowance) * 1_000_000_000 / rate
+                dueAt = min(dueAt, now.advanced(byNanoseconds: wait + 1_000))
+                break
             }
-            wanted.id = nextID
-            nextID &+= 1
-            wanted.time = now.advanced(byNanoseconds: answerNanoseconds)
-            allowance -= UInt64(Self.answerBytes)
-            ask(wanted.peers[0], wanted.question(speaking: version(wanted.peers[0])))
-            flying.append(wanted)
+            let peer = lines[line].peer
+            ask(peer, request(at: index, on: line, speaking: version(peer), now: now))
         }
+        for line in lines { dueAt = min(dueAt, line.deadline) }
     }
 
-    /// The peer lives: it is asked again like the others.
-    mutating func heard(_ peer: NodeID) { silent.removeAll { $0 == peer } }
-
-    /// What was asked for, and its bytes; nil when the answer was not waited for, or is a part and not the
-    /// last. What turns out to be wrong is given back by `reject`.
-    mutating func take(
-        _ answer: Fetched, from peer: NodeID, now: Instant
-    ) -> (item: FetchItem, bytes: [UInt8])? {
-        guard
-            let place = flying.firstIndex(where: { $0.id == answer.id && $0.peers[0] == peer })
-        else { return nil }
-        heard(peer)
-        var wanted = flying.remove(at: place)
-        guard answer.outcome == .found else {
-            postpone(wanted, now: now)
-            return nil
+    private mutating func expire(now: Instant) {
+        for line in lines.indices {
+            for request in lines[line].expire(now: now) {
+                guard let index = wanted.firstIndex(where: { $0.request == request.id })
+                else { continue }
+                wanted[index] = postponed(wanted[index], after: lines[line].peer, now: now)
+            }
         }
-        guard wanted.isInParts else {
-            taken = wanted
-            return (wanted.item, answer.bytes)
-        }
-        let beyond = max(answer.bytes.count - Self.answerBytes, 0)
-        allowance -= min(allowance, UInt64(beyond))
-        switch wanted.gathered.take(answer.bytes) {
-        case .whole(let bytes):
-            taken = wanted
-            return (wanted.item, bytes)
-        case .more:
-            wanted.time = .zero
-            waiting.insert(wanted, at: 0)
-        case .wrong: postpone(wanted, now: now)
-        }
-        return nil
-    }
-
-    private var taken: Wanted?
-
-    /// The answer taken last was not what it should be: another peer is asked.
-    mutating func reject(now: Instant) {
-        guard let wanted = taken.take() else { return }
-        postpone(wanted, now: now)
-    }
-
-    private mutating func postpone(_ wanted: Wanted, now: Instant) {
-        var next = wanted
-        next.peers.append(next.peers.removeFirst())
-        next.tried += 1
-        next.time = .zero
-        if next.tried >= next.peers.count {
-            next.tried = 0
-            silent.removeAll()
-            next.time = now.advanced(byNanoseconds: Self.pauseNanoseconds)
-        }
-        waiting.append(next)
     }
 
     private mutating func earn(now: Instant) {
         let elapsed = countedAt == .zero ? 0 : now.nanoseconds(since: countedAt)
         countedAt = now
         // Nothing may have been fetched for years: the product needs more than 64 bits.
-        let earned = UInt128(rate) * UInt128(elapsed / 1_000) / 1_000_000
-        let most = max(UInt64(Self.window * Self.answerBytes), rate / 10)
+        let earned = UInt128(rate) * UInt128(elapsed) / 1_000_000_000
+        let most = max(Self.burstBytes, rate / 10)
         allowance = min(UInt64(clamping: UInt128(allowance) + earned), most)
+    }
+
+    private func line(to peer: NodeID) -> Int? { lines.firstIndex { $0.peer == peer } }
+
+    /// Silent peers come last, or each of many items would wait for one that is down.
+    private func nextLine(for item: Wanted) -> Int? {
+        var silent: Int?
+        for peer in item.peers where !item.failed.contains(peer) {
+            guard let line = line(to: peer) else { continue }
+            if !lines[line].isSilent { return line }
+            silent = silent ?? line
+        }
+        return silent
+    }
+
+    private mutating func request(
+        at index: Int, on line: Int, speaking version: PeerVersion, now: Instant
+    ) -> Fetch {
+        let item = wanted[index]
+        defer { nextID &+= 1 }
+        wanted[index].request = nextID
+        wanted[index].isMissing = false
+        allowance -= min(allowance, UInt64(item.byteCount))
+        lines[line].send(
+            FetchLine.Request(
+                id: nextID, serial: item.serial, byteCount: item.byteCount, version: version,
+                sentAt: now))
+        let part = version >= .v5 ? item.item.part(from: item.offset) : nil
+        return Fetch(id: nextID, item: part ?? item.item)
+    }
+
+    /// The item after `peer` has failed to give it. After the last peer it pauses.
+    private func postponed(_ item: Wanted, after peer: NodeID, now: Instant) -> Wanted {
+        var next = item
+        next.request = nil
+        next.failed.append(peer)
+        guard next.peers.allSatisfy(next.failed.contains) else { return next }
+        next.failed = []
+        next.notBefore = now.advanced(byNanoseconds: Self.pauseNanoseconds)
+        next.isMissing = next.isDoubtful
+        next.isDoubtful = true
+        return next
+    }
+
+    // MARK: Replies
+
+    /// The peer lives: it is asked again like the others.
+    mutating func heard(_ peer: NodeID) {
+        guard let line = line(to: peer) else { return }
+        lines[line].isSilent = false
+        dueAt = .zero
+    }
+
+    /// Some bytes of a reply have arrived from the peer.
+    mutating func receiving(from peer: NodeID, now: Instant) {
+        guard let line = line(to: peer) else { return }
+        lines[line].extendDeadlines(now: now)
+    }
+
+    /// What was asked for, and its bytes; nil when it is not wanted any more, or is a part and not
+    /// the last. What turns out to be wrong is given back by `reject`.
+    mutating func take(
+        _ answer: Fetched, from peer: NodeID, now: Instant
+    ) -> (item: FetchItem, bytes: [UInt8])? {
+        guard let line = line(to: peer),
+            let (request, revived) = lines[line].reply(
+                to: answer.id, byteCount: answer.bytes.count, now: now)
+        else { return nil }
+        dueAt = .zero
+        allowance -= min(allowance, UInt64(max(answer.bytes.count - request.byteCount, 0)))
+        for request in revived { awaitAgain(request, from: peer) }
+        guard let index = wanted.firstIndex(where: { $0.serial == request.serial })
+        else { return nil }
+        guard answer.outcome == .found else {
+            wanted[index].isDoubtful = true
+            if wanted[index].request == request.id {
+                wanted[index] = postponed(wanted[index], after: peer, now: now)
+            }
+            return nil
+        }
+        let item = wanted.remove(at: index)
+        taken = (item, peer)
+        guard item.item.part(from: 0) != nil else { return (item.item, answer.bytes) }
+        let whole =
+            request.version >= .v5
+            ? takePart(answer.bytes, of: item, from: peer, speaking: request.version, now: now)
+            : answer.bytes
+        guard let whole else { return nil }
+        forget { $0 == item.item }
+        return (item.item, whole)
+    }
+
+    /// The reply to an overdue request is on its way after all.
+    private mutating func awaitAgain(_ request: FetchLine.Request, from peer: NodeID) {
+        guard let index = wanted.firstIndex(where: { $0.serial == request.serial }),
+            wanted[index].request == nil
+        else { return }
+        wanted[index].request = request.id
+        wanted[index].failed.removeAll { $0 == peer }
+        wanted[index].notBefore = .zero
+        wanted[index].isMissing = false
+    }
+
+    /// The whole file, after its last part.
+    private mutating func takePart(
+        _ reply: [UInt8], of part: Wanted, from peer: NodeID, speaking version: PeerVersion,
+        now: Instant
+    ) -> [UInt8]? {
+        let known = assemblies.firstIndex { $0.item == part.item }
+        var assembly = known.map { assemblies.remove(at: $0) } ?? FileAssembly(part.item)
+        var next = Wanted(
+            item: part.item, byteCount: Self.unknownBytes,
+            peers: [peer] + part.peers.filter { $0 != peer },
+            failed: part.failed.filter { $0 != peer })
+        switch assembly.take(reply, at: part.offset, readsAhead: version >= .v6) {
+        case .whole(let bytes): return bytes
+        case .wrong: reject(now: now)
+        case .replaced:
+            forget { $0 == part.item }
+            insert(next)
+        case .more(let ranges):
+            wanted.removeAll { $0.item == part.item && $0.offset < assembly.offset }
+            assemblies.append(assembly)
+            for range in ranges {
+                next.offset = range.lowerBound
+                next.byteCount = range.count
+                insert(next)
+            }
+        }
+        return nil
+    }
+
+    /// The answer taken last was not what it should be: another peer is asked.
+    mutating func reject(now: Instant) {
+        guard let (last, peer) = taken.take() else { return }
+        var item = last
+        if last.item.part(from: 0) != nil { forget { $0 == last.item } }
+        item.offset = 0
+        item.isDoubtful = true
+        insert(postponed(item, after: peer, now: now))
     }
 }
 
@@ -209,8 +303,12 @@ extension FetchItem {
         if case .stateTable = self { true } else { false }
     }
 
+    fileprivate var isChunk: Bool {
+        if case .chunk = self { true } else { false }
+    }
+
     /// Of the archive; nil for other items.
-    fileprivate var segment: SegmentName? {
+    var segment: SegmentName? {
         switch self {
         case .chunkDigests(let name), .chunk(let name, _): name
         case .manifest, .stateTable, .entry, .entryAt, .manifestPart, .stateTablePart, .tree: nil

@@ -9,7 +9,8 @@ import Transparency
 extension ReplicatedLog {
     /// Has a question for a piece of this node's files answered.
     func answer(
-        _ fetch: Fetch, to destination: Destination, tree: TreeRoot? = nil, _ turn: inout Turn
+        _ fetch: Fetch, to destination: Destination, tree: TreeRoot? = nil,
+        manifest: Manifest? = nil, _ turn: inout Turn
     ) {
         var version = PeerVersion.newest
         var published: PublishedLog?
@@ -23,7 +24,7 @@ extension ReplicatedLog {
                     leads: consensus.role == .leader && consensus.durableTerm == consensus.term,
                     last: catalogue.lastPosition),
                 committed: consensus.commitIndex, speaking: version,
-                partBytes: settings.filePartBytes, log: published))
+                partBytes: settings.filePartBytes, log: published, manifest: manifest))
     }
 
     /// A leader ends the open segment, unless another one is on its way to the archive.
@@ -53,12 +54,27 @@ extension ReplicatedLog {
 }
 
 extension Archive {
+    /// Has a peer's question answered. All parts of a manifest are of the one that was current
+    /// when the peer asked for the first.
+    mutating func answer(
+        _ fetch: Fetch, of peer: NodeID, tree: TreeRoot?, _ log: ReplicatedLog, _ turn: inout Turn
+    ) {
+        var manifest: Manifest?
+        if case .manifestPart(let offset) = fetch.item, log.speakers.version(of: peer) >= .v6 {
+            if offset == 0 {
+                let members = log.peers
+                servedManifests = servedManifests.filter { members.contains($0.key) }
+                servedManifests[peer] = log.catalogue.archive
+            }
+            manifest = servedManifests[peer]
+        }
+        log.answer(fetch, to: .peer(peer), tree: tree, manifest: manifest, &turn)
+    }
+
     /// Asks peers for what is wanted of them.
     mutating func sendFetches(_ log: ReplicatedLog, _ turn: inout Turn) {
         guard !fetcher.isIdle else { return }
-        // The first one alone is asked for.
-        let name = fetches.first { $0.cause == .transfer }?.name
-        if fetcher.missesTransfer(name.map { [$0] } ?? []) { abandonTransfer(log) }
+        skipMissing(log, &turn)
         var sent: [(NodeID, Fetch)] = []
         fetcher.turn(now: turn.now, speaking: log.speakers.version) { sent.append(($0, $1)) }
         for (peer, fetch) in sent {

@@ -58,7 +58,9 @@ extension Archive {
 
     /// Takes what differs in the peer's archive, when it is as far as the log and all that it
     /// compacted is in this node's archive too. False where the log names other outputs.
-    mutating func takeOutputs(_ manifest: Manifest, _ log: ReplicatedLog) -> Bool {
+    mutating func takeOutputs(
+        _ manifest: Manifest, _ log: ReplicatedLog, _ turn: inout Turn
+    ) -> Bool {
         guard let wanted = missingOutputs(manifest, log), let first = outputs?.first else {
             endTransfer(log)
             return true
@@ -66,7 +68,7 @@ extension Archive {
         let agreed = agreedOutputs(through: manifest.compactedThrough, log)
         guard wanted.allSatisfy({ agreed?.contains($0.digest) ?? true }) else { return false }
         outputs?.phase = .segments(wanted, through: manifest.compactedThrough)
-        fetch(wanted, from: first, log)
+        fetch(wanted, from: first, log, &turn)
         return true
     }
 
@@ -89,8 +91,12 @@ extension Archive {
         else { return nil }
         let archive = log.catalogue.archive
         var wanted: [SegmentDescriptor] = []
-        for segment in manifest.segments where segment.generation > 0 {
-            guard let place = archive.place(holding: segment.firstIndex),
+        for segment in manifest.segments {
+            // This node may have outputs of a compaction that was undone.
+            let own: Int? = archive.place(holding: segment.firstIndex)
+            let isCompactedHere: Bool = own.map { archive.segments[$0].generation > 0 } ?? false
+            guard segment.generation > 0 || isCompactedHere else { continue }
+            guard let place = own,
                 case let known = archive.segments[place],
                 known.firstIndex == segment.firstIndex, known.lastIndex == segment.lastIndex
             else { return nil }
@@ -113,6 +119,8 @@ extension Archive {
             return false
         }
         outputs?.phase = .swapping
+        // The maintainer uses up or removes every fetched file.
+        plan.forgetFiles()
         turn.maintenance.append(.compaction(.takeOver(segments, through: compaction)))
         return true
     }

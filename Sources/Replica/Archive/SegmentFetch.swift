@@ -12,10 +12,14 @@ import SegmentLog
 /// Brings one file of the archive to what the manifest says of it, chunk by chunk, from whichever
 /// peer has it. What is good on the disk already stays: so it goes on where an earlier life ended.
 struct SegmentFetch {
+    /// Chunks that are requested or wait for the disk: two full windows. The next one is requested
+    /// when one is stored, so a slow disk does not fill the memory.
+    static let outstandingLimit = 2 * FetchLine.maximumWindowBytes / ChunkDigests.chunkBytes
+
     enum Cause: Equatable {
         /// This node's own copy is damaged. `progressedAt`: when that was found, or the last chunk came.
         case damage(progressedAt: Instant)
-        /// A peer's archive is taken over, or what compactions made there. One file after the other.
+        /// A peer's archive is taken over, or what compactions made there.
         case transfer
     }
 
@@ -27,6 +31,13 @@ struct SegmentFetch {
     private var digests: ChunkDigests?
     /// Chunks that were asked for and are not yet on the disk.
     private var outstanding = 0
+    /// Bad chunks that were not asked for yet, the last one first.
+    private var unrequested: [Int] = []
+    /// The sizes of the chunks that the maintainer is storing, in order.
+    private var storing: [Int] = []
+    /// Bytes that are not in the file; an estimate before the first survey.
+    var lackingBytes: Int
+    private(set) var isSurveyed = false
     private(set) var isDone = false
 
     init(_ segment: SegmentDescriptor, for cause: Cause, file: String, peers: [NodeID]) {
@@ -34,13 +45,17 @@ struct SegmentFetch {
         self.cause = cause
         self.file = file
         self.peers = peers
+        lackingBytes = segment.byteCount
     }
 
     var name: SegmentName {
         SegmentName(firstIndex: segment.firstIndex, generation: segment.generation)
     }
 
-    func begin(_ fetcher: inout Fetcher) { fetcher.want(.chunkDigests(name), from: peers) }
+    func begin(_ fetcher: inout Fetcher) {
+        let byteCount = 8 + Digest.byteCount * ChunkDigests.chunkCount(of: segment.byteCount)
+        fetcher.want(.chunkDigests(name), from: peers, byteCount: byteCount)
+    }
 
     /// An answer about this segment. False when it is not what the manifest says.
     mutating func take(
@@ -64,6 +79,7 @@ struct SegmentFetch {
                 ChunkDigests.digest(bytes.span, in: 0..<bytes.count, hash)
                     == digests.chunks[Int(number)]
             else { return false }
+            storing.append(range.count)
             maintenance.append(.store(file: file, offset: range.lowerBound, bytes))
             return true
         default: return false
@@ -73,16 +89,29 @@ struct SegmentFetch {
     /// The file was looked at: asks for the chunks that are not good.
     mutating func surveyed(bad: [Int], _ fetcher: inout Fetcher) {
         // A late answer about a fetch of the same file that was given up.
-        guard digests != nil else { return }
-        outstanding = bad.count
+        guard let digests, outstanding == 0 else { return }
+        isSurveyed = true
         isDone = bad.isEmpty
-        for number in bad { fetcher.want(.chunk(name, number: UInt32(number)), from: peers) }
+        lackingBytes = bad.reduce(0) { $0 + digests.range(of: $1).count }
+        unrequested = bad.reversed()
+        requestChunks(digests, &fetcher)
     }
 
     /// A chunk is on the disk; behind the last one the file is looked at once more.
-    mutating func stored(_ maintenance: inout [MaintenanceTask]) {
+    mutating func stored(_ fetcher: inout Fetcher, _ maintenance: inout [MaintenanceTask]) {
+        guard let digests, !storing.isEmpty else { return }
+        lackingBytes -= storing.removeFirst()
         outstanding -= 1
-        guard outstanding == 0, let digests else { return }
-        maintenance.append(.survey(file: file, digests, isResumed: false))
+        requestChunks(digests, &fetcher)
+        if outstanding == 0 { maintenance.append(.survey(file: file, digests, isResumed: false)) }
+    }
+
+    private mutating func requestChunks(_ digests: ChunkDigests, _ fetcher: inout Fetcher) {
+        while outstanding < Self.outstandingLimit, let number = unrequested.popLast() {
+            outstanding += 1
+            fetcher.want(
+                .chunk(name, number: UInt32(number)), from: peers,
+                byteCount: digests.range(of: number).count)
+        }
     }
 }

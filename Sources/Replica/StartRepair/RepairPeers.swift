@@ -12,8 +12,13 @@ import SegmentLog
 /// - of voters without whom this node, and all others together, are no majority, and who promised later terms
 ///   than this node has, the one that would win an election among them
 struct RepairPeers {
-    /// How long one peer has for an answer before another is asked too.
+    /// How long one peer has for an answer before another is asked too, at least. A later answer
+    /// counts as well.
     static let answerNanoseconds: UInt64 = 400_000_000
+    /// That time grows with slow answers, up to this.
+    static let longestAnswerNanoseconds: UInt64 = 10_000_000_000
+    /// Unanswered questions that are remembered of one peer; the answer to an older one is ignored.
+    static let openLimit = 64
     /// How long a peer that was no help is left alone.
     static let pauseNanoseconds: UInt64 = 250_000_000
 
@@ -31,6 +36,8 @@ struct RepairPeers {
         var id: UInt64?
         /// In flight: no longer than. Else: not asked before.
         var time = Instant.zero
+        /// Questions about the wanted entry that have no answer yet, oldest first.
+        var open: [(id: UInt64, sentAt: Instant)] = []
         var hasAnswered = false
         /// nil as well where it could not tell.
         var answer: Answer?
@@ -46,6 +53,8 @@ struct RepairPeers {
     private let changes: [VoterChange]?
     /// The one that was a help last in front.
     private var asked: [Asked]
+    /// Twice what the last answer took, within the limits.
+    private var timeoutNanoseconds = Self.answerNanoseconds
 
     /// `members`: the newest that can be read. `changes`: the newest in the log, as in a `FaultyTail`.
     init(
@@ -80,6 +89,10 @@ struct RepairPeers {
     mutating func next(id: UInt64, now: Instant) -> NodeID? {
         for place in asked.indices where asked[place].id != nil && asked[place].time <= now {
             asked[place].id = nil
+            // A long entry may be on its way: each repeated question would queue another copy.
+            let repeats = UInt64(min(asked[place].open.count - 1, 3))
+            asked[place].time = asked[place].time.advanced(
+                byNanoseconds: repeats * Self.answerNanoseconds)
         }
         guard !asked.contains(where: { $0.id != nil }) else { return nil }
         var next: Int?
@@ -88,12 +101,31 @@ struct RepairPeers {
         }
         guard let next else { return nil }
         asked[next].id = id
-        asked[next].time = now.advanced(byNanoseconds: Self.answerNanoseconds)
+        asked[next].time = now.advanced(byNanoseconds: timeoutNanoseconds)
+        if asked[next].open.count == Self.openLimit { asked[next].open.removeFirst() }
+        asked[next].open.append((id, now))
         return asked[next].peer
     }
 
-    func isAwaited(_ id: UInt64, from peer: NodeID) -> Bool {
-        asked.contains { $0.peer == peer && $0.id == id }
+    /// An answer of the peer is arriving: it is not asked again meanwhile.
+    mutating func receiving(from peer: NodeID, now: Instant) {
+        guard let index = asked.firstIndex(where: { $0.peer == peer && !$0.open.isEmpty })
+        else { return }
+        asked[index].time = max(
+            asked[index].time, now.advanced(byNanoseconds: timeoutNanoseconds))
+    }
+
+    /// Whether the answer to question `id` counts. Answers to earlier questions then no longer do,
+    /// so that an older standing never replaces a newer one.
+    mutating func accept(_ id: UInt64, from peer: NodeID, now: Instant) -> Bool {
+        guard let index = asked.firstIndex(where: { $0.peer == peer }),
+            let question = asked[index].open.firstIndex(where: { $0.id == id })
+        else { return false }
+        let latency = now.nanoseconds(since: asked[index].open[question].sentAt)
+        timeoutNanoseconds = max(
+            2 * min(latency, Self.longestAnswerNanoseconds / 2), Self.answerNanoseconds)
+        asked[index].open.removeFirst(question + 1)
+        return true
     }
 
     mutating func note(_ answer: Answer?, from peer: NodeID, now: Instant) {

@@ -26,7 +26,7 @@ package struct StartLogReplacement<D: Disk>: StartRepair {
         case searching(DifferenceSearch)
         case manifest
         case state(Manifest)
-        case segment(Int, SegmentFetch, Manifest, StateTableFile)
+        case segments(Manifest, StateTableFile)
         case done
     }
 
@@ -36,6 +36,9 @@ package struct StartLogReplacement<D: Disk>: StartRepair {
     private let disk: D
     private var maintainer: Maintainer<D>
     private var fetcher: Fetcher
+    private var speakers = Speakers()
+    private var plan = TransferPlan()
+    private var fetches: [SegmentFetch] = []
     private var phase = Phase.manifest
     private let hash = SHA256()
 
@@ -71,6 +74,7 @@ package struct StartLogReplacement<D: Disk>: StartRepair {
     ) {
         guard let peer = hello.node else { return }
         if !peers.contains(peer) { peers.append(peer) }
+        speakers.note(hello)
         guard kind == .fetched else { return }
         do {
             guard
@@ -86,22 +90,34 @@ package struct StartLogReplacement<D: Disk>: StartRepair {
         }
     }
 
+    package mutating func receiving(from peer: NodeID, now: Instant) {
+        fetcher.receiving(from: peer, now: now)
+    }
+
     package mutating func endTurn(now: Instant, into outcome: inout RepairOutcome) {
         // What no peer has any more was compacted or replaced meanwhile.
         switch phase {
         case .done: return outcome.isMended = true
-        case .state where fetcher.missesTransfer([]):
+        case .state where fetcher.missesStateTable:
             fetcher.forgetStateTables()
             askForManifest()
-        case .segment(_, let fetch, _, _) where fetcher.missesTransfer([fetch.name]):
-            fetcher.forget(fetch.name)
-            askForManifest()
+        case .segments: skipMissing()
         default: break
         }
         // Only logs with rules 3 have a tree.
-        fetcher.turn(now: now, speaking: { _ in .v5 }) { peer, fetch in
+        let speakers = speakers
+        fetcher.turn(now: now, speaking: { max(speakers.version(of: $0), .v5) }) { peer, fetch in
             outcome.send(.fetch, to: peer) { fetch.append(to: &$0) }
         }
+    }
+
+    private mutating func skipMissing() {
+        for name in fetcher.missingSegments {
+            fetcher.forget(name)
+            fetches.removeAll { $0.name == name }
+            plan.isIncomplete = true
+        }
+        if plan.isIncomplete { continueRound() }
     }
 
     /// False when the same is to be asked of another peer, or later.
@@ -122,14 +138,21 @@ package struct StartLogReplacement<D: Disk>: StartRepair {
         case .state(let manifest):
             guard StateTableFile.digest(of: bytes, hash) == manifest.segments.last?.stateTable
             else { return false }
-            try begin(0, manifest, StateTableFile(seal: manifest.lastIndex, bytes: bytes))
-        case .segment(let place, var fetch, let manifest, let state):
-            guard try fetch.take(item, bytes, hash, &maintainer, &fetcher, &outcome) else {
-                return false
-            }
-            phase = .segment(place, fetch, manifest, state)
-            if fetch.isDone { try begin(place + 1, manifest, state) }
+            phase = .segments(manifest, StateTableFile(seal: manifest.lastIndex, bytes: bytes))
+            _ = try maintainer.perform(.resumeFetching(manifest.segments))
+            plan.beginRound(manifest.segments, from: peers)
+            continueRound()
+        case .segments:
+            guard let index = fetches.firstIndex(where: { $0.name == item.segment })
+            else { return true }
+            guard try fetches[index].take(item, bytes, hash, &maintainer, &fetcher, &outcome)
+            else { return false }
+            if fetches[index].isDone { plan.finish(fetches.remove(at: index).segment) }
+            continueRound()
         case .done: break
+        }
+        if case .segments(let manifest, let state) = phase, fetches.isEmpty {
+            try install(manifest, state)
         }
         return true
     }
@@ -165,18 +188,13 @@ package struct StartLogReplacement<D: Disk>: StartRepair {
         return true
     }
 
-    /// Goes on with that segment; behind the last one the log is replaced.
-    private mutating func begin(
-        _ place: Int, _ manifest: Manifest, _ state: StateTableFile
-    ) throws {
-        guard place < manifest.segments.count else { return try install(manifest, state) }
-        let segment = manifest.segments[place]
-        let isOwn = recovered.catalogue.archive.names(segment)
-        let fetch = SegmentFetch(
-            segment, for: .transfer, file: isOwn ? segment.file : FetchedFiles.name(of: segment),
-            peers: peers)
-        fetch.begin(&fetcher)
-        phase = .segment(place, fetch, manifest, state)
+    /// Begins more segments. After a round that skipped some, the next manifest is asked for.
+    private mutating func continueRound() {
+        let own = recovered.catalogue.archive
+        plan.beginSegments(&fetches, &fetcher) {
+            own.names($0) ? $0.file : FetchedFiles.name(of: $0)
+        }
+        if fetches.isEmpty, plan.isIncomplete { askForManifest() }
     }
 
     private mutating func install(_ manifest: Manifest, _ state: StateTableFile) throws {

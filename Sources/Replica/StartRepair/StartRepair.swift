@@ -17,6 +17,9 @@ package protocol StartRepair {
         _ kind: FrameKind, _ payload: Range<Int>, in bytes: Span<UInt8>, from hello: Handshake,
         now: Instant, into outcome: inout RepairOutcome)
 
+    /// Some bytes of an answer have arrived from `peer`, which therefore gets more time.
+    mutating func receiving(from peer: NodeID, now: Instant)
+
     mutating func endTurn(now: Instant, into outcome: inout RepairOutcome)
 }
 

@@ -100,9 +100,13 @@ package struct StartSegmentRepair<D: Disk>: StartRepair {
         }
     }
 
+    package mutating func receiving(from peer: NodeID, now: Instant) {
+        fetcher.receiving(from: peer, now: now)
+    }
+
     package mutating func endTurn(now: Instant, into outcome: inout RepairOutcome) {
         guard !wanted.isDone else { return outcome.isMended = true }
-        if !hasSaidLacking, isRefused, fetcher.missesTransfer([wanted.name]) {
+        if !hasSaidLacking, isRefused, !fetcher.missingSegments.isEmpty {
             hasSaidLacking = true
             outcome.notices.append(.segmentLacking(wanted.file))
         }
@@ -172,7 +176,7 @@ extension SegmentFetch {
             case .surveyed(_, let bad): surveyed(bad: bad, &fetcher)
             case .stored:
                 outcome.fetchedChunkCount += 1
-                stored(&tasks)
+                stored(&fetcher, &tasks)
             default: break
             }
         }

@@ -80,7 +80,7 @@ package struct StartTailRepair<D: Disk>: StartRepair {
                 answer(try Fetch(payload, bytes), to: peer, speaking: version, into: &outcome)
             case .fetched:
                 let fetched = try Fetched(payload, bytes)
-                guard peers.isAwaited(fetched.id, from: peer) else { return }
+                guard peers.accept(fetched.id, from: peer, now: now) else { return }
                 take(
                     fetched, from: peer, disk: hello.incarnation, speaking: version, now: now,
                     into: &outcome)
@@ -94,6 +94,10 @@ package struct StartTailRepair<D: Disk>: StartRepair {
         } catch {
             outcome.notices.append(.peerRefused(peer, "\(error)"))
         }
+    }
+
+    package mutating func receiving(from peer: NodeID, now: Instant) {
+        peers.receiving(from: peer, now: now)
     }
 
     /// Goes on as far as it can alone, asks for what it lacks, and mends when it lacks nothing.

@@ -1,0 +1,85 @@
+import Records
+import SegmentLog
+
+// Files that are fetched from peers: segments under repair, and the segments of a takeover.
+//
+// Nothing names the file of a takeover yet, so its chunks are not synced one by one. It is durable
+// when a survey has found all of it good.
+
+extension Maintainer {
+    func store(_ bytes: [UInt8], in file: String, at offset: Int) throws(ReadFailure) {
+        try onDisk { disk throws(DiskError) in
+            let isNew = try disk.byteCount(of: file) == nil
+            if FetchedFiles.isName(file) {
+                if isNew { try disk.createUnsynced(file) }
+                try disk.writeUnsynced([bytes], to: file, at: offset)
+            } else {
+                if isNew { try disk.create(file, byteCount: 0) }
+                try disk.write([bytes], to: file, at: offset)
+            }
+        }
+    }
+
+    /// The chunks that are not good.
+    func survey(
+        _ file: String, _ digests: ChunkDigests, isResumed: Bool
+    ) throws(ReadFailure) -> [Int] {
+        let bad = try survey(file, digests, digests.chunks.indices)
+        if isResumed { try rewrite(file, digests, except: Set(bad)) }
+        guard bad.isEmpty else { return bad }
+        try onDisk { disk throws(DiskError) in
+            if try disk.byteCount(of: file) != digests.byteCount {
+                try disk.resize(file, byteCount: digests.byteCount)
+            }
+            if FetchedFiles.isName(file) { try disk.sync([file]) }
+        }
+        return bad
+    }
+
+    /// Writes the same bytes again: after a failed write they may be in the page cache only.
+    private func rewrite(
+        _ file: String, _ digests: ChunkDigests, except bad: Set<Int>
+    ) throws(ReadFailure) {
+        try onDisk { disk throws(DiskError) in
+            for number in digests.chunks.indices where !bad.contains(number) {
+                let range = digests.range(of: number)
+                let bytes = try disk.read(file, at: range.lowerBound, count: range.count)
+                try disk.writeUnsynced([bytes], to: file, at: range.lowerBound)
+            }
+        }
+    }
+
+    /// Removes the fetched files that `segments` replace, since they may hold erased events.
+    /// Returns the sizes of the files that are there of `segments`.
+    func resumeFetching(_ segments: [SegmentDescriptor]) throws(ReadFailure) -> [String: Int] {
+        var wanted: [LogIndex: SegmentDescriptor] = [:]
+        for segment in segments { wanted[segment.firstIndex] = segment }
+        var sizes: [String: Int] = [:]
+        try onDisk { disk throws(DiskError) in
+            var replaced: [String] = []
+            for name in try disk.list() {
+                guard let found = FetchedFiles.segment(named: name),
+                    let segment = wanted[found.firstIndex]
+                else { continue }
+                if found.generation < segment.generation { replaced.append(name) }
+                guard found.generation == segment.generation else { continue }
+                // A takeover that was cut just before its manifest has renamed its files.
+                let file = FetchedFiles.name(of: segment)
+                if name != file { try disk.rename(name, to: file) }
+                sizes[file] = try disk.byteCount(of: file)
+            }
+            try disk.remove(replaced)
+        }
+        return sizes
+    }
+
+    /// Removes all fetched files but those of `segments`.
+    func removeFetched(except segments: [SegmentDescriptor]) throws(ReadFailure) {
+        let kept = Set(
+            segments.flatMap { [FetchedFiles.name(of: $0), FetchedFiles.verifiedName(of: $0)] })
+        try onDisk { disk throws(DiskError) in
+            try disk.remove(
+                try disk.list().filter { FetchedFiles.isName($0) && !kept.contains($0) })
+        }
+    }
+}
