@@ -87,6 +87,8 @@ extension Ledger {
             retention.open(
                 compaction, at: header, users: directory.users, rules: rules.version)
         case .compactDone(let index, let outputs): retention.done(index, outputs: outputs)
+        case .compactAbandoned(let kept, .outputsLost):
+            if rules.version >= .v4 { retention.undoCompactions(after: kept, at: header) }
         case .compactAbandoned(let index, let reason):
             retention.abandon(index, reason, at: header)
         case .collect(let index): retention.collect(index, at: header)

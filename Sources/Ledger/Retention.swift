@@ -311,6 +311,29 @@ package struct Retention: Equatable, Sendable {
         end(run, reason == .noMajority ? .noMajority : .stopped, at: header.timestamp)
     }
 
+    /// Undoes the compactions after `kept`, whose outputs no member has. The entry counts as a
+    /// compaction whose result is the archive as `kept` left it, so `compactedThrough` only rises.
+    mutating func undoCompactions(after kept: LogIndex, at header: EntryHeader) {
+        guard kept < compactedThrough else { return }
+        open = nil
+        compactedThrough = header.index
+        if let run {
+            end(run, .stopped, at: header.timestamp)
+        } else if let last = lastResult, last.run > kept {
+            lastResult = RunResult(
+                run: last.run, policy: last.policy, startedAt: last.startedAt,
+                endedAt: header.timestamp, segmentCount: 0, outcome: .stopped)
+        }
+        for offset in erased.indices where erased[offset].removedBy ?? .zero > kept {
+            erased[offset].removedBy = nil
+            naming.append(Naming(mark: erased[offset].mark, index: erased[offset].index))
+        }
+        naming.sort { $0.index < $1.index }
+        // The state no longer says which commands describe deleted users or name erased
+        // unique_ids. A deletion has the leader search all segments for both.
+        deletedUsers(at: header.index)
+    }
+
     mutating func collect(_ index: LogIndex, at header: EntryHeader) {
         guard let open, open.index == index, open.isDone else { return }
         self.open = nil

@@ -1,4 +1,5 @@
 import BugZoo
+package import Bytes
 package import Compaction
 package import Records
 package import RevisionTables
@@ -17,8 +18,10 @@ package enum CompactionTask: Equatable, Sendable {
     /// Lists what began and ended runs in the segment with this entry. Writes nothing.
     case listRuns(around: LogIndex, tail: [SegmentDescriptor])
     /// Says whether commands in the segment at this place of the manifest describe a user who is not
-    /// among `knownUsers`. Writes nothing; `version` is that of the retention, and for the report.
-    case lookForUsers(place: Int, version: UInt32, knownUsers: Set<UserID>)
+    /// among `knownUsers`, or name a unique_id with one of `erasedMarks`. Writes nothing; `version` is
+    /// that of the retention, and for the report.
+    case lookForUsers(
+        place: Int, version: UInt32, knownUsers: Set<UserID>, erasedMarks: Set<Digest> = [])
     /// Rows of these events, which rise, leave the index: one step. Asked for until it is
     /// forgotten; before the swap, so that a crash between them has it done again.
     case forget(compaction: LogIndex, sequences: [Sequence])
@@ -92,10 +95,10 @@ extension Maintainer {
         case .findEvent(let search):
             return .searched(search.purpose, from: search.from, findEvent(search))
         case .listRuns(let index, let tail): return listRuns(around: index, tail: tail)
-        case .lookForUsers(let place, let version, let knownUsers):
+        case .lookForUsers(let place, let version, let knownUsers, let marks):
             return .lookedForUsers(
                 place: place, version: version,
-                describesOthers: try describesOthers(than: knownUsers, at: place))
+                describesOthers: try describesOthers(than: knownUsers, orNames: marks, at: place))
         case .forget(let compaction, let sequences):
             return try forget(compaction, sequences)
         case .takeOver(let segments, let compaction):
@@ -162,6 +165,7 @@ extension Maintainer {
     private mutating func takeOver(
         _ segments: [SegmentDescriptor], through compaction: LogIndex
     ) throws(ReadFailure) {
+        try removeFetched(except: segments)
         try onDisk { disk throws(DiskError) in
             try FetchedFiles.verify(segments, on: disk)
             try FetchedFiles.adopt(segments, on: disk)
@@ -201,7 +205,7 @@ extension Maintainer {
 
     /// Reads the directory entries of the segment alone.
     private func describesOthers(
-        than knownUsers: Set<UserID>, at place: Int
+        than knownUsers: Set<UserID>, orNames marks: Set<Digest>, at place: Int
     ) throws(ReadFailure) -> Bool {
         guard place < manifest.segments.count else { return false }
         let segment = manifest.segments[place]
@@ -212,9 +216,14 @@ extension Maintainer {
                 let entry = places.place(of: index, term: manifest.term(at: index))
                 index = index.next
                 guard entry.header.kind == .directory,
-                    let user = try LogReader(disk: disk).command(at: entry)?.describedUser
+                    let command = try LogReader(disk: disk).command(at: entry)
                 else { continue }
-                if !knownUsers.contains(user) { return true }
+                if let user = command.describedUser, !knownUsers.contains(user) { return true }
+                switch command.change {
+                case .addHold(let id, _), .removeHold(let id):
+                    if !id.uniqueID.isEmpty, marks.contains(id.mark) { return true }
+                default: break
+                }
             }
             return false
         } catch {

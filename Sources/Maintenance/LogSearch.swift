@@ -103,7 +103,8 @@ package enum RunEntry: Equatable, Sendable {
         switch try? ControlPayload(entry.header.kind, &cursor, entry.bytes.span) {
         case .compact(let step)? where step.policy != CompactionPolicy.erasures.rawValue:
             self = .step(entry.header.index)
-        case .compactAbandoned(let step, _)?: self = .abandoned(step)
+        case .compactAbandoned(let step, let reason)? where reason != .outputsLost:
+            self = .abandoned(step)
         default: return nil
         }
     }

@@ -13,6 +13,9 @@ package struct CompactionReport: Equatable, Sendable {
         case failed
         /// Its manifest names the outputs, durably.
         case swapped
+        /// It neither has the outputs nor can make them; its files show the compactions through
+        /// `has`. Sent from `LogRules.v4` on.
+        case lacking(has: LogIndex)
     }
 
     /// The COMPACT entry.
@@ -39,6 +42,7 @@ package struct CompactionReport: Equatable, Sendable {
         case 2: stage = .withheld
         case 3: stage = .failed
         case 4: stage = .swapped
+        case 5: stage = .lacking(has: LogIndex(try cursor.integer(bytes)))
         default: throw ByteDefect(offset: cursor.offset - 1)
         }
         try cursor.finish()
@@ -54,6 +58,9 @@ package struct CompactionReport: Equatable, Sendable {
         case .withheld: payload.append(2)
         case .failed: payload.append(3)
         case .swapped: payload.append(4)
+        case .lacking(let index):
+            payload.append(5)
+            payload.append(littleEndian: index.value)
         }
     }
 }

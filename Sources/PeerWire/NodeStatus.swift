@@ -91,6 +91,8 @@ package struct NodeStatus: Equatable, Sendable {
     /// Everything acknowledged longer ago than this, when the status was made, is applied here.
     /// `.max` when no such time is known; nil for older nodes.
     package var staleMilliseconds: UInt32?
+    /// The newest ERASE entry that is applied, zero without one; nil for older nodes.
+    package var erasedThrough: LogIndex?
 
     package init(node: NodeID) {
         self.node = node
@@ -162,6 +164,7 @@ package struct NodeStatus: Equatable, Sendable {
         if try cursor.flag(bytes) {
             staleMilliseconds = try cursor.integer(bytes, as: UInt32.self)
         }
+        if try cursor.flag(bytes) { erasedThrough = LogIndex(try cursor.integer(bytes)) }
         try cursor.finish()
     }
 
@@ -205,6 +208,8 @@ package struct NodeStatus: Equatable, Sendable {
         connectivity?.append(to: &payload)
         payload.append(staleMilliseconds == nil ? 0 : 1)
         if let staleMilliseconds { payload.append(littleEndian: staleMilliseconds) }
+        payload.append(erasedThrough == nil ? 0 : 1)
+        if let erasedThrough { payload.append(littleEndian: erasedThrough.value) }
     }
 }
 

@@ -193,6 +193,9 @@ package enum CompactionAbandonment: UInt8, Sendable {
     case operatorRequest = 2
     /// A policy, hold or erasure came in between.
     case superseded = 3
+    /// No member has the outputs of the compactions *after* the named one, so these are undone.
+    /// From `LogRules.v4` on.
+    case outputsLost = 4
 }
 
 /// Hides all revisions of one unique_id and closes the id. Its entry's index names it.

@@ -64,6 +64,8 @@ package enum ReplicaNotice: Equatable, Sendable {
     case compactionFailed(LogIndex, String)
     /// No majority made the same files; everything stays as it was.
     case compactionAbandoned(LogIndex)
+    /// No member had the outputs of the compactions after this entry.
+    case compactionsUndone(after: LogIndex)
     /// A file of the archive was taken over from peers, or repaired by them.
     case fetched(file: String, byteCount: Int, of: Takeover?)
     /// A file of the archive is not what it should be: peers are asked for it.

@@ -123,6 +123,19 @@ extension GatewayCore {
         throw .silence
     }
 
+    /// Refuses a credential that was admitted earlier, if it has ended since or may have.
+    package mutating func judgeStanding(
+        of id: TokenID, isStale: Bool, at moment: Moment
+    ) throws(Refusal) {
+        self.moment = moment
+        if !isStale, isSilent { throw .silence }
+        switch directory?.standing(of: id, at: moment.wall) {
+        case .expired: throw Refusal(.sessionExpired)
+        case .usable: break
+        case .unknown, nil: throw Refusal(.invalidToken)
+        }
+    }
+
     var isSilent: Bool {
         moment.now.nanoseconds(since: heardAt) > Self.silenceNanoseconds
     }

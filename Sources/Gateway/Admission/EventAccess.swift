@@ -74,14 +74,8 @@ extension GatewayCore {
     package mutating func renewedReach(
         of access: EventAccess, isStale: Bool, at moment: Moment
     ) throws(Refusal) -> EventReach {
-        self.moment = moment
-        if !isStale, isSilent { throw .silence }
         let credential = access.credential
-        switch directory?.standing(of: credential.id, at: moment.wall) {
-        case .expired: throw Refusal(.sessionExpired)
-        case .usable: break
-        case .unknown, nil: throw Refusal(.invalidToken)
-        }
+        try judgeStanding(of: credential.id, isStale: isStale, at: moment)
         guard
             let authority = directory?.authority(
                 of: credential.id, application: credential.application)

@@ -153,7 +153,9 @@ package struct GatewayCore {
     private(set) var recordsReads = false
     /// A node told of a directory that cannot be read, and none has told of a good one.
     package var isDirectoryUnreadable = false
-    /// When a leader with a majority was heard last.
+    /// The newest erasure that nodes have told of.
+    package var erasedThrough: LogIndex = .zero
+    /// When the directory was last known to have every acknowledged change.
     package var heardAt = Instant.zero
     /// Where the log ends, as far as nodes have told.
     package var logEnd = Sequence.zero
@@ -175,8 +177,6 @@ package struct GatewayCore {
     /// The web console.
     package var console = Console(files: [], settings: [:])
     var limits: RateLimits
-    /// Sets digests of e-mail addresses apart from those that others make.
-    let seed: UInt64
     /// Whom the request that is judged is counted against; nil when it was counted before.
     var source: RequestSource?
     var set = ParameterSet()
@@ -194,7 +194,6 @@ package struct GatewayCore {
     package init(settings: GatewaySettings, zones: TimeZones = .utc, seed: UInt64) {
         self.settings = settings
         self.zones = zones
-        self.seed = seed
         limits = RateLimits(settings, seed: seed)
         hostRuns = HostRuns(seed: seed)
         // With the number it has 15 characters for long, which a String holds without memory of its own.

@@ -16,7 +16,7 @@ extension GatewayCore {
         switch outcome {
         case .done(let answer):
             var body: [UInt8] = []
-            Self.append(answer, secret: nil, to: &body)
+            Self.append(answer, secret: nil, erasedThrough: erasedThrough, to: &body)
             return Self.json(body)
         case .unknownToken: return problem(404, "not-found", "No such token.", requestID)
         case .unknownID:
@@ -43,7 +43,10 @@ extension GatewayCore {
     }
 
     /// What was done, as an object.
-    static func append(_ answer: CommandAnswer, secret: String?, to output: inout [UInt8]) {
+    static func append(
+        _ answer: CommandAnswer, secret: String?, erasedThrough: LogIndex = .zero,
+        to output: inout [UInt8]
+    ) {
         var object = JSONObjectWriter(to: &output)
         switch answer {
         case .created(let id):
@@ -63,6 +66,10 @@ extension GatewayCore {
         case .erased(let events):
             object.member("erased", true, to: &output)
             object.member("events", events, to: &output)
+            // The leader sends its status before its reply, so this is at or after the erasure.
+            if erasedThrough > .zero {
+                object.member("log_index", erasedThrough.value, to: &output)
+            }
         }
         object.close(to: &output)
     }

@@ -23,6 +23,12 @@ struct PendingQuery {
 
     /// Its answer does not depend on who leads.
     var outlivesLeaders: Bool { query.consistency == .stale || goesAnywhere }
+
+    /// Leaves it to the leader, whose response includes everything that was acknowledged.
+    mutating func makeLinearizable() {
+        goesAnywhere = false
+        query = Query(id: query.id, consistency: .linearizable, subject: query.subject)
+    }
 }
 
 /// Where the next page of a search or a replay could be read.
@@ -85,6 +91,12 @@ extension ClusterClient {
                 return
             }
             update(node) { $0.isRefusing = true }
+        } else if queries[place].query.consistency != .linearizable, !hasAppliedErasures(node) {
+            // An erasure became known meanwhile. A linearizable read is never repeated for that,
+            // so a series of erasures cannot starve it.
+            guard queries[place].node == node else { return }
+            queries[place].node = nil
+            if leader != nil { queries[place].makeLinearizable() }
         } else {
             guard case .slice = queries[place].query.subject else {
                 let query = queries.remove(at: place)
@@ -181,33 +193,5 @@ extension ClusterClient {
         guard !isOver.isEmpty else { return }
         for query in isOver { deliveries.append(.noRows(query.exchange)) }
         queries.removeFirst(isOver.count)
-    }
-
-    /// Who is to answer it; nil while nobody can.
-    private func reader(of pending: inout PendingQuery, leader: NodeID?) -> NodeID? {
-        switch pending.query.consistency {
-        case .stale: return anyNode(but: leader)
-        case .after(let sequence) where pending.goesAnywhere:
-            if let other = nodeApplied(below: sequence, but: leader) { return other }
-            // What was acknowledged is in all that a leader reads.
-            pending.goesAnywhere = false
-            pending.query = Query(
-                id: pending.query.id, consistency: .linearizable, subject: pending.query.subject)
-            return leader
-        case .after, .linearizable: return leader
-        }
-    }
-
-    /// A node for a stale read: one that does not lead, if there is one.
-    private func anyNode(but leader: NodeID?) -> NodeID? {
-        nodes.first { $0.isOpen && $0.id != leader && !$0.isRefusing }?.id ?? leader
-    }
-
-    /// A node that does not lead and says that it has applied everything below the sequence.
-    private func nodeApplied(below sequence: Sequence, but leader: NodeID?) -> NodeID? {
-        nodes.first { node in
-            node.isOpen && node.id != leader && !node.isRefusing
-                && node.status.map { $0.nextSequence >= sequence } ?? false
-        }?.id
     }
 }

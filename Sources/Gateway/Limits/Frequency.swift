@@ -29,8 +29,14 @@ extension GatewayCore {
         try limits.judge(token: token, at: moment.now)
     }
 
+    /// Counts failed logins together with the other loops of this gateway.
+    package mutating func shareLogins(_ access: @escaping LoginThrottle.Access) {
+        limits.sharedLogins = access
+    }
+
     /// Counts an attempt to log in.
     mutating func judgeLogin(_ email: String) throws(Refusal) -> LoginAttempt {
+        let seed: UInt64 = limits.loginSeed()
         let attempt = LoginAttempt(
             email: LimitKey(digest: hash.hash(Array("\(seed) \(email.lowercased())".utf8))),
             source: source ?? .local)

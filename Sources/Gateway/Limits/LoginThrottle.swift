@@ -10,7 +10,10 @@ import Records
 /// password on many users does not. An address from which a user logged in before is counted apart
 /// for that user: whoever guesses elsewhere does not lock the user out there. When a table is full
 /// the one with the fewest failures is forgotten.
-struct LoginThrottle: Sendable {
+package struct LoginThrottle: Sendable {
+    /// Runs a change of the throttle that several loops share, one change at a time.
+    package typealias Access = @Sendable ((inout LoginThrottle) -> UInt64?) -> UInt64?
+
     /// Failures of one e-mail address that cost no time.
     static let freeForEmail = 5
     /// The same of one address, behind which many users may be.
@@ -34,7 +37,11 @@ struct LoginThrottle: Sendable {
     /// An e-mail address with an address from which it logged in; the value is when.
     private var known: KeyedSlots<UInt64>
 
-    init(seed: UInt64) {
+    /// Sets digests of e-mail addresses apart from those that others make.
+    let seed: UInt64
+
+    package init(seed: UInt64) {
+        self.seed = seed
         let slots = GatewayLimits.loginSlots
         emails = KeyedSlots(count: slots, empty: Failures(), seed: seed)
         addresses = KeyedSlots(count: slots, empty: Failures(), seed: seed)

@@ -50,7 +50,9 @@ struct RateLimits: Sendable {
     private var addresses: TokenBuckets?
     private var tokens: TokenBuckets?
     private(set) var refused = RateRefusals()
-    var logins: LoginThrottle
+    private var logins: LoginThrottle
+    /// Replaces `logins` where loops share theirs.
+    var sharedLogins: LoginThrottle.Access?
 
     init(_ settings: GatewaySettings, seed: UInt64) {
         let buckets = { (rate: Int?) in
@@ -79,11 +81,27 @@ struct RateLimits: Sendable {
             .rateLimitExceeded, "Too many requests come with this token.", waiting: wait)
     }
 
+    /// What digests of e-mail addresses are made with, in all loops alike.
+    mutating func loginSeed() -> UInt64 { withLogins { $0.seed } ?? 0 }
+
+    mutating func loginSucceeded(_ attempt: LoginAttempt, at now: Instant) {
+        _ = withLogins { throttle in
+            throttle.succeeded(email: attempt.email, from: attempt.source, at: now)
+            return nil
+        }
+    }
+
+    private mutating func withLogins(_ change: (inout LoginThrottle) -> UInt64?) -> UInt64? {
+        if let sharedLogins { return sharedLogins(change) }
+        return change(&logins)
+    }
+
     /// `email`: the digest of an e-mail address.
     mutating func judgeLogin(
         email: LimitKey, from source: RequestSource, at now: Instant
     ) throws(Refusal) {
-        guard let wait = logins.attempt(email: email, from: source, at: now) else { return }
+        let wait: UInt64? = withLogins { $0.attempt(email: email, from: source, at: now) }
+        guard let wait else { return }
         refused.logins += 1
         throw Refusal(
             .rateLimitExceeded,

@@ -167,6 +167,8 @@ package struct MailDesk: Sendable {
         if found == nil { lastClaim = nil }
         guard let found, found.gateway == gateway else {
             holdsUntil = .zero
+            // A claim that another gateway won must not date a later lease.
+            if found != nil { claimedAt = nil }
             return
         }
         guard let asked = claimedAt else { return }
@@ -187,7 +189,11 @@ package struct MailDesk: Sendable {
             let microseconds = UInt64(max(next.microseconds - wall.microseconds, 1_000))
             wake(at: now.advanced(byNanoseconds: microseconds * 1_000))
         }
-        guard !due.isEmpty || !inFlight.isEmpty else { return }
+        guard !due.isEmpty || !inFlight.isEmpty else {
+            // A claim against a running lease is refused without any change that could be seen.
+            if lease?.gateway != gateway { claimedAt = nil }
+            return
+        }
         let needed = now.advanced(byNanoseconds: 2 * Self.renewalNanoseconds)
         if holdsUntil < needed {
             if isDue(lastClaim, now) {

@@ -1,3 +1,4 @@
+import Bytes
 import Consensus
 import Ledger
 import Maintenance
@@ -14,6 +15,8 @@ struct DeletedUserSearch {
     /// Of the retention: with the next deletion everything is looked at again.
     let version: UInt32
     let knownUsers: Set<UserID>
+    /// Of waiting erasures: the state forgets their holds when they are first carried out.
+    let erasedMarks: Set<Digest>
     /// Of the segment that is looked at next.
     private(set) var place = 0
     private(set) var found: [Int] = []
@@ -22,6 +25,7 @@ struct DeletedUserSearch {
     init(_ ledger: Ledger) {
         version = ledger.retention.version
         knownUsers = Set(ledger.directory.users.map(\.id))
+        erasedMarks = Set(ledger.retention.pending.map(\.mark))
     }
 
     /// The maintainer has looked at a segment, maybe for an earlier search.
@@ -68,6 +72,7 @@ struct CompactionLead {
     /// After a compaction without a majority.
     private var retryAt = Instant.zero
     private var burst = ErasureBurst()
+    private var lostOutputs: LostOutputs = LostOutputs()
     var scheduled = ScheduledRuns()
 
     mutating func note(_ report: CompactionReport?, of member: NodeID) { reports[member] = report }
@@ -81,7 +86,9 @@ struct CompactionLead {
         guard log.serves else { return }
         scheduled.follow(log, &turn)
         guard proposed <= log.ledger.applied else { return }
-        if let open = log.ledger.retention.open {
+        if let kept = lostOutputs.compactionToKeep(reports, log, now: turn.now) {
+            propose(.compactAbandoned(compaction: kept, .outputsLost), &log, &turn)
+        } else if let open = log.ledger.retention.open {
             judge(open, &log, &turn)
         } else if let newest = log.ledger.retention.newestErasure {
             let pause = log.settings.erasurePauseNanoseconds
@@ -145,7 +152,7 @@ struct CompactionLead {
 
     /// Whether `member` may become a voter, or go, with `voters` then. Files that a compaction replaced
     /// are gone when a majority has its outputs; were that majority replaced by others without them, nobody
-    /// could be asked for them any more, and nothing could be compacted or erased again.
+    /// could be asked for them any more, and the compaction would have to be undone (`LostOutputs`).
     func keepsOutputs(
         _ voters: [NodeID], changing member: NodeID, _ log: ReplicatedLog, now: Instant
     ) -> Bool {
@@ -214,7 +221,7 @@ struct CompactionLead {
                 .compaction(
                     .lookForUsers(
                         place: search.place, version: search.version,
-                        knownUsers: search.knownUsers)))
+                        knownUsers: search.knownUsers, erasedMarks: search.erasedMarks)))
         }
         return nil
     }

@@ -65,6 +65,8 @@ struct Compacting {
     /// What was told last, and to whom.
     var told: (leader: NodeID, report: CompactionReport)?
     var reportDeadline = Instant.zero
+    /// The version of the retention when a status was last sent because of it.
+    var announcedVersion: UInt32 = 0
 
     /// What this node made for the run of this entry, and in all, since it started.
     var figures: (run: LogIndex, CompactionFigures) = (.zero, CompactionFigures())
@@ -141,7 +143,13 @@ extension Archive {
     mutating func compact(_ log: ReplicatedLog, _ turn: inout Turn) {
         compacting.follow(log.ledger.retention, archive: log.catalogue.archive)
         work(log, &turn)
+        keepArchive(log, &turn)
         takeOverOutputs(log, now: turn.now)
+        // All gateways hear of an erasure as soon as the one that asked for it.
+        if compacting.announcedVersion != log.ledger.retention.version {
+            compacting.announcedVersion = log.ledger.retention.version
+            turn.hasNews = true
+        }
         tell(log, &turn)
     }
 
@@ -175,7 +183,10 @@ extension Archive {
         }
         compacting.sweepIsDue = false
         compacting.isSweeping = true
-        if fetched { compacting.fetchedLeft = nil }
+        if fetched {
+            compacting.fetchedLeft = nil
+            plan.forgetFiles()
+        }
         turn.maintenance.append(.compaction(.sweep(fetched: fetched)))
     }
 
@@ -361,6 +372,7 @@ extension Archive {
     /// How far this node is with the open compaction, or else that it has what the last one made; nil
     /// while there is nothing to tell.
     func report(_ log: ReplicatedLog) -> CompactionReport? {
+        if let lacking = lackingReport(log) { return lacking }
         if let part = compacting.parts.last, part.open.index == log.ledger.retention.open?.index,
             let stage = part.stage
         {

@@ -32,6 +32,9 @@ extension ReplicatedLog {
             catalogue.namesVoters = ledger.rules.version >= .v2
             turn.hasNews = true
         case .seal: endSegment(at: entry.header.index, &turn)
+        case .compactAbandoned where ledger.retention.compactedThrough == entry.header.index:
+            undoneCompactions = UndoneCompactions(entry)
+            turn.notices.append(.compactionsUndone(after: undoneCompactions?.kept ?? .zero))
         default: break
         }
         return true

@@ -21,6 +21,8 @@ struct ReplicatedLog {
     var settings: ReplicaSettings
     var consensus: Consensus
     var ledger: Ledger
+    /// The newest such entry that was applied since the start.
+    var undoneCompactions: UndoneCompactions?
     var catalogue: Catalogue
     let source: any EntrySource
     let index: any ArchiveIndex

@@ -103,6 +103,7 @@ extension Replica {
         status.retention = RetentionStatus(
             schedule: administration.compactions.scheduled.status(log),
             oldestEvent: oldestEvent.oldest)
+        status.erasedThrough = log.ledger.retention.erased.last?.index ?? .zero
         status.membersIndex = log.ledger.membership.index
         status.members = log.memberStatuses(now: now)
         status.connectivity = peerWatch.report(log, now: now)

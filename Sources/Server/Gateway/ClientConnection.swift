@@ -53,6 +53,8 @@ final class ClientConnection {
     /// What it held when that was counted last.
     var heldBytes = 0
     var admittedAt = Instant.zero
+    /// What the current request was admitted with; nil without a good credential.
+    var credentialID: TokenID?
     /// When its bulk request began; nil for any other. What those hold is counted apart.
     var bulkSince: Instant?
     /// Has shown a good token, so that it does not wait for those that have not.
@@ -183,6 +185,8 @@ struct ReplayExchange {
     var known = Sequence.zero
     var hasBegun = false
     var isAsking = false
+    /// When a slice first failed to come; nil while the stream advances or has nothing to send.
+    var stalledSince: Instant?
     /// Until then slices without rows do not begin the answer: the next may meet damage, and only an
     /// answer that has not begun can say so.
     let holdsBackUntil: Instant

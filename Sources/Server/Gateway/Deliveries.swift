@@ -8,7 +8,7 @@ import Records
 extension GatewayServer {
     /// Hands every delivery to the connection that waits for it.
     func deliverAll(now: Instant) {
-        guard !cluster.deliveries.isEmpty else { return }
+        guard !cluster.deliveries.isEmpty, !awaitsNewStatus(now: now) else { return }
         // Others may come meanwhile: they get the room of the last ones.
         var deliveries: [Delivery] = []
         swap(&deliveries, &spareDeliveries)
@@ -37,7 +37,9 @@ extension GatewayServer {
             guard let connection = connection(exchange) else { return }
             deliverFailure(item: item, why, connection, now: now)
         case .rows(let exchange, let head, let rows):
-            guard let connection = connection(exchange) else { return }
+            guard let connection = connection(exchange), judgeAgain(connection, now: now) else {
+                return
+            }
             deliver(head, rows, connection, now: now)
         case .slice(let exchange, let slice):
             if SinkDesk.isOfSink(exchange) {
@@ -72,6 +74,11 @@ extension GatewayServer {
             guard let connection = connection(exchange), case .cluster = connection.exchange else {
                 return
             }
+            switch outcome {
+            case .holds, .estimate: if !judgeCredentialAgain(connection, now: now) { return }
+            // The outcome of a change is told in any case.
+            default: break
+            }
             respond(
                 core.answer(outcome, wasSo: wasSo, requestID: connection.requestID),
                 on: connection, now: now)
@@ -96,6 +103,7 @@ extension GatewayServer {
         if case .proof(let waiting) = connection.exchange {
             return take(fetched, for: waiting, connection, now: now)
         }
+        guard judgeCredentialAgain(connection, now: now) else { return }
         respond(
             core.answer(fetched, to: item, requestID: connection.requestID), on: connection,
             now: now)
@@ -205,7 +213,9 @@ extension GatewayServer {
 
     private func deliver(_ slice: Slice, _ connection: ClientConnection, now: Instant) {
         switch connection.exchange {
-        case .index(let search): continueIndex(search, slice, connection, now: now)
+        case .index(let search):
+            guard judgeAgain(connection, now: now) else { return }
+            continueIndex(search, slice, connection, now: now)
         case .replay: continueReplay(slice, connection, now: now)
         case .position(let check): finish(check, slice.head, connection, now: now)
         case .none, .directory, .thread, .event, .read, .command, .cluster, .bulk, .period, .proof:

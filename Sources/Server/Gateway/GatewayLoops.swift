@@ -34,6 +34,10 @@ final class GatewayLoops: Sendable {
     let cosigned = Locked(CosignedNote())
     /// Of the newest directory by which a command was answered.
     private let directoryVersion = Atomic<UInt64>(0)
+    /// The newest erasure that any loop knows of.
+    private let erasedThrough: Atomic<UInt64> = Atomic(0)
+    /// Failed logins, whichever loop they came to.
+    let logins: Locked<LoginThrottle> = Locked(LoginThrottle(seed: RandomBytes.makeSeed()))
     /// What each loop but the first ended with.
     private let ended: Mailbox<String?>
 
@@ -83,6 +87,16 @@ final class GatewayLoops: Sendable {
     /// Whether somebody may know a newer directory from another loop: who made a token uses it at once.
     func isAhead(of version: UInt64) -> Bool {
         directoryVersion.load(ordering: .relaxed) > version
+    }
+
+    // MARK: Erasures
+
+    /// The newest erasure that any loop knows of, given the newest that this one does.
+    func newestErasure(knowing own: LogIndex) -> LogIndex {
+        guard areSeveral else { return own }
+        let shared: LogIndex = LogIndex(erasedThrough.load(ordering: .relaxed))
+        if shared < own { erasedThrough.max(own.value, ordering: .relaxed) }
+        return max(shared, own)
     }
 
     // MARK: Counters

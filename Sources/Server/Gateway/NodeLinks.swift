@@ -94,6 +94,7 @@ extension GatewayServer {
                 }
             }
             connection.frames.compact()
+            if !connection.frames.bytes.isEmpty { cluster.receiving(from: link.peer, now: now) }
             return true
         } catch {
             log.write(
@@ -158,16 +159,16 @@ extension GatewayServer {
         return true
     }
 
-    /// A leader that takes events had a majority within an election timeout; a follower says how long
-    /// ago it heard one.
+    /// The node sends the changes of the directory before the status, so this copy is as recent as
+    /// the node's was then.
     private func note(_ status: NodeStatus, now: Instant) {
         core.logEnd = max(core.logEnd, status.nextSequence)
-        if status.serves {
-            core.heardAt = now
-        } else if status.role == .follower {
-            let age = UInt64(status.heardMilliseconds) * 1_000_000
-            guard age < now.nanoseconds else { return }
-            core.heardAt = max(core.heardAt, Instant(nanoseconds: now.nanoseconds - age))
+        cluster.erasedThrough = loops.newestErasure(knowing: cluster.erasedThrough)
+        core.erasedThrough = cluster.erasedThrough
+        // A node in this process stands still with it.
+        let isOwn: Bool = links.first?.isAdopted ?? false
+        if let time = status.currentAt(madeAt: isOwn ? now : standstill.earliestArrival(now: now)) {
+            core.heardAt = max(core.heardAt, time)
         }
     }
 

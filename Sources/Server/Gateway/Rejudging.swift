@@ -33,6 +33,26 @@ extension ClientConnection.Exchange {
 }
 
 extension GatewayServer {
+    /// Whether the directory is too old because this process stood still. Requests and responses
+    /// then wait for a new status, instead of being judged by it or refused.
+    func awaitsNewStatus(now: Instant) -> Bool {
+        now.nanoseconds(since: core.heardAt) > GatewayCore.silenceNanoseconds
+            && standstill.isRecent(now: now)
+    }
+
+    /// For a response that holds no events, such as a piece of a backup. False if it was refused
+    /// because its credential is no longer valid.
+    func judgeCredentialAgain(_ connection: ClientConnection, now: Instant) -> Bool {
+        guard let id = connection.credentialID else { return true }
+        do throws(Refusal) {
+            try core.judgeStanding(of: id, isStale: false, at: moment(now))
+            return true
+        } catch {
+            breakOff(connection, error, hasBegun: false, now: now)
+            return false
+        }
+    }
+
     /// False when the connection's request was ended, or goes on with other events than before.
     func judgeAgain(_ connection: ClientConnection, now: Instant) -> Bool {
         guard let admitted = connection.exchange.admitted else { return true }

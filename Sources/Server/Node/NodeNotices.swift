@@ -71,6 +71,7 @@ extension NodeServer {
                 [("entry", "\(index)")])
         case .yields, .leadsWithDisputedClock: warn(event)
         case .diskLow, .logAhead, .tooLong, .treeDiffers: warn(event)
+        case .compactionsUndone: warn(event)
         case .sealed(let index): log.write(.info, "sealed a segment", [("entry", "\(index)")])
         case .membersChange(let index):
             let rows = replica.memberRows.map { "\($0.id):\($0.role)" }
@@ -93,6 +94,10 @@ extension NodeServer {
     /// What is wrong around the node.
     private func warn(_ event: ReplicaNotice) {
         switch event {
+        case .compactionsUndone(let kept):
+            log.write(
+                .warning, "no member has the files of the last compactions; they are undone",
+                [("after_entry", "\(kept)")])
         case .diskLow(true, let free):
             log.write(
                 .warning, "short of disk: events are not taken", [("free_bytes", "\(free)")])

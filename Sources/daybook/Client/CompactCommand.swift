@@ -141,11 +141,13 @@ struct RunSummary {
     private var after: UInt64 = 0
     /// A sentence for each node that took no part because of its clock.
     private var withheld: [String] = []
+    private let files: CheckedNodes
 
     init(run: String, _ cluster: ClusterState) {
         self.run = run
         (state, policy, segments) = cluster.run(run)
         let answer = cluster.answer
+        files = CheckedNodes(answer)
         for node in answer.elements("nodes", answer.document.root) {
             guard let part = answer.member("compaction", node), answer.text("run", part) == run
             else { continue }
@@ -169,6 +171,7 @@ struct RunSummary {
             "run \(run) (\(policy)) \(state): \(Counted.text(segments, "segment")), "
                 + "\(Counted.text(compacted, "event")) compacted away, \(erased) erased, "
                 + "\(before) bytes became \(after)") + "\n"
+            + files.warnings(mayHave: "its old files")
             + withheld.map { Printable.text($0) + "\n" }.joined()
     }
 
@@ -183,6 +186,7 @@ struct RunSummary {
         object.member("events_erased", erased, to: &line)
         object.member("bytes_before", before, to: &line)
         object.member("bytes_after", after, to: &line)
+        files.append(&object, to: &line)
         if !withheld.isEmpty {
             object.member("because", withheld.joined(separator: "; "), to: &line)
         }
@@ -210,107 +214,5 @@ enum RetentionRequest {
 
     static var key: (name: String, value: String) {
         ("Idempotency-Key", Hex.encode(RandomBytes.make(count: 16)))
-    }
-}
-
-/// What `GET /v1/cluster` says of compactions.
-struct ClusterState {
-    let answer: JSONAnswer
-
-    /// The leader's word on the log.
-    private var log: Int? { answer.member("compaction", answer.document.root) }
-
-    func run(_ run: String) -> (state: String, policy: String, segments: String) {
-        guard let log, let found = answer.member("run", log), answer.text("id", found) == run
-        else { return ("followed by another", "-", "-") }
-        return (
-            answer.text("state", found), answer.text("policy", found),
-            answer.text("done_segments", found)
-        )
-    }
-
-    /// Whether the run is over and every node that answers shows what it did.
-    func isOver(run: String) -> Bool {
-        guard let log, let found = answer.member("run", log),
-            let newest = UInt64(answer.text("id", found)), let wanted = UInt64(run),
-            newest >= wanted
-        else { return false }
-        let isUnderWay = answer.text("state", found) == "under-way" && newest == wanted
-        return !isUnderWay && isSettled
-    }
-
-    /// Whether deleted users leave the files: older rules keep what commands say of them.
-    var forgetsUsers: Bool {
-        let upgrade = answer.member("upgrade", answer.document.root)
-        let rules = upgrade.flatMap { UInt32(answer.text("rules", $0)) }
-        return rules.map { $0 >= LogRules.v3.rawValue } ?? false
-    }
-
-    /// Whether no erased unique_id, and no deleted user, is in a file of a node that answers.
-    var hasErased: Bool {
-        guard let log else { return false }
-        return answer.text("pending_erasures", log) == "0" && isSettled
-    }
-
-    private var isSettled: Bool {
-        guard let log, answer.member("leader", answer.document.root).map(answer.raw) != "null",
-            let done = UInt64(answer.text("done_through", log))
-        else { return false }
-        return answer.elements("nodes", answer.document.root).allSatisfy { node in
-            guard answer.isTrue("reachable", node) else { return true }
-            guard let part = answer.member("compaction", node) else { return false }
-            let swapped = UInt64(answer.text("swapped_through", part)) ?? 0
-            return swapped >= done && answer.isTrue("settled", part)
-        }
-    }
-
-    /// Changes whenever something moves.
-    var progress: String {
-        var words = log.map { answer.raw($0) } ?? ""
-        for node in answer.elements("nodes", answer.document.root) {
-            words += answer.member("compaction", node).map { answer.raw($0) } ?? ""
-        }
-        return words
-    }
-}
-
-/// Waiting until the cluster has done what it was told.
-enum Settling {
-    /// Without any progress for so long, the command gives up.
-    static let patienceSeconds: UInt64 = 600
-    private static let pauseNanoseconds: UInt64 = 200_000_000
-
-    static func wait(
-        _ client: HTTPClient, until isDone: (ClusterState) -> Bool
-    ) throws -> ClusterState {
-        var patience = Patience(seconds: patienceSeconds, now: Clock.monotonicNanoseconds())
-        var known = ""
-        var isSilent = false
-        while true {
-            var failure = CommandFailure(.notReady, "it has begun and is not over")
-            do throws(CommandFailure) {
-                let body = try client.answer(to: HTTPRequest(target: "/v1/cluster"))
-                isSilent = false
-                let state = ClusterState(answer: try JSONAnswer(body))
-                if isDone(state) { return state }
-                if state.progress != known {
-                    known = state.progress
-                    patience.progress(now: Clock.monotonicNanoseconds())
-                }
-            } catch {
-                guard error.code == .notReady else { throw error }
-                failure = error
-                if !isSilent {
-                    StandardStream.error.write(
-                        "\(error); it has begun, and is waited for another \(patienceSeconds / 60) min\n"
-                    )
-                }
-                isSilent = true
-            }
-            guard let pause = patience.pause(now: Clock.monotonicNanoseconds()) else {
-                throw failure
-            }
-            client.pause(nanoseconds: min(pause, pauseNanoseconds))
-        }
     }
 }

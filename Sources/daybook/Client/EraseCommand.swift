@@ -32,33 +32,64 @@ enum EraseCommand {
         let client = try HTTPClient(arguments)
         let answer = try JSONAnswer(try client.answer(to: request(id, reason)))
         let events = answer.text("events", answer.document.root)
-        let end = try settle(client, arguments)
+        let files: CheckedNodes? = try settle(through: logIndex(answer), client, arguments)
         if arguments.isSet("json") {
-            StandardStream.output.write(answer.bytes + [0x0A])
+            StandardStream.output.write(json(answer, files) + [0x0A])
         } else {
             StandardStream.output.write(
-                "erased: \(Counted.text(events, "event is", "events are")) hidden\(end)\n")
+                "erased: \(Counted.text(events, "event is", "events are")) hidden\(ending(files))")
         }
-        try saveReceipt(of: [id], client, arguments)
+        try saveReceipt(of: [id], files, client, arguments)
         return .done
     }
 
-    private static func saveReceipt(of ids: [String], _ client: HTTPClient, _ arguments: Arguments)
-        throws
-    {
-        guard let path = arguments.value("receipt") else { return }
+    /// The gateway's response, with the nodes that were checked.
+    private static func json(_ answer: JSONAnswer, _ files: CheckedNodes?) -> [UInt8] {
+        guard let files else { return answer.bytes }
+        var output: [UInt8] = []
+        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        let names: [StaticString] = ["erased", "events", "log_index"]
+        for name in names {
+            guard let value = answer.member(name, answer.document.root) else { continue }
+            object.name(name, to: &output)
+            output += answer.raw(value).utf8
+        }
+        files.append(&object, to: &output)
+        object.close(to: &output)
+        return output
+    }
+
+    /// An entry at or after the erasure; 0 from an older gateway.
+    private static func logIndex(_ answer: JSONAnswer) -> UInt64 {
+        UInt64(answer.text("log_index", answer.document.root)) ?? 0
+    }
+
+    private static func saveReceipt(
+        of ids: [String], _ files: CheckedNodes?, _ client: HTTPClient, _ arguments: Arguments
+    ) throws {
+        guard let path = arguments.value("receipt"), !ids.isEmpty else { return }
         try ErasureReceipt.save(of: ids, to: path, client)
+        if let files { ErasureReceipt.save(files, beside: path) }
     }
 
     private static func request(_ id: String, _ reason: String) -> HTTPRequest {
         RetentionRequest.post("/v1/erasures", [("unique_id", id), ("reason", reason)])
     }
 
-    /// Waits for the files if that was asked for; the end of a sentence that says how far it is.
-    private static func settle(_ client: HTTPClient, _ arguments: Arguments) throws -> String {
-        guard arguments.isSet("wait") else { return "; the bytes are being taken out of the files" }
-        _ = try Settling.wait(client) { $0.hasErased }
-        return ", and no file of a node that answers has the bytes"
+    /// Waits for the files of the nodes that respond; nil if that was not asked for.
+    private static func settle(
+        through index: UInt64, _ client: HTTPClient, _ arguments: Arguments
+    ) throws -> CheckedNodes? {
+        guard arguments.isSet("wait") else { return nil }
+        return CheckedNodes(
+            try Settling.wait(client) { $0.includes(entry: index) && $0.hasErased }.answer)
+    }
+
+    /// The end of a sentence that says how far it is, and a line for each unchecked node.
+    private static func ending(_ files: CheckedNodes?) -> String {
+        guard let files else { return "; the bytes are being taken out of the files\n" }
+        return ", and no file of a node that answers has the bytes\n"
+            + files.warnings(mayHave: "the bytes")
     }
 
     // MARK: By conditions
@@ -101,12 +132,14 @@ enum EraseCommand {
             total: nil, isShown: StandardStream.error.isTerminal, now: Clock.monotonicNanoseconds())
         var (erased, events) = (0, UInt64(0))
         var refused: [String] = []
+        var index: UInt64 = 0
         for id in ids {
             do throws(CommandFailure) {
                 let answer = try JSONAnswer(try client.answer(to: request(id, reason)))
                 events = events.saturatingAdd(
                     UInt64(answer.text("events", answer.document.root)) ?? 0)
                 erased += 1
+                index = max(index, logIndex(answer))
             } catch {
                 progress.clear()
                 guard error.code == .refused else {
@@ -121,22 +154,25 @@ enum EraseCommand {
             progress.say("erasing: \(erased) of \(ids.count) unique_ids")
         }
         progress.clear()
-        let end = erased == 0 ? "" : try settle(client, arguments)
+        let files: CheckedNodes? = erased == 0 ? nil : try settle(through: index, client, arguments)
+        let end: String = erased == 0 ? "\n" : ending(files)
         if arguments.isSet("json") {
             var output: [UInt8] = []
             var object = JSONObjectWriter(to: &output)
             object.member("erased", UInt64(erased), to: &output)
             object.member("events", events, to: &output)
             object.member("refused", refused, to: &output)
+            files?.append(&object, to: &output)
             object.close(to: &output)
             StandardStream.output.write(output + [0x0A])
         } else {
             StandardStream.output.write(
                 "erased \(Counted.text(erased, "unique_id")): "
-                    + "\(Counted.text(events, "event is", "events are")) hidden\(end)\n")
+                    + "\(Counted.text(events, "event is", "events are")) hidden\(end)")
         }
         let kept = Set(refused.map { Array($0.utf8) })
-        try saveReceipt(of: ids.filter { !kept.contains(Array($0.utf8)) }, client, arguments)
+        try saveReceipt(
+            of: ids.filter { !kept.contains(Array($0.utf8)) }, files, client, arguments)
         return refused.isEmpty ? .done : .refused
     }
 }

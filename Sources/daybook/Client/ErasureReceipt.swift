@@ -2,6 +2,7 @@ import Bytes
 import HTTPWire
 import JSON
 import Linux
+import Records
 
 /// The administrative event of an erasure.
 struct RecordedErasure {
@@ -55,6 +56,27 @@ enum ErasureReceipt {
         var download = ProofDownload(
             client: client, target: query.target, path: path, patience: patience())
         try download.carryOut()
+    }
+
+    /// Writes which nodes were checked into a file of its own, because the log does not sign that,
+    /// and `daybook verify` accepts nothing unsigned in a receipt. A failure is only a warning.
+    static func save(_ files: CheckedNodes, beside receipt: String) {
+        let path: String = receipt + ".nodes.json"
+        var output: [UInt8] = []
+        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        let now: Timestamp = Timestamp(microseconds: Clock.wallMicroseconds())
+        object.member("checked_at", RFC3339.text(now), to: &output)
+        files.append(&object, to: &output)
+        object.close(to: &output)
+        output.append(0x0A)
+        do throws(SystemError) {
+            var file: OutputFile = try OutputFile(finishing: path)
+            try file.write(output, 0..<output.count)
+            try file.finish()
+            StandardStream.error.write("\(path): the nodes that were checked\n")
+        } catch {
+            StandardStream.error.write("warning: the checked nodes were not saved: \(error)\n")
+        }
     }
 
     private static func newestEvent(of id: String, _ client: HTTPClient) throws -> UInt64 {

@@ -1,6 +1,6 @@
 extension CommandTable {
     static let waits = Flag.toggle(
-        "wait", "return when it is over and every node that answers shows it")
+        "wait", "return when every node that answers is done, and name the others")
     private static let reason = Flag.value("reason", "TEXT", "why; it stays in the log")
 
     /// What is kept, and what goes.

@@ -21,14 +21,16 @@ enum UserCommand {
         object.close(to: &body)
         _ = try DirectoryCall.call("users", "delete", body, arguments)
         var end = ""
+        var warnings: String = ""
         if arguments.isSet("wait") {
             let state = try Settling.wait(try HTTPClient(arguments)) { $0.hasErased }
             end =
                 state.forgetsUsers
                 ? ", and no file of a node that answers says who it was"
                 : "; address and names stay in the files until `daybook upgrade finish`"
+            warnings = CheckedNodes(state.answer).warnings(mayHave: "the personal data")
         }
-        StandardStream.output.write("deleted \(arguments.positional[0])\(end)\n")
+        StandardStream.output.write("deleted \(arguments.positional[0])\(end)\n\(warnings)")
         return .done
     }
 

@@ -1,0 +1,72 @@
+package import PeerWire
+package import Records
+
+// Which node gets a read.
+//
+// Invariants:
+// - a read that is not linearizable goes only to a node that has applied every known erasure
+// - a node that lags gets only stale reads, and only while there is no leader and no current node
+
+extension NodeStatus {
+    /// A follower whose state is older gets no reads while another node can take them.
+    static let currentMilliseconds: UInt32 = 2_000
+
+    /// An entry at or after the newest erasure that the node has applied. Older nodes do not name
+    /// that erasure, but it is either pending or covered by a compaction.
+    var erasureBound: LogIndex {
+        let compaction: CompactionStatus = storage.compaction
+        return erasedThrough ?? (compaction.pendingErasures > 0 ? applied : compaction.doneThrough)
+    }
+
+    /// For ranking nodes. An older node only says when it heard a leader.
+    fileprivate var ageMilliseconds: UInt32 { staleMilliseconds ?? heardMilliseconds }
+
+    /// When the node last had every acknowledged change of the directory, if the status was made at
+    /// `time`; nil if that is unknown. Hearing a leader is not enough: a node that catches up does too.
+    package func currentAt(madeAt time: Instant) -> Instant? {
+        let known: UInt32? = staleMilliseconds == .max ? nil : staleMilliseconds
+        guard let milliseconds = known ?? (serves ? heardMilliseconds : nil) else { return nil }
+        let age: UInt64 = UInt64(milliseconds) * 1_000_000
+        return age < time.nanoseconds ? Instant(nanoseconds: time.nanoseconds - age) : nil
+    }
+}
+
+extension ClusterClient {
+    /// The node for the read, which may become linearizable for it; nil while there is none.
+    func reader(of pending: inout PendingQuery, leader: NodeID?) -> NodeID? {
+        switch pending.query.consistency {
+        case .linearizable: return leader
+        case .stale:
+            if let follower = currentFollower(having: .zero, but: leader) { return follower }
+            if leader == nil { return mostRecentNode }
+        case .after(let sequence) where pending.goesAnywhere:
+            if let follower = currentFollower(having: sequence, but: leader) { return follower }
+            pending.makeLinearizable()
+        case .after: break
+        }
+        if let leader, !hasAppliedErasures(leader) { pending.makeLinearizable() }
+        return leader
+    }
+
+    func hasAppliedErasures(_ id: NodeID) -> Bool {
+        nodes.first { $0.id == id }?.status?.applied ?? .zero >= erasedThrough
+    }
+
+    private func canRead(_ node: Node) -> Bool {
+        node.isOpen && !node.isRefusing && hasAppliedErasures(node.id)
+    }
+
+    /// A node that does not lead, is current and has applied everything before the sequence.
+    private func currentFollower(having sequence: Sequence, but leader: NodeID?) -> NodeID? {
+        nodes.first { node in
+            guard node.id != leader, canRead(node), let status = node.status else { return false }
+            return status.nextSequence >= sequence
+                && status.ageMilliseconds <= NodeStatus.currentMilliseconds
+        }?.id
+    }
+
+    /// Of the nodes that may be read, the one that has applied most.
+    private var mostRecentNode: NodeID? {
+        nodes.filter(canRead).max { $0.status?.applied ?? .zero < $1.status?.applied ?? .zero }?.id
+    }
+}

@@ -1,0 +1,66 @@
+import JSON
+
+/// Which members have replaced their files after the last compaction, by `GET /v1/cluster`.
+/// Learners count like voters.
+struct CheckedNodes {
+    /// Nodes that reported that they have the new files, and no old one.
+    private(set) var checked: [UInt64] = []
+    /// Nodes that the gateway does not reach.
+    private(set) var unchecked: [UInt64] = []
+    /// Nodes that respond and are not done, each with the reason.
+    private var pending: [(id: UInt64, reason: String)] = []
+
+    init(_ status: JSONAnswer) {
+        let root: Int = status.document.root
+        let log: Int? = status.member("compaction", root)
+        let done: UInt64 = log.flatMap { UInt64(status.text("done_through", $0)) } ?? 0
+        for node in status.elements("nodes", root) {
+            let id: UInt64 = UInt64(status.text("id", node)) ?? 0
+            guard status.isTrue("reachable", node) else {
+                unchecked.append(id)
+                continue
+            }
+            let part: Int? = status.member("compaction", node)
+            let swapped: UInt64 = part.flatMap { UInt64(status.text("swapped_through", $0)) } ?? 0
+            if let part, swapped >= done, status.isTrue("settled", part) {
+                checked.append(id)
+            } else {
+                pending.append((id, Self.reason(node, status)))
+            }
+        }
+    }
+
+    private static func reason(_ node: Int, _ status: JSONAnswer) -> String {
+        if status.member("answers_leader", node).map(status.raw) == "false" {
+            return " (it does not answer the leader)"
+        }
+        if status.member("takeover", node) != nil { return " (it is catching up)" }
+        return status.isTrue("disk_low", node) ? " (its disk is full)" : ""
+    }
+
+    /// Whether every node that responds is done.
+    var isSettled: Bool { pending.isEmpty }
+
+    /// The nodes that are not known to be done, as clauses that continue a sentence.
+    var obstacles: String {
+        pending.map { "; node \($0.id) still has its old files\($0.reason)" }.joined()
+            + unchecked.map { "; node \($0) does not answer" }.joined()
+    }
+
+    /// A line for each node that may still have `what`.
+    func warnings(mayHave what: String) -> String {
+        unchecked.map { id in
+            "node \(id) does not answer and may still have \(what), until it has caught up\n"
+        }.joined()
+    }
+
+    func append(_ object: inout JSONObjectWriter, to output: inout [UInt8]) {
+        let lists: [(name: StaticString, ids: [UInt64])] = [
+            ("checked_nodes", checked), ("unchecked_nodes", unchecked),
+        ]
+        for (name, ids) in lists {
+            object.name(name, to: &output)
+            output += "[\(ids.map { String($0) }.joined(separator: ","))]".utf8
+        }
+    }
+}
