@@ -1,5 +1,6 @@
 """Gateways find members that were added or moved, and say what to do when they find none."""
 
+import re
 import sys
 
 from support.harness import Suite, until
@@ -12,11 +13,23 @@ def takes_posts(cluster, gateway):
     until(lambda: cluster.post(f"at-{gateway}", gateway) == 200, 60, f"gateway {gateway} takes a post")
 
 
+def change_members(cluster, *arguments):
+    """Repeats the command: on a busy machine its outcome may be unknown."""
+
+    def done():
+        result = cluster.cli("member", *arguments)
+        return result.returncode == 0 or re.search("already-member|unknown-member", result.stderr)
+
+    until(done, 60, f"member {' '.join(arguments)}")
+
+
 def replace(cluster, old, new):
-    cluster.add(new)
+    change_members(cluster, "add", str(new), "--address", cluster.address(new))
+    cluster.make(new, "--join")
+    cluster.start(new)
     cluster.promote(new)
     cluster.make_leader(new)
-    until(lambda: cluster.cli("member", "remove", str(old)).returncode == 0, 60, f"node {old} is removed")
+    change_members(cluster, "remove", str(old))
 
 
 def linked(cluster, gateway):
@@ -40,8 +53,7 @@ def check_all(suite, cluster):
 
     with suite.check("a single follower tells a restarted gateway where a founder has moved"):
         cluster.kill(2)
-        move = ("member", "move", "2", "--address", cluster.address(7))
-        until(lambda: cluster.cli(*move).returncode == 0, 60, "node 2 is moved")
+        change_members(cluster, "move", "2", "--address", cluster.address(7))
         cluster.start(2, "--listen", cluster.listen(7))
         cluster.make_leader(2)
         applied = max(node["applied"] for node in cluster.view()["nodes"])

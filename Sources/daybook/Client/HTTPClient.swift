@@ -1,5 +1,6 @@
 import HTTPWire
 import Linux
+import Synchronization
 
 /// One request. All of the client's requests may be repeated: the service recognises what it has.
 struct HTTPRequest: Sendable {
@@ -48,14 +49,20 @@ enum HTTPFailure: Error, Equatable, CustomStringConvertible {
 /// It stays with one log. Requests carry the `Daybook-Log` of the first successful response, so a
 /// cluster that is restored in between refuses them.
 ///
-/// Each wait has an end: `connectNanoseconds` for a connection, `idleNanoseconds` for the next
-/// byte in either direction.
+/// Each wait has an end: `connectNanoseconds` for a connection and for the gateway's first sign of
+/// life on it, `idleNanoseconds` for the next byte in either direction.
 final class HTTPClient {
     static let connectNanoseconds: UInt64 = 5_000_000_000
     static let idleNanoseconds: UInt64 = 30_000_000_000
     static let readBytes = 256 * 1_024
 
+    /// Gateways that let a request of this process time out. Its later clients try them last.
+    private static let hung: Mutex<[Endpoint]> = Mutex([])
+    private static let cancellationToken: UInt64 = 1
+
     let endpoints: [Endpoint]
+    /// The same, in the order in which they are tried.
+    private let order: [Endpoint]
     /// The log that requests are for; nil until a gateway has named one.
     var log: LogName?
     private let token: String?
@@ -63,7 +70,7 @@ final class HTTPClient {
     private let security: TLSContext?
     private let poller: Poller
     private var ready: [Readiness] = []
-    private let names = AddressBook()
+    private let names: AddressBook
     /// Which of the endpoints' addresses is tried first: the one that answered last.
     private var turn = 0
     /// Whether the present one said that it cannot serve: the next connection goes to another.
@@ -96,7 +103,37 @@ final class HTTPClient {
         self.endpoints = endpoints
         self.token = token
         self.security = security
+        let hung: [Endpoint] = Self.hung.withLock { $0 }
+        order = endpoints.filter { !hung.contains($0) } + endpoints.filter(hung.contains)
+        names = AddressBook()
         poller = try Poller()
+    }
+
+    /// What another thread needs to make a client of the same gateway and log.
+    struct Template: Sendable {
+        fileprivate let order: [Endpoint]
+        fileprivate let turn: Int
+        fileprivate let log: LogName?
+        fileprivate let token: String?
+        fileprivate let security: TLSContext?
+        fileprivate let names: AddressBook
+    }
+
+    var template: Template {
+        Template(order: order, turn: turn, log: log, token: token, security: security, names: names)
+    }
+
+    /// All waits fail from the moment when `cancellation` is signalled.
+    init(_ template: Template, cancellation: borrowing Wakeup) throws(SystemError) {
+        endpoints = template.order
+        order = template.order
+        turn = template.turn
+        log = template.log
+        token = template.token
+        security = template.security
+        names = template.names
+        poller = try Poller()
+        try poller.register(cancellation.descriptor, token: Self.cancellationToken, interest: .read)
     }
 
     deinit { _ = try? connection?.socket.shutdownWrite() }
@@ -116,7 +153,8 @@ final class HTTPClient {
         var others = endpoints.count - 1
         while true {
             do throws(HTTPFailure) {
-                let head = try sendOnce(request, idleNanoseconds)
+                if connection == nil, others > 0 { try awaitSignOfLife() }
+                let head = try sendOnce(request, token: token, idleNanoseconds)
                 // A gateway without a cluster may still have the genesis from before a restore.
                 if log == nil, (200..<300).contains(head.status) { log = LogName(head) }
                 // Another gateway may reach the cluster that this one does not.
@@ -153,8 +191,9 @@ final class HTTPClient {
             }
             return isMore
         } catch {
+            // A gateway breaks a stream off when it has lost the leader.
+            turnToNext()
             isWorthAnother = true
-            drop()
             throw error
         }
     }
@@ -179,11 +218,17 @@ final class HTTPClient {
         turnsAway = false
     }
 
+    /// Lets go of the connection; the next one goes to another gateway.
+    func turnToNext() {
+        turnsAway = true
+        drop()
+    }
+
     /// Waits without doing anything; the connection is given up.
     func pause(nanoseconds: UInt64) {
         drop()
         let end = Clock.monotonicNanoseconds() + nanoseconds
-        while case let now = Clock.monotonicNanoseconds(), now < end {
+        while case let now = Clock.monotonicNanoseconds(), now < end, !isCancelled {
             do throws(SystemError) {
                 try poller.wait(timeoutNanoseconds: end - now, into: &ready)
             } catch {
@@ -194,8 +239,24 @@ final class HTTPClient {
 
     // MARK: Bytes
 
+    private var isCancelled: Bool { ready.contains { $0.token == Self.cancellationToken } }
+
+    /// The kernel accepts connections for a process that hangs. With TLS the handshake shows that;
+    /// in plain HTTP any response to this request does, before one is sent that changes something.
+    private func awaitSignOfLife() throws(HTTPFailure) {
+        let connection: Connection = try connected()
+        guard !connection.endpoint.isSecure else { return }
+        _ = try sendOnce(HTTPRequest(target: "/health/live"), token: nil, Self.connectNanoseconds)
+        var body: [UInt8] = []
+        while try readBody(of: connection, into: &body, Self.connectNanoseconds) {
+            guard body.count <= Self.readBytes else { throw .tooLong(Self.readBytes) }
+        }
+        connection.isInBody = false
+        if !connection.reader.keepsAlive { drop() }
+    }
+
     private func sendOnce(
-        _ request: HTTPRequest, _ idleNanoseconds: UInt64
+        _ request: HTTPRequest, token: String?, _ idleNanoseconds: UInt64
     ) throws(HTTPFailure) -> HTTPResponseHead {
         let connection = try connected()
         let bytes = request.encoded(authority: connection.endpoint.authority, token: token)
@@ -299,17 +360,30 @@ final class HTTPClient {
     private func wait(
         _ connection: Connection, _ interest: Interest, _ nanoseconds: UInt64
     ) throws(HTTPFailure) -> Readiness {
+        let isInHandshake: Bool = !connection.socket.isReady
+        let nanoseconds: UInt64 =
+            isInHandshake ? min(nanoseconds, Self.connectNanoseconds) : nanoseconds
         do throws(SystemError) {
             try poller.modify(connection.socket.descriptor, token: 0, interest: interest)
             let end = Clock.monotonicNanoseconds() + nanoseconds
             while case let now = Clock.monotonicNanoseconds(), now < end {
                 try poller.wait(timeoutNanoseconds: end - now, into: &ready)
+                if isCancelled { break }
                 if let first = ready.first { return first }
             }
         } catch {
             throw .lost("\(error)")
         }
-        throw .lost("nothing came for \(nanoseconds / 1_000_000_000) s")
+        if isCancelled { throw .lost("cancelled") }
+        noteHung(connection.endpoint)
+        let seconds: UInt64 = nanoseconds / 1_000_000_000
+        throw isInHandshake
+            ? .unreachable("\(connection.endpoint.authority): no answer in \(seconds) s")
+            : .lost("nothing came for \(seconds) s")
+    }
+
+    private func noteHung(_ endpoint: Endpoint) {
+        Self.hung.withLock { if !$0.contains(endpoint) { $0.append(endpoint) } }
     }
 
     // MARK: Connecting
@@ -345,6 +419,7 @@ final class HTTPClient {
         } catch {
             throw .unreachable("\(place.endpoint.authority): \(error.text)")
         }
+        noteHung(place.endpoint)
         throw .unreachable(
             "\(place.endpoint.authority): no answer in "
                 + "\(Self.connectNanoseconds / 1_000_000_000) s")
@@ -381,7 +456,7 @@ final class HTTPClient {
     private func resolved() throws(HTTPFailure) -> [Place] {
         var places: [Place] = []
         var failure: AddressError?
-        for endpoint in endpoints {
+        for endpoint in order {
             do throws(AddressError) {
                 places += try names.waitForAddresses(
                     of: endpoint.authority, nanoseconds: Self.connectNanoseconds
