@@ -10,8 +10,10 @@ struct PendingFetch {
     let item: FetchItem
     let node: NodeID
     var id: UInt64 = 0
-    /// Later with each part of a long file.
+    /// Later with each part of a long file, and while the node's data is on its way.
     var deadline: Instant
+    /// When the piece, or its present part, was asked for.
+    var askedAt: Instant
     /// What has come of a file that comes in parts.
     var gathered = GatheredFile()
     var isInParts = false
@@ -31,7 +33,20 @@ extension ClusterClient {
         ask(
             PendingFetch(
                 exchange: exchange, item: item, node: node,
-                deadline: now.advanced(byNanoseconds: deadlineNanoseconds)))
+                deadline: now.advanced(byNanoseconds: deadlineNanoseconds), askedAt: now))
+    }
+
+    /// Longest that a slow line keeps a fetch waiting: less than commands wait for a response.
+    private static let slowFetchNanoseconds: UInt64 = 25_000_000_000
+
+    /// Data from the node is arriving. Its fetches wait for the line, so they do not time out yet.
+    package mutating func receiving(from node: NodeID, now: Instant) {
+        let extended: Instant = now.advanced(byNanoseconds: deadlineNanoseconds)
+        for index in fetches.indices where fetches[index].node == node {
+            let limit: Instant = fetches[index].askedAt.advanced(
+                byNanoseconds: Self.slowFetchNanoseconds)
+            fetches[index].deadline = max(fetches[index].deadline, min(extended, limit))
+        }
     }
 
     /// Asks for the next part where the node sends parts, else for all of it.
@@ -59,10 +74,12 @@ extension ClusterClient {
             let place = fetches.firstIndex(where: { $0.id == answer.id && $0.node == node })
         else { return }
         var fetch = fetches.remove(at: place)
+        receiving(from: node, now: now)
         if fetch.isInParts, answer.outcome == .found {
             switch fetch.gathered.take(answer.bytes) {
             case .more where fetch.gathered.offset > 0:
                 fetch.deadline = now.advanced(byNanoseconds: deadlineNanoseconds)
+                fetch.askedAt = now
                 return ask(fetch)
             // Another file lies there by now.
             case .more: answer = Fetched(id: answer.id, outcome: .absent)

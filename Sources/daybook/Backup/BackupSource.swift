@@ -1,4 +1,3 @@
-import Bytes
 import Crypto
 import HTTPWire
 import JSON
@@ -12,6 +11,8 @@ struct BackupSource {
     enum Failure: Error {
         /// It has another manifest by now.
         case absent
+        /// It does not answer, or the gateway does not. Another node may.
+        case lost(CommandFailure)
         case failed(CommandFailure)
     }
 
@@ -50,18 +51,17 @@ struct BackupSource {
         }
     }
 
-    /// The node to copy from: one that has archived through `index`, the leader last, and another one
-    /// for each `attempt`. nil if only `excluded` nodes are reachable.
-    func node(
-        archivedThrough index: UInt64, excluding excluded: [UInt64], attempt: Int
-    ) throws -> Node? {
+    /// The nodes that have archived through `index`, as soon as there is one. Empty if only `excluded`
+    /// nodes are reachable.
+    func nodes(archivedThrough index: UInt64, excluding excluded: [UInt64]) throws -> [Node] {
         let start = Clock.monotonicNanoseconds()
         while true {
             let allowed = try nodes().filter { !excluded.contains($0.id) }
-            if allowed.isEmpty, !excluded.isEmpty { return nil }
+            if allowed.isEmpty, !excluded.isEmpty { return [] }
             let ready = allowed.filter { $0.archivedThrough >= index }
-            let nodes = ready.filter { !$0.isLeader } + ready.filter(\.isLeader)
-            if !nodes.isEmpty { return nodes[attempt % nodes.count] }
+            if !ready.isEmpty { return ready }
+            // Another gateway may reach nodes that this one does not.
+            client.turnToNext()
             guard Clock.monotonicNanoseconds() - start < patienceSeconds * 1_000_000_000 else {
                 throw CommandFailure(
                     .notReady, "no node has archived its log through entry \(index) in time")
@@ -102,41 +102,32 @@ struct BackupSource {
         return StateTableFile(seal: segment.lastIndex, bytes: bytes)
     }
 
-    func digests(
-        of segment: SegmentDescriptor, on node: Node, _ hash: SHA256
-    ) throws(Failure) -> ChunkDigests {
-        let bytes = try piece("piece=digests&" + Self.name(segment, node))
-        var cursor = ByteCursor(0..<bytes.count)
-        guard let digests = try? ChunkDigests(&cursor, bytes.span), cursor.remaining == 0,
-            digests.root(hash) == segment.digest
-        else { throw .absent }
-        return digests
+    static func digestsQuery(_ segment: SegmentDescriptor, _ node: Node) -> String {
+        "piece=digests&" + name(segment, node)
     }
 
-    /// A chunk, held against its digest.
-    func chunk(
-        _ number: Int, of segment: SegmentDescriptor, _ digests: ChunkDigests, on node: Node,
-        _ hash: SHA256
-    ) throws(Failure) -> [UInt8] {
-        let bytes = try piece("piece=chunk&chunk=\(number)&" + Self.name(segment, node))
-        guard bytes.count == digests.range(of: number).count,
-            ChunkDigests.digest(bytes.span, in: 0..<bytes.count, hash) == digests.chunks[number]
-        else {
-            throw .failed(
-                CommandFailure(
-                    .refused,
-                    "node \(node.id) sent other bytes of \(segment.file) than its manifest names"))
-        }
-        return bytes
+    static func chunkQuery(_ number: Int, _ segment: SegmentDescriptor, _ node: Node) -> String {
+        "piece=chunk&chunk=\(number)&" + name(segment, node)
     }
 
     private static func name(_ segment: SegmentDescriptor, _ node: Node) -> String {
         "node=\(node.id)&index=\(segment.firstIndex)&generation=\(segment.generation)"
     }
 
-    private func piece(_ query: String) throws(Failure) -> [UInt8] {
+    /// One attempt, and more only while a rate limit refuses it.
+    func piece(_ query: String) throws(Failure) -> [UInt8] {
         do {
-            return try repeating { try send(HTTPRequest(target: "/v1/cluster/files?\(query)")) }
+            return try repeating {
+                do {
+                    return try send(HTTPRequest(target: "/v1/cluster/files?\(query)"))
+                } catch let refusal as Refused where refusal.isTransient && refusal.status != 429 {
+                    throw Failure.lost(refusal.failure)
+                } catch let failure as HTTPFailure {
+                    throw Failure.lost(CommandFailure(.notReady, "\(failure)"))
+                }
+            }
+        } catch let failure as Failure {
+            throw failure
         } catch let refusal as Refused {
             switch refusal.status {
             case 404: throw .absent

@@ -13,8 +13,6 @@ import TreeFiles
 struct BackupTarget {
     /// How often the node's manifest may change while it is copied from.
     static let attempts = 5
-    /// Chunks that are written at once.
-    private static let writtenChunks = 64
 
     struct Copied {
         var segments = 0
@@ -68,15 +66,13 @@ struct BackupTarget {
         var refused: [(node: UInt64, reason: String)] = []
         var conflict: HistoryConflict?
         var attempt = 0
+        var choice: SourceChoice = SourceChoice(source, through: sealed)
         while attempt < Self.attempts {
-            guard
-                let node = try source.node(
-                    archivedThrough: sealed, excluding: refused.map(\.node), attempt: attempt)
-            else {
+            guard let node = try choice.next(excluding: refused.map(\.node)) else {
                 throw conflict ?? noNodeAgrees(refused.map(\.reason))
             }
             do {
-                try take(from: source, node, checkpoint)
+                guard try take(from: source, node, checkpoint, &choice) else { continue }
                 for (_, reason) in refused {
                     StandardStream.error.write(
                         "warning: copied from node \(node.id), and not from \(reason). Somebody may "
@@ -85,8 +81,13 @@ struct BackupTarget {
                 copied.refusedNodes = refused.map(\.node)
                 return
             } catch let failure as BackupSource.Failure {
-                if case .failed(let failure) = failure { throw failure }
-                attempt += 1
+                switch failure {
+                case .failed(let reason): throw reason
+                case .lost(let reason): try choice.lost(node, reason)
+                case .absent:
+                    choice.changed(node)
+                    attempt += 1
+                }
             } catch let error as FetchValidation.BadNode {
                 refused.append((node.id, "node \(node.id): \(error.reason)"))
             } catch let error as HistoryConflict {
@@ -112,9 +113,11 @@ struct BackupTarget {
                 + "the nodes' directories")
     }
 
+    /// False if nothing was copied because another node is quicker.
     private mutating func take(
-        from source: BackupSource, _ node: BackupSource.Node, _ checkpoint: SignedNote?
-    ) throws {
+        from source: BackupSource, _ node: BackupSource.Node, _ checkpoint: SignedNote?,
+        _ choice: inout SourceChoice
+    ) throws -> Bool {
         let next = try source.manifest(of: node, hash)
         let validation = try FetchValidation(
             name, on: disk, known: manifest, checkpoint: checkpoint)
@@ -123,14 +126,14 @@ struct BackupTarget {
         copied = Copied()
         let missing = try missing(of: next)
         copied.kept = next.segments.count - missing.count
-        var progress = ScanProgress(
-            "copying", total: missing.reduce(0) { $0 + $1.byteCount })
-        defer { progress.clear() }
-        for segment in missing {
-            try copy(segment, from: source, node, &progress)
-            copied.segments += 1
-            copied.bytes += segment.byteCount
+        if try choice.findsQuicker(than: node, for: missing) { return false }
+        do {
+            var copy: SegmentCopy = try SegmentCopy(from: source, node, to: disk)
+            defer { if copy.hasAdvanced { choice.advanced() } }
+            try copy.copy(missing)
         }
+        copied.segments = missing.count
+        copied.bytes = missing.reduce(0) { $0 + $1.byteCount }
         let state = try source.state(of: last, on: node, hash)
         do {
             try validation.validateEvents(next, fetched: missing)
@@ -143,6 +146,7 @@ struct BackupTarget {
         try next.store(on: disk, hash)
         try FetchedFiles.adopt(next.segments, on: disk)
         manifest = next
+        return true
     }
 
     /// The segments that are not there in this generation and with this digest.
@@ -159,39 +163,6 @@ struct BackupTarget {
             missing.append(segment)
         }
         return missing
-    }
-
-    /// Copies a segment chunk by chunk; goes on where an earlier attempt was cut short.
-    private func copy(
-        _ segment: SegmentDescriptor, from source: BackupSource, _ node: BackupSource.Node,
-        _ progress: inout ScanProgress
-    ) throws {
-        let digests = try source.digests(of: segment, on: node, hash)
-        let name = FetchedFiles.name(of: segment)
-        var have = 0
-        if let bytes = try disk.contents(of: name) {
-            while have < digests.chunks.count,
-                case let range = digests.range(of: have), range.upperBound <= bytes.count,
-                ChunkDigests.digest(bytes.span, in: range, hash) == digests.chunks[have]
-            {
-                have += 1
-            }
-            try disk.resize(name, byteCount: min(have * ChunkDigests.chunkBytes, segment.byteCount))
-        } else {
-            try disk.create(name, byteCount: 0)
-        }
-        progress.add(min(have * ChunkDigests.chunkBytes, segment.byteCount))
-        while have < digests.chunks.count {
-            let end = min(have + Self.writtenChunks, digests.chunks.count)
-            var chunks: [[UInt8]] = []
-            for number in have..<end {
-                chunks.append(
-                    try source.chunk(number, of: segment, digests, on: node, hash))
-                progress.add(digests.range(of: number).count)
-            }
-            try disk.write(chunks, to: name, at: digests.range(of: have).lowerBound)
-            have = end
-        }
     }
 
     /// Says through which entry the backup goes, and removes what is no longer part of it.
