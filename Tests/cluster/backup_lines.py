@@ -1,5 +1,6 @@
 """Backups over slow, distant and broken lines between the gateway and the nodes."""
 
+import contextlib
 import json
 import os
 import subprocess
@@ -16,7 +17,14 @@ MIB = 1 << 20
 
 def fill(cluster, prefix, byte_count):
     events = [event(f"{prefix}-{n}", notes=[os.urandom(1000).hex()]) for n in range(byte_count // 2000)]
-    append(cluster, events)
+
+    def posted():
+        # A busy machine may answer not-ready. Events that are sent again are recognized.
+        with contextlib.suppress(AssertionError):
+            return append(cluster, events)
+        return None
+
+    until(posted, 120, "the events are posted")
 
 
 def start_backup(cluster, name, *flags, to="a"):
@@ -27,7 +35,7 @@ def start_backup(cluster, name, *flags, to="a"):
 def finish(path, backup):
     """Returns the bytes of the backup's segments, once it is verified."""
     equal(backup.wait(300), 0, f"the exit code of backup, {backup.said()}")
-    done = subprocess.run([BINARY, "verify", path], capture_output=True, text=True, timeout=300)
+    done = subprocess.run([BINARY, "verify", path], capture_output=True, text=True, timeout=300, check=False)
     equal(done.returncode, 0, f"the exit code of verify, {done.stdout}{done.stderr}")
     return json.loads(backup.said())["bytes_copied"]
 

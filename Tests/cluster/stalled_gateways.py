@@ -81,7 +81,9 @@ def check_streams(suite, cluster):
 
 def run(cluster, to, *arguments):
     command = [BINARY, *arguments, "--to", to, "--token-file", cluster.admin]
-    return subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=300)
+    return subprocess.run(
+        command, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=300, check=False
+    )
 
 
 def check_hung(suite, cluster):
