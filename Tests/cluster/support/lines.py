@@ -9,6 +9,8 @@ import contextlib
 import itertools
 import os
 import signal
+import socket
+import struct
 import subprocess
 import tempfile
 from collections.abc import Iterable, Iterator
@@ -28,17 +30,25 @@ NODES = range(1, 10)
 GATEWAYS = "abcdefghi"
 # Offsets from the first port, which is gateway a's. Node N's relay is at offset N.
 LISTEN_OFFSET, GATEWAY_OFFSET, PORT_COUNT = 10, 20, 30
+NETLINK_SOCK_DIAG, SOCK_DIAG_BY_FAMILY, NETLINK_HEADER_BYTES = 4, 20, 16
+ALL_STATES, NO_COOKIE, INODE_OFFSET = -1, -1, 68
 
 
 def _socket_name(local_port: int, remote_port: int) -> str | None:
-    """What /proc/PID/fd shows for the connection between these ports."""
-    with Path("/proc/net/tcp").open(encoding="ascii") as table:
-        for row in map(str.split, table):
-            ports = row[1][-4:], row[2][-4:]
-            # Closed connections linger in the table without an inode.
-            if ports == (f"{local_port:04X}", f"{remote_port:04X}") and row[9] != "0":
-                return f"socket:[{row[9]}]"
-    return None
+    """What /proc/PID/fd shows for the connection between these ports.
+
+    Asks sock_diag(7). Reading /proc/net/tcp takes so long on a busy machine that callers give up.
+    """
+    loopback = socket.inet_aton("127.0.0.1")
+    request = struct.pack("=BBxxi", socket.AF_INET, socket.IPPROTO_TCP, ALL_STATES)
+    request += struct.pack("!HH16s16sIq", local_port, remote_port, loopback, loopback, 0, NO_COOKIE)
+    header = struct.pack("=IHHII", NETLINK_HEADER_BYTES + len(request), SOCK_DIAG_BY_FAMILY, 1, 0, 0)
+    with socket.socket(socket.AF_NETLINK, socket.SOCK_DGRAM, NETLINK_SOCK_DIAG) as kernel:
+        kernel.send(header + request)
+        response = kernel.recv(4096)
+    if struct.unpack_from("=H", response, 4)[0] != SOCK_DIAG_BY_FAMILY:
+        return None
+    return f"socket:[{struct.unpack_from('=I', response, NETLINK_HEADER_BYTES + INODE_OFFSET)[0]}]"
 
 
 def _has_open(pid: int, name: str) -> bool:
