@@ -24,9 +24,11 @@ PROGRAMS = {
 
 
 class Site:
-    """Three hosts, and the operator's working directory `desk`."""
+    """Hosts, three by default, and the operator's working directory `desk`."""
 
-    def __init__(self, root: Path, port: int, environment: dict[str, str]) -> None:
+    def __init__(self, root: Path, port: int, environment: dict[str, str], hosts: dict[str, str] = HOSTS) -> None:
+        self.hosts = hosts
+        self.running: dict[str, contextlib.ExitStack] = {}
         self.root, self.port, self.desk = root, port, root / "desk"
         self.servers = contextlib.ExitStack()
         (root / "bin").mkdir()
@@ -44,7 +46,7 @@ class Site:
         for directory in (self.root / "hosts", self.desk):
             shutil.rmtree(directory, ignore_errors=True)
             directory.mkdir()
-        for address in HOSTS.values():
+        for address in self.hosts.values():
             for name in DIRECTORIES:
                 Path(f"{self.host(address)}{name}").mkdir(parents=True)
 
@@ -53,20 +55,22 @@ class Site:
 
     def attempt(self, script: str) -> subprocess.CompletedProcess[str]:
         """Runs a guide's commands at the desk, until one fails."""
-        for name, address in HOSTS.items():
+        for name, address in self.hosts.items():
             script = script.replace(name, address)
         script = script.replace(":7400", f":{self.port}").replace("--hosts", f"--port {self.port} --hosts")
         return self.execute(["bash", "-e", "-o", "pipefail", "-c", script], {})
 
     def run(self, script: str) -> str:
-        """Like `attempt`, but it must succeed, and the services that it asked for are started."""
+        """Like `attempt`, but it must succeed, and services are started or stopped as it asked."""
         done = self.attempt(script)
         equal(done.returncode, 0, f"the exit code of\n{script}\n{done.stdout}")
-        for address in HOSTS.values():
+        for address in self.hosts.values():
             notes = self.host(address) / "systemctl"
             words = notes.read_text().split() if notes.exists() else []
             notes.unlink(missing_ok=True)
-            if "daybook-node" in words:
+            if "disable" in words:
+                self.stop_servers(address)
+            elif "daybook-node" in words:
                 self.start_servers(address)
             if "daybook-backup" in words:
                 self.back_up(address)
@@ -95,8 +99,13 @@ class Site:
         etc, data = (f"{self.host(address)}{name}" for name in DIRECTORIES)
         with contextlib.suppress(FileNotFoundError):
             shutil.move(f"{etc}/founding", f"{data}/founding")
+        self.running[address] = servers = self.servers.enter_context(contextlib.ExitStack())
         for name, *flags in (("node", "--data", f"{data}/node"), ("gateway", "--genesis", f"{etc}/genesis")):
-            self.servers.enter_context(Daybook(name, *flags, environment=self.settings(address, name)))
+            servers.enter_context(Daybook(name, *flags, environment=self.settings(address, name)))
+
+    def stop_servers(self, address: str) -> None:
+        if address in self.running:
+            self.running.pop(address).close()
 
     def back_up(self, address: str) -> None:
         host = self.host(address)

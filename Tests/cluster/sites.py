@@ -1,0 +1,168 @@
+#!/usr/bin/env python3
+"""docs/guides/sites.md, command by command: a remote copy, and the loss of a minority and a majority."""
+
+import contextlib
+import datetime
+import json
+import sys
+import tempfile
+from pathlib import Path
+
+from support.harness import Suite, until
+from support.loopback_site import Site
+from support.ports import allocate
+from support.three_hosts import guide
+from support.wire import equal, event, holds
+
+PORT = allocate(10)
+NAMES = ("db1", "db2", "db3", "copy", "db5", "new1", "new2", "new3")
+ADDRESSES = {name: f"127.0.0.{number}" for number, name in enumerate(NAMES, 1)}
+MAIN_SITE, NEW_SITE = NAMES[:3], NAMES[5:]
+
+
+def step(words):
+    return guide(words, "sites").replace(":7401", f":{PORT + 1}").replace(":7500", f":{PORT + 5}")
+
+
+def client(host, setup="setup", token=None):
+    token = token or f"{setup}/admin-token"
+    return f"--to https://{host}.example.com:7400 --ca {setup}/ca.pem --token-file {token}"
+
+
+def until_done(site, script):
+    with contextlib.suppress(AssertionError):
+        until(lambda: site.attempt(script).returncode == 0, 120, script, 0.2)
+        return
+    # Fails with the command's output.
+    site.run(script)
+
+
+def until_serving(site, hosts, setup="setup"):
+    for host in hosts:
+        until_done(site, f"daybook status {client(host, setup)}")
+
+
+def batch(name):
+    return [f"{name}-{number}" for number in range(50)]
+
+
+def append(site, host, name, setup="setup"):
+    lines = [json.dumps(event(unique_id, notes=[unique_id])) + "\n" for unique_id in batch(name)]
+    (site.desk / "events.ndjson").write_text("".join(lines))
+    site.run(f"daybook append events.ndjson {client(host, setup, 'token')}")
+
+
+def expect_events(site, host, names, setup="setup"):
+    site.run(f"daybook replay {client(host, setup)} > rows")
+    rows = [json.loads(line) for line in (site.desk / "rows").read_text().splitlines()]
+    expected = [(unique_id, [unique_id]) for name in names for unique_id in batch(name)]
+    equal([(row["unique_id"], row["notes"]) for row in rows], expected, f"the events at {host}")
+
+
+def status(site):
+    """The nodes by number; empty while the cluster does not serve."""
+    done = site.attempt(f"daybook status --json {client('db1')} 2> /dev/null")
+    return {} if done.returncode else {node["id"]: node for node in json.loads(done.stdout)["nodes"]}
+
+
+def stop(site, *hosts):
+    for host in hosts:
+        site.stop_servers(ADDRESSES[host])
+
+
+def start(site, *hosts):
+    for host in hosts:
+        site.start_servers(ADDRESSES[host])
+
+
+def found(site):
+    site.replace_everything()
+    site.run(guide("setup --hosts db1"))
+    for host in MAIN_SITE:
+        site.run(guide("scp setup/db1.example.com.tar").replace("db1", host))
+    until_serving(site, MAIN_SITE)
+    site.run(f"daybook token create --application planox2 --out token {client('db1')}")
+    append(site, "db1", "first")
+
+
+def lose_minority(site):
+    found(site)
+    stop(site, "db3")
+    append(site, "db2", "without")
+    # A new leader refuses changes of members until it has heard from the voters.
+    settings, removal, addition = step("member remove 3").partition("daybook member remove 3\n")
+    until_done(site, settings + removal)
+    site.run(settings + addition)
+    until_done(site, settings + step("member promote 5"))
+    start(site, "db3")
+    stop(site, "db1")
+    append(site, "db5", "replaced")
+    expect_events(site, "db2", ["first", "without", "replaced"])
+
+
+def keep_copy(site):
+    found(site)
+    site.run(step("--add-host copy"))
+    append(site, "copy", "copied")
+    rows = site.run(f"daybook replay --resource all {client('db1')} > rows; wc -l < rows")
+    until(lambda: status(site).get(4, {}).get("next_sequence", 0) >= int(rows), 120, "the copy is level", 0.2)
+    members = json.loads(site.run(f"daybook member list --json {client('db1')} 2> /dev/null"))["members"]
+    equal([row["member"] for row in members], ["voter"] * 3 + ["learner"], "the members")
+
+
+def lose_majority(site):
+    stop(site, "copy")
+    append(site, "db1", "stranded")
+    stop(site, *MAIN_SITE)
+    start(site, "copy")
+    site.run(step("root@copy.example.com 'systemctl"))
+    site.run(step("-C survivor"))
+    output = site.run(step("setup --restore"))
+    holds("the log of node 4 ends at" in output, output)
+    for host in NEW_SITE:
+        until_done(site, step("status --to https://new1").replace("new1", host))
+    append(site, "new2", "later", "new-setup")
+    expect_events(site, "new3", ["first", "copied", "later"], "new-setup")
+
+
+def return_old_site(site):
+    start(site, *MAIN_SITE)
+    until_serving(site, MAIN_SITE)
+    append(site, "db2", "astray")
+    done = site.attempt(f"daybook status {client('db1', 'new-setup', 'token')}")
+    holds(done.returncode != 0 and "certificate" in done.stdout, done.stdout)
+    site.run(step("for host in db1"))
+    holds(not status(site), "the old cluster still serves")
+
+
+def recover_events(site, since):
+    script = f"SINCE={since:%Y-%m-%dT%H:%M:%SZ}\ntrap 'kill $(jobs -p) 2> /dev/null || true' EXIT\n"
+    for host in ("db1", "db2"):
+        site.run(script + step("missing.ndjson").replace("db1", host) + "wait")
+        site.run("rm -r old-node old-log missing.ndjson")
+    expect_events(site, "new1", ["first", "copied", "later", "stranded", "astray"], "new-setup")
+
+
+def main() -> int:
+    suite = Suite()
+    since = datetime.datetime.now(datetime.UTC)
+    hosts = {f"{name}.example.com": address for name, address in ADDRESSES.items()}
+    checks = {
+        "a lost site's node is replaced, and does no harm when it returns": lose_minority,
+        "a learner at a second site has the log and no vote": keep_copy,
+        "a new cluster from the learner has all that reached it, and takes events": lose_majority,
+        "the old site serves when it returns, but not to clients of the new authority": return_old_site,
+        "events that only the old site has are recovered, once": lambda site: recover_events(site, since),
+    }
+    with tempfile.TemporaryDirectory(prefix="daybook-sites-") as root:
+        site = Site(Path(root), PORT, {}, hosts)
+        with site.servers:
+            for name, check in checks.items():
+                if not suite.failures:
+                    with suite.check(name):
+                        check(site)
+    return int(suite.finish())
+
+
+if __name__ == "__main__":
+    sys.exit(main())
