@@ -2,7 +2,7 @@
 
 import { ask, session } from "./api.js";
 import { find, make, plural } from "./dom.js";
-import { doNotAnswer, notice } from "./outage.js";
+import { doNotAnswer, notice, unreached } from "./outage.js";
 import { moment } from "./time.js";
 
 /** @typedef {import("./api.js").Row} Row @typedef {{ state: string, text: string, command?: string, otherwise?: string[], href?: string, runbook?: string }} Task */
@@ -17,7 +17,7 @@ export function showHealth(cluster) {
   const open = tasks(cluster).length;
   const refuses = !cluster.serves || cluster.disks_full;
   const state = refuses ? "bad" : open ? "warn" : "good";
-  const text = refuses ? "Takes no events" : silent.length ? doNotAnswer(silent) : open ? `${plural(open, "thing")} to look at` : "All is well";
+  const text = cluster.unreached_leader && !cluster.serves ? "Leader not reached" : refuses ? "Takes no events" : silent.length ? doNotAnswer(silent) : open ? `${plural(open, "thing")} to look at` : "All is well";
   find("health").replaceChildren(make("i", { class: `dot ${state}` }), make("span", null, text));
 }
 
@@ -37,13 +37,9 @@ export async function showCluster(signal) {
 /** @param {Row} cluster @param {string | undefined} publicID */
 function draw(cluster, publicID) {
   const silent = cluster.nodes.filter((/** @type {Row} */ node) => !node.reachable);
-  const voters = cluster.nodes.filter((/** @type {Row} */ node) => node.member !== "learner").length;
-  const spare = Math.floor((voters - 1) / 2) - silent.length;
   const found = tasks(cluster);
   find("main").replaceChildren(make("h1", null, sentence(cluster, silent)),
-    make("p", { class: "lead" }, !cluster.serves ? "Clients keep their events and send them again. Start the nodes that do not answer."
-      : cluster.disks_full ? "What is recorded is safe and can be read. Events are taken again as soon as there is room."
-      : spare < 0 ? "" : voters === 1 ? "There is one node: while it is down, no events are taken." : spare === 0 ? "If one more node fails, no events are taken." : `${plural(spare, "node")} can fail without anybody noticing.`),
+    make("p", { class: "lead" }, outlook(cluster)),
     make("div", { class: "cards" }, cluster.nodes.map((/** @type {Row} */ node) => card(node, cluster))),
     make("section", null, make("h2", null, "What to do"), found.length
       ? make("ul", { class: "tasks" }, found.map((task) => make("li", null, make("i", { class: `dot ${task.state}` }),
@@ -68,13 +64,57 @@ function upkeep({ compaction, upgrade }) {
 /** @param {Row} node */
 const hasDiffered = (node) => typeof node.differed_from === "number";
 
+/**
+ * The gateway reaches the node, and the leader gets no responses from it.
+ * @param {Row} node
+ */
+const isCutOff = (node) => node.reachable && node.answers_leader === false && !node.disk_went_back;
+
+/**
+ * The node runs, and only this gateway misses it.
+ * @param {Row} node @param {Row} cluster
+ */
+const isUnreached = (node, cluster) => !node.reachable && (node.answers_leader === true || node.id === cluster.unreached_leader);
+
+/** @param {number[]} ids */
+const nodeList = (ids, word = "and") => `node${ids.length > 1 && word === "and" ? "s" : ""} ${ids.join(", ").replace(/, (\d+)$/, ` ${word} $1`)}`;
+
+/**
+ * The peers that the node does not hear, unless one of the two is down or cut off from the leader.
+ * @param {Row} node @param {Row} cluster @returns {number[]}
+ */
+function cutPeers(node, cluster) {
+  const runs = (/** @type {Row | undefined} */ peer) => peer?.reachable && peer.answers_leader !== false;
+  return runs(node) ? (node.does_not_hear ?? []).filter((/** @type {number} */ id) => runs(cluster.nodes.find((/** @type {Row} */ peer) => peer.id === id))) : [];
+}
+
+/**
+ * What happens next, or on the loss of another node.
+ * @param {Row} cluster
+ */
+function outlook(cluster) {
+  if (!cluster.serves) return cluster.unreached_leader ? "Clients cannot post through this gateway. Gateways that reach the leader take events."
+    : "Clients keep their events and send them again. Start the nodes that do not answer.";
+  if (cluster.disks_full) return "What is recorded is safe and can be read. Events are taken again as soon as there is room.";
+  if (cluster.nodes.length === 1) return "There is one node: while it is down, no events are taken.";
+  if (cluster.survives_node_loss === false) return `If ${nodeList(cluster.critical_nodes, "or")} fails, no events are taken.`;
+  return cluster.survives_node_loss ? "Any one node can fail, and events are still taken." : "It is unknown whether the cluster survives the loss of a node: not every node reports its links to this gateway.";
+}
+
 /** @param {Row} cluster @param {Row[]} silent */
 function sentence(cluster, silent) {
+  if (!cluster.serves && cluster.unreached_leader) return `${unreached(cluster)}.`;
   if (!cluster.serves) return `No events are taken. ${silent.length ? doNotAnswer(silent) : "No node leads"}.`;
   if (cluster.disks_full) return "No events are taken. The disks are full.";
   const other = cluster.nodes.find(hasDiffered);
   if (other && !silent.length) return `Events are taken. Node ${other.id} had other events than the majority.`;
-  return silent.length ? `Events are taken. ${doNotAnswer(silent)}.` : "Events are taken, and all nodes are in step.";
+  if (silent.length) return `Events are taken. ${doNotAnswer(silent)}.`;
+  const cutOff = cluster.nodes.filter((/** @type {Row} */ node) => node.answers_leader === false);
+  if (cutOff.length) return `Events are taken. ${doNotAnswer(cutOff)} the leader.`;
+  const lagging = cluster.nodes.find((/** @type {Row} */ node) => node.stalled || node.takeover);
+  if (lagging) return `Events are taken. Node ${lagging.id} ${lagging.stalled ? "makes no progress" : "is catching up"}.`;
+  if (cluster.nodes.some((/** @type {Row} */ node) => cutPeers(node, cluster).length)) return "Events are taken. Not all nodes hear each other.";
+  return "Events are taken, and all nodes are in step.";
 }
 
 /** @param {Row} node @param {Row} cluster */
@@ -84,16 +124,28 @@ function card(node, cluster) {
   const gigabytes = (free / 1e9).toFixed(free < 1e10 ? 1 : 0);
   const meter = make("i");
   meter.style.width = `${Math.round((1 - free / total) * 100)}%`;
-  const role = node.id === cluster.leader ? "leads" : !node.reachable ? "does not answer" : node.role === "follower" ? "follows" : node.role;
-  const state = !node.reachable ? "bad" : node.disk_low || node.disk_went_back || hasDiffered(node) ? "warn" : "good";
-  return make("article", { class: `card ${node.reachable ? "" : "bad"}` },
+  const role = node.id === cluster.leader ? "leads" : node.id === cluster.unreached_leader ? "leads, not reached" : isUnreached(node, cluster) ? "not reached"
+    : !node.reachable ? "does not answer" : isCutOff(node) ? "cut off" : node.role === "follower" ? "follows" : node.role;
+  const isBad = !node.reachable || isCutOff(node);
+  const state = isBad ? "bad" : node.stalled || node.takeover || cutPeers(node, cluster).length || node.disk_low || node.disk_went_back || hasDiffered(node) ? "warn" : "good";
+  return make("article", { class: `card ${isBad ? "bad" : ""}` },
     make("h2", null, make("i", { class: `dot ${state}` }), `Node ${node.id}`, make("small", null, role)),
-    !node.reachable && make("p", { class: "soft" }, cluster.serves ? "The others keep everything that it misses." : "What it holds is there when it runs again."),
+    !node.reachable && make("p", { class: "soft" }, isUnreached(node, cluster) ? "It runs: other nodes hear it." : cluster.serves ? "The others keep everything that it misses." : "What it holds is there when it runs again."),
     node.reachable && [make("dl", null,
       make("dt", null, "Disk"), make("dd", { class: node.disk_low ? "bad" : "" }, `${gigabytes} GB free${node.days_left === undefined ? "" : node.days_left > 90 ? ", enough for months" : `, ${plural(node.days_left, "day")} left`}`,
         make("div", { class: "meter", title: "Disk used" }, meter)),
-      make("dt", null, "Log"), make("dd", null, node.lag_entries ? `${plural(node.lag_entries, "entry")} behind` : "in step"),
+      make("dt", null, "Log"), make("dd", null, node.lag_entries ? `${plural(node.lag_entries, "entry")} behind` : node.lag_entries === 0 ? "in step" : "unknown"),
+      cluster.nodes.length > 1 && [make("dt", null, "Hears"), make("dd", { class: node.does_not_hear?.length ? "bad" : "" }, links(node, cluster))],
       node.address && [make("dt", null, "Address"), make("dd", { class: "mono" }, node.address)])]);
+}
+
+/**
+ * Whom the node hears, whom not, and of whom that is unknown.
+ * @param {Row} node @param {Row} cluster
+ */
+function links({ id, hears = [], does_not_hear: missed = [] }, cluster) {
+  const unknown = cluster.nodes.map((/** @type {Row} */ peer) => peer.id).filter((/** @type {number} */ peer) => ![id, ...hears, ...missed].includes(peer));
+  return [hears.length && nodeList(hears), missed.length && `not ${nodeList(missed, "or")}`, unknown.length && `${nodeList(unknown)}: unknown`].filter(Boolean).join("; ");
 }
 
 /** @param {Row} cluster @returns {Task[]} */
@@ -101,8 +153,14 @@ function tasks(cluster) {
   /** @type {Task[]} */
   const found = [];
   for (const node of cluster.nodes) {
-    if (!node.reachable) found.push({ state: "bad", text: `Start node ${node.id} on its machine${node.address ? ` (${node.address})` : ""}. It catches up by itself.`, command: "systemctl start daybook-node",
+    if (isUnreached(node, cluster)) found.push({ state: "bad", text: `This gateway does not reach node ${node.id}. Check the network between them; the node needs no restart.`, runbook: "a-link-is-down" });
+    else if (!node.reachable) found.push({ state: "bad", text: `Start node ${node.id} on its machine${node.address ? ` (${node.address})` : ""}. It catches up by itself.`, command: "systemctl start daybook-node",
       otherwise: ["If it stops again, see why with", "journalctl -u daybook-node"], runbook: "a-node-is-down" });
+    if (isCutOff(node)) found.push({ state: "bad", text: `Node ${node.id} does not answer the leader, and stores no new events. Check the network between the nodes.`, command: "daybook doctor", runbook: "a-link-is-down" });
+    else if (node.reachable && node.stalled) found.push({ state: "bad", text: `Node ${node.id} lags, and has made no progress for ${Math.round(node.no_progress_ms / 1000)} s.`, command: "daybook doctor", runbook: "a-node-lags" });
+    else if (node.takeover) found.push({ state: "warn", text: `Node ${node.id} copies the archive of another. Stop no other node until it is done.`, runbook: "a-node-lags" });
+    const missed = cutPeers(node, cluster);
+    if (missed.length) found.push({ state: "warn", text: `Node ${node.id} does not hear ${nodeList(missed, "or")}. Check the network between them.`, runbook: "a-link-is-down" });
     if (hasDiffered(node)) found.push({ state: "warn", command: "daybook doctor", runbook: "a-node-had-other-events",
       text: `Node ${node.id} had other events than the majority from entry ${node.differed_from.toLocaleString("en")} on, and has replaced its log. What only this node had is gone. Its files were changed, or restored from another backup.` });
     if (node.disk_went_back) found.push({ state: "bad", text: `The disk of node ${node.id} was set back to an earlier state: the node does not count.`, command: "daybook doctor", runbook: "a-disk-was-set-back" });

@@ -53,8 +53,8 @@ export function tell() {
   if (!down) return;
   const since = session.heardAt ? ` since ${clock(session.heardAt)}` : "";
   const text = session.asksOneNode
-    ? [make("b", null, "You see what one node has."), ` What was recorded${since} may be missing. The cluster takes no events now.`]
-    : [make("b", null, "The cluster takes no events now."), " What you see was read before."];
+    ? [make("b", null, "You see what one node has."), ` What was recorded${since} may be missing. ${headline()}.`]
+    : [make("b", null, `${headline()}.`), " What you see was read before."];
   // A screen reader says it again when it changes, and only then.
   const wanted = text.map((part) => (typeof part === "string" ? part : part.textContent)).join("");
   if (place.firstElementChild?.textContent !== wanted) place.replaceChildren(make("span", null, text), make("a", { href: "#/cluster" }, "Look at the nodes"));
@@ -65,13 +65,19 @@ export function doNotAnswer(nodes) {
   return `${nodes.length > 1 ? "Nodes" : "Node"} ${nodes.map((node) => node.id).join(" and ")} ${nodes.length > 1 ? "do" : "does"} not answer`;
 }
 
+/** @param {Row} cluster */
+export function unreached(cluster) { return `Node ${cluster.unreached_leader} leads, and this gateway does not reach it`; }
+
+/** What is known not to work: other gateways may reach a leader that this one does not. */
+function headline() { return `${down?.unreached_leader ? "This gateway" : "The cluster"} takes no events now`; }
+
 /** In place of a page that needs more than one node. */
 export function outage() {
   const nodes = down?.nodes ?? [];
   const silent = nodes.filter((/** @type {Row} */ node) => !node.reachable);
-  const why = !silent.length ? "No node leads." : `${doNotAnswer(silent)}, and ${Math.floor(nodes.length / 2) + 1} of ${nodes.length} must run.`;
+  const why = down?.unreached_leader ? `${unreached(down)}.` : !silent.length ? "No node leads." : `${doNotAnswer(silent)}, and ${Math.floor(nodes.length / 2) + 1} of ${nodes.length} must run.`;
   const canShow = SHOWN_BY_ONE.test(location.hash) && !session.asksOneNode && may("events/replay");
-  return make("div", { class: "empty outage" }, make("h1", null, "The cluster takes no events now"),
+  return make("div", { class: "empty outage" }, make("h1", null, headline()),
     make("p", null, `${why} Clients keep their events and send them again.`),
     make("p", null, "This page comes by itself as soon as the cluster answers."),
     make("p", { class: "actions" }, canShow && make("button", { class: "main", onclick: askOneNode }, "Show what one node has"),

@@ -232,6 +232,43 @@ def full_disks(page: Page, console: Console) -> None:
     console.take(page, "cluster-full")
 
 
+def cut_links(page: Page, console: Console) -> None:
+    page.goto(f"{console.url}#/cluster")
+    expect(page.locator(".lead")).to_have_text("Any one node can fail, and events are still taken.")
+    headers = {"Authorization": f"Bearer {console.cluster.token}"}
+    cluster = page.request.get(console.url.replace("console/", "v1/cluster"), headers=headers).json()
+    page.route("**/v1/cluster", lambda route: route.fulfill(json=cluster))
+    first, second, third = cluster["nodes"]
+
+    def shows(name: str, heading: str, task: str) -> None:
+        page.goto("about:blank")
+        page.goto(f"{console.url}#/cluster")
+        expect(page.get_by_role("heading", level=1)).to_have_text(heading)
+        expect(page.locator(".tasks")).to_contain_text(task)
+        expect(page.locator("#health")).not_to_contain_text("All is well")
+        console.take(page, name)
+
+    cluster.update(leader=1, serves=True, survives_node_loss=False, critical_nodes=[1])
+    first.update(role="leader", answers_leader=True, hears=[2, 3], does_not_hear=[])
+    second.update(role="follower", answers_leader=True, hears=[1], does_not_hear=[3])
+    third.update(role="follower", answers_leader=True, hears=[1], does_not_hear=[2])
+    shows("cluster-link", "Events are taken. Not all nodes hear each other.", "Node 2 does not hear node 3")
+    expect(page.locator(".lead")).to_have_text("If node 1 fails, no events are taken.")
+
+    cluster.update(critical_nodes=[1, 2])
+    first.update(hears=[2], does_not_hear=[3])
+    third.update(answers_leader=False, hears=[], does_not_hear=[1, 2], lag_entries=301)
+    shows("cluster-cut-off", "Events are taken. Node 3 does not answer the leader.", "stores no new events")
+
+    cluster.update(leader=None, serves=False, unreached_leader=1, survives_node_loss=None, critical_nodes=[])
+    for node in cluster["nodes"]:
+        node.update(hears=[peer for peer in (1, 2, 3) if peer != node["id"]], does_not_hear=[])
+        for member in ("answers_leader", "lag_entries"):
+            node.pop(member, None)
+    first.update(reachable=False, role="down", hears=[])
+    shows("cluster-unreached", "Node 1 leads, and this gateway does not reach it.", "needs no restart")
+
+
 def dark_and_dialogs(page: Page, console: Console) -> None:
     page.goto(console.url + "#/event/run-100")
     page.get_by_role("button", name="Use a token").click()
@@ -268,6 +305,7 @@ STATES = {
     "the export of a search gets no period that the search did not have": whole_export,
     "a node that had other events is warned of": other_events,
     "with full disks no events are taken": full_disks,
+    "cut links are named, and what another loss would mean": cut_links,
 }
 
 
