@@ -31,12 +31,12 @@ final class SimulatedGateway {
     /// Operations that wait, by place in the history.
     var waiting: [Int] = []
 
-    /// The leader's term and the entry that set the members, of those that it follows.
-    private var membersAsOf = (term: Term.zero, entry: LogIndex.zero)
+    private var known: KnownMembers
 
     init(place: Int, nodeCount: Int, members: [NodeID], deadline: UInt64) {
         self.place = place
         client = Self.client(place, life, members, deadline)
+        known = Self.known(members)
         links = (0..<nodeCount).map { _ in .closed }
         lastArrival = links.map { _ in (.zero, .zero) }
     }
@@ -47,32 +47,26 @@ final class SimulatedGateway {
         var key = [UInt8](repeating: 0, count: KeyStream.keyByteCount)
         key.put(littleEndian: UInt64(place), at: 0)
         key.put(littleEndian: UInt64(life), at: 8)
-        return ClusterClient(nodes: members, deadlineNanoseconds: deadline, key: key)
+        var client = ClusterClient(nodes: members, deadlineNanoseconds: deadline, key: key)
+        client.presence = GatewayPresence(
+            gateway: Identifier(high: UInt64(place + 1), low: UInt64(life)))
+        return client
+    }
+
+    private static func known(_ members: [NodeID]) -> KnownMembers {
+        KnownMembers(members.map { Member(id: $0, address: "node-\($0):7400") })
     }
 
     /// Another process of it, that is told `members`.
     func restart(members: [NodeID], deadline: UInt64) {
         life += 1
         client = Self.client(place, life, members, deadline)
-        membersAsOf = (.zero, .zero)
+        known = Self.known(members)
         nextTurn = nil
     }
 
-    /// Follows the members that a leader names, as the product's gateway does. Links to all nodes are
-    /// kept open here; those to other nodes say nothing.
-    private func follow(_ status: NodeStatus) {
-        let asOf = (term: status.term, entry: status.membersIndex)
-        guard status.serves, asOf > membersAsOf else { return }
-        let isNew = asOf.entry != membersAsOf.entry
-        membersAsOf = asOf
-        guard isNew else { return }
-        let known = client.nodes.map(\.id)
-        client.follow(status.members.map(\.id))
-        for id in client.nodes.map(\.id) where !known.contains(id) {
-            let place = Int(id.value) - 1
-            if links.indices.contains(place), case .open = links[place] { client.opened(id) }
-        }
-    }
+    /// It connects to no other nodes.
+    func knows(_ node: NodeID) -> Bool { client.nodes.contains { $0.id == node } }
 
     func isOpen(_ link: GatewayLink) -> Bool {
         if case .open(let open) = links[link.node] { open == link } else { false }
@@ -89,7 +83,7 @@ final class SimulatedGateway {
             case .status:
                 let status = try NodeStatus(payload, span)
                 client.heard(status)
-                follow(status)
+                if known.heard(status) { client.follow(known.members.map(\.id)) }
             case .receipts: try client.receipts(payload, span, from: node)
             case .rows: try client.rows(payload, span, from: node)
             case .commandAnswer: try client.commandAnswer(payload, span, from: node)

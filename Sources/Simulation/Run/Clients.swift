@@ -78,9 +78,9 @@ extension Simulation {
                 request: workload.request(), author: administrator, change: .revokeToken(token)))
     }
 
-    /// Asks `request` at a drawn gateway.
-    func begin(_ request: History.Request, client: Int?) {
-        let gateway = gateways[workload.random.below(gateways.count)]
+    /// Asks `request` at `gateway`, or at a drawn one.
+    func begin(_ request: History.Request, client: Int?, at gateway: SimulatedGateway? = nil) {
+        let gateway = gateway ?? gateways[workload.random.below(gateways.count)]
         let operation = history.invoke(request, gateway: gateway.place, life: gateway.life)
         owners.append(client)
         note("operation \(operation) begins at gateway \(gateway.place)")

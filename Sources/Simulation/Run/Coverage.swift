@@ -37,6 +37,10 @@ package enum CoverageCase: String, CaseIterable, Sendable {
     case diskWipedInTheMix, wipedDiskJoins, wipedDiskVotes, strangerRefused, otherDiskRefused
     case rollbackNoticed
 
+    // Availability.
+    case leaderOutOfReach, wrongClockHandedOver, importOverSlowLine, catchUpOverSlowLine
+    case gatewayRestartedWithoutFounders
+
     // Releases side by side.
     case nodeUpgraded, nodeWentBack, upgradeRefused, rulesRaised
 

@@ -23,6 +23,10 @@ extension Simulation {
         try demandUpgrade()
         try demandMended()
         try demandRetention()
+        for situation in options.situations {
+            try AvailabilityCheck(simulation: self).run(situation)
+            try demandRetention()
+        }
         try checkEnd()
         if let fault = options.lastFault { try end(with: fault) }
     }
@@ -74,21 +78,25 @@ extension Simulation {
         }
         note("healed: nodes \(order.prefix(majority).map { nodes[$0].id })")
         for place in order.prefix(majority) { queue.insert(.start(node: place), at: now) }
+        introduceGateways(to: order.prefix(majority).map { nodes[$0].id })
         return true
     }
 
-    private func healAll() {
+    /// A gateway that knows none of these voters is told where to begin.
+    private func introduceGateways(to voters: [NodeID]) {
+        for gateway in gateways where !voters.contains(where: gateway.knows) {
+            restart(gateway, reaching: voters)
+        }
+    }
+
+    func healAll() {
         heal()
         upgradeAll()
         for place in nodes.indices {
             resting[place] = false
             queue.insert(.start(node: place), at: now)
         }
-        // One that was away while all that it knew were removed is told where to begin.
-        for gateway in gateways
-        where !gateway.client.nodes.contains(where: { members.voters.contains($0.id) }) {
-            restart(gateway)
-        }
+        introduceGateways(to: members.voters)
         note("healed: all nodes")
     }
 
@@ -106,7 +114,7 @@ extension Simulation {
 
     /// Longest time without service once a majority is healed. Messages that were under way when
     /// it healed still arrive late, and links to nodes are opened again after up to two seconds.
-    private var patience: UInt64 {
+    var patience: UInt64 {
         options.electionTimeout * 12 + options.network.longDelay + 4_000_000_000
     }
 
@@ -134,14 +142,14 @@ extension Simulation {
         }
         guard settled else { throw Violation("\(who): a client's operation does not end") }
         var converged = false
-        // One that takes over thousands of files is waited for as long as it gets further.
+        // One that lacks thousands of files or entries is waited for as long as it gets further.
         for _ in 0..<Self.takeoverRounds where !converged {
-            let fetched = fetchedBytes
+            let before = (fetchedBytes, shortestLog)
             converged = try run(until: later(patience)) {
                 steps += 1
                 return steps % 16 == 0 && hasConverged
             }
-            if fetchedBytes == fetched { break }
+            if (fetchedBytes, shortestLog) == before { break }
         }
         guard converged else {
             let ends = live.map { "node \($0.id) at \(end(of: $0))" }.joined(separator: ", ")
@@ -150,6 +158,10 @@ extension Simulation {
     }
 
     private static let takeoverRounds = 20
+
+    private var shortestLog: LogIndex {
+        live.compactMap { $0.replica?.catalogue.lastIndex }.min() ?? .zero
+    }
 
     /// Of takeovers that are under way.
     private var fetchedBytes: Int {
@@ -160,20 +172,36 @@ extension Simulation {
     }
 
     /// A fresh event is acknowledged, however often it has to be asked for.
-    func demandAppend(_ who: String) throws {
+    func demandAppend(
+        _ who: String, at gateway: SimulatedGateway? = nil, allowing extra: UInt64 = 0
+    ) throws {
         let content = history.add(
             EventDraft.content(
                 uniqueID: Array("liveness of \(who)".utf8), note: 0, padding: 0,
                 token: administrator, hash: hash))
-        let deadline = later(patience + options.requestDeadline)
+        try demandReceipts(for: [content], who, at: gateway, allowing: extra)
+    }
+
+    /// The events are posted together, and again until all have a receipt.
+    func demandReceipts(
+        for contents: [Int], _ who: String, at gateway: SimulatedGateway?, allowing extra: UInt64
+    ) throws {
+        let deadline = later(patience + options.requestDeadline + extra)
         while now < deadline {
-            let operation = history.operations.count
-            begin(.append(content: content, expected: nil), client: nil)
-            try run(until: deadline) { history.operations[operation].answer != nil }
-            if case .receipt = history.operations[operation].answer { return }
+            let operations = history.operations.count..<history.operations.count + contents.count
+            for content in contents {
+                begin(.append(content: content, expected: nil), client: nil, at: gateway)
+            }
+            try run(until: deadline) {
+                operations.allSatisfy { history.operations[$0].answer != nil }
+            }
+            let isDone = operations.allSatisfy {
+                if case .receipt = history.operations[$0].answer { true } else { false }
+            }
+            if isDone { return }
             try run(until: later(100_000_000))
         }
-        throw Violation("\(who): an event is not acknowledged after \(patience) ns")
+        throw Violation("\(who): an event is not acknowledged after \(patience + extra) ns")
     }
 
     /// Damaged segments are found and fetched, by reads or by the scrubber, within a few passes.

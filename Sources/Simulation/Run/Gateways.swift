@@ -14,7 +14,8 @@ extension Simulation {
     func connect(_ gateway: SimulatedGateway, _ node: SimulatedNode) {
         guard case .closed = gateway.links[node.place] else { return }
         let there = end(of: gateway.place)
-        guard node.isRunning, !network.isBlocked(from: there, to: node.place),
+        guard node.isRunning, gateway.knows(node.id),
+            !network.isBlocked(from: there, to: node.place),
             !network.isBlocked(from: node.place, to: there)
         else { return reconnect(gateway.place, node.place) }
         let link = GatewayLink(gateway: gateway.place, node: node.place, number: nextLink)
@@ -34,7 +35,7 @@ extension Simulation {
     func opened(_ link: GatewayLink, nodeLife: Int) {
         let gateway = gateways[link.gateway]
         let node = nodes[link.node]
-        guard node.life == nodeLife, let process = node.process else {
+        guard node.life == nodeLife, gateway.knows(node.id), let process = node.process else {
             gateway.links[link.node] = .closed
             return reconnect(link.gateway, link.node)
         }
@@ -74,6 +75,11 @@ extension Simulation {
 
     private func isLost(_ link: GatewayLink) -> Bool { lostLinks.contains(link) }
 
+    private func arrival(of bytes: [UInt8], from: Int, to: Int) -> Instant {
+        let passing = network.transmit(bytes.count, from: from, to: to, now: now)
+        return network.arrival(from: from, to: to, now: passing?.upperBound ?? now)
+    }
+
     func sendToGateway(_ bytes: [UInt8], _ link: GatewayLink) {
         let gateway = gateways[link.gateway]
         guard gateway.isOpen(link), !isLost(link) else { return }
@@ -81,7 +87,7 @@ extension Simulation {
         guard !network.isBlocked(from: link.node, to: there) else { return lose(link) }
         let time = max(
             gateway.lastArrival[link.node].toGateway,
-            network.arrival(from: link.node, to: there, now: now))
+            arrival(of: bytes, from: link.node, to: there))
         gateway.lastArrival[link.node].toGateway = time
         queue.insert(.gatewayFrame(link, bytes), at: time)
     }
@@ -94,7 +100,7 @@ extension Simulation {
         let here = end(of: gateway.place)
         guard !network.isBlocked(from: here, to: place) else { return lose(link) }
         let time = max(
-            gateway.lastArrival[place].toNode, network.arrival(from: here, to: place, now: now))
+            gateway.lastArrival[place].toNode, arrival(of: bytes, from: here, to: place))
         gateway.lastArrival[place].toNode = time
         queue.insert(.nodeFrame(link, bytes), at: time)
     }
@@ -124,6 +130,9 @@ extension Simulation {
                 case .clusterCommand:
                     process.replica.cluster(
                         try ClusterCommand(payload, bytes.span), from: client, &process.turn)
+                case .gatewayPresence:
+                    process.replica.notePresence(
+                        try GatewayPresence(payload, bytes.span), from: client, &process.turn)
                 default: throw FrameDefect.kind(kind.rawValue)
                 }
             }
@@ -135,6 +144,9 @@ extension Simulation {
         guard gateway.isOpen(link) else { return }
         note("gateway \(link.gateway) hears \(Self.kinds(of: bytes))")
         try gateway.take(bytes, from: nodes[link.node].id)
+        for case .open(let link) in gateway.links where !gateway.knows(nodes[link.node].id) {
+            broken(link)
+        }
         deliver(gateway)
         planTurn(gateway, at: later(20_000))
     }
@@ -175,12 +187,22 @@ extension Simulation {
     }
 
     /// A gateway's process ends: nobody hears of what it was asked.
-    func restart(_ gateway: SimulatedGateway) {
-        note("gateway \(gateway.place) starts again")
+    ///
+    /// The next one knows the founders. Where none of them is among `voters`, it is told of one that is.
+    func restart(_ gateway: SimulatedGateway, reaching voters: [NodeID]? = nil) {
+        let voters = voters ?? members.voters
+        var known = nodes.prefix(options.founderCount).map(\.id)
+        if !known.contains(where: voters.contains) {
+            known.append(random.pick(voters))
+            if !known.dropLast().contains(where: members.hasMember) {
+                statistics.cover(.gatewayRestartedWithoutFounders)
+            }
+        }
+        note("gateway \(gateway.place) starts again with nodes \(known)")
         statistics.cover(.gatewayRestarted)
         let waiting = gateway.waiting
         gateway.waiting = []
-        gateway.restart(members: members.rows.map(\.id), deadline: options.requestDeadline)
+        gateway.restart(members: known, deadline: options.requestDeadline)
         for place in gateway.links.indices {
             if case .open(let link) = gateway.links[place] {
                 gateway.links[place] = .closed

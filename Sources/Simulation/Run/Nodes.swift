@@ -353,7 +353,10 @@ extension Simulation {
             offset = end
             note("\(node.id) → \(peer + 1) \(Self.describe(frame))")
             guard admit(frame, from: node.place, to: peer) else { continue }
-            for time in network.arrivals(from: node.place, to: peer, now: now) {
+            let passing = network.transmit(frame.count, from: node.place, to: peer, now: now)
+            if let passing { planParts(of: frame, during: passing, from: node, to: peer) }
+            let sent = passing?.upperBound ?? now
+            for time in network.arrivals(from: node.place, to: peer, now: sent) {
                 queue.insert(
                     .peerFrame(from: node.place, to: peer, life: node.life, frame),
                     at: time.advanced(byNanoseconds: hold(frame)))

@@ -1,6 +1,7 @@
 /// What a run leaves out of what its seed draws, so that a failing one becomes short, or has besides.
 package struct RunChanges: Equatable, Sendable {
-    /// Names of faults (`SimulationOptions.Fault`, `voters`, `figure8`, `network`, `retention`, `end`).
+    /// Names of faults (`SimulationOptions.Fault`, `voters`, `figure8`, `network`, `retention`, `end`), and of
+    /// situations (`AvailabilityCheck.Situation`).
     package var without: [String] = []
     package var clients: Int?
     package var gateways: Int?
@@ -17,6 +18,7 @@ package struct RunChanges: Equatable, Sendable {
     package static var names: [String] {
         SimulationOptions.Fault.allCases.map(\.rawValue)
             + ["voters", "figure8", "network", "retention", "end"]
+            + AvailabilityCheck.Situation.allCases.map(\.rawValue)
     }
 
     /// The words of a command line that say the same.
@@ -54,7 +56,9 @@ extension SimulationOptions {
         case "network": network = SimulatedNetwork.Manners()
         case "retention": (retentionPercent, compactionPeriod) = (0, nil)
         case "end": lastFault = nil
-        default: faults.removeAll { $0.rawValue == name }
+        default:
+            faults.removeAll { $0.rawValue == name }
+            situations.removeAll { $0.rawValue == name }
         }
     }
 
@@ -67,6 +71,6 @@ extension SimulationOptions {
         if network != SimulatedNetwork.Manners() { names.append("network") }
         if retentionPercent > 0 || compactionPeriod != nil { names.append("retention") }
         if lastFault != nil { names.append("end") }
-        return names
+        return names + situations.map(\.rawValue)
     }
 }

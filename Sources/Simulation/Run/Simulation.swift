@@ -19,6 +19,8 @@ package final class Simulation {
         case maintained(node: Int, life: Int)
         /// `life`: which process of the sender.
         case peerFrame(from: Int, to: Int, life: Int, [UInt8])
+        /// A part of a long frame has passed a line.
+        case arriving(from: Int, to: Int, life: Int, FrameKind)
         case nodeFrame(GatewayLink, [UInt8])
         case read(node: Int, life: Int, ReadJob)
         case fetched(node: Int, life: Int, FetchJob)
@@ -90,6 +92,7 @@ package final class Simulation {
         var random = RandomSource(seed: options.seed ^ options.salt << 48)
         network = SimulatedNetwork(
             endCount: options.endCount, manners: options.network, random: random.split())
+        if let line = options.line { network.separateSites(count: options.nodeCount, by: line) }
         workload = Workload(
             options, administrator: administrator, random: random.split())
         cluster = Identifier(high: random.next(), low: random.next())
@@ -200,6 +203,8 @@ package final class Simulation {
         case .maintained(let node, let life): try takeMaintained(nodes[node], life: life)
         case .peerFrame(let from, let to, let life, let bytes):
             try takePeerFrame(from, to, life: life, bytes)
+        case .arriving(let from, let to, let life, let kind):
+            try takeArriving(kind, from: nodes[from], life: life, to: nodes[to])
         case .nodeFrame(let link, let bytes): try takeNodeFrame(link, bytes)
         case .read(let node, let life, let job): try takeRead(nodes[node], life, job)
         case .fetched(let node, let life, let job): try takeFetch(nodes[node], life, job)

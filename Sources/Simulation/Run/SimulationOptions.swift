@@ -74,6 +74,10 @@ package struct SimulationOptions: Equatable, Sendable {
     // What goes wrong.
     var safetyTime: UInt64 = 12_000_000_000
     var network = SimulatedNetwork.Manners()
+    /// The lines between the nodes' sites; nil on a local network.
+    var line: SimulatedLine.Quality?
+    /// What the cluster is put through after it has recovered.
+    var situations: [AvailabilityCheck.Situation] = []
     var diskDelay: ClosedRange<UInt64> = 100_000...2_000_000
     /// Nanoseconds between two faults, on average.
     var faultInterval: UInt64 = 600_000_000
@@ -122,6 +126,7 @@ package struct SimulationOptions: Equatable, Sendable {
         drawLoad(&random)
         drawFaults(&random)
         drawSteps(&random)
+        drawSituations(&random)
         change(changes)
     }
 
@@ -181,6 +186,31 @@ package struct SimulationOptions: Equatable, Sendable {
         readBytesPerTurn = random.pick([1, 4_096, 8 << 20])
         // Segments of several chunks.
         if random.chance(12) { (segmentBytes, notesBytes) = (160 * 1_024, 2_000) }
+    }
+
+    private mutating func drawSituations(_ random: inout RandomSource) {
+        if random.chance(20) { situations.append(.partialReach) }
+        if random.chance(5) { situations.append(.wrongClock) }
+        if !adversary, safetyTime <= 16_000_000_000, random.chance(8) { separateSites(&random) }
+    }
+
+    /// Slow lines, with the product's default timeouts and windows.
+    private mutating func separateSites(_ random: inout RandomSource) {
+        line = SimulatedLine.Quality(
+            bytesPerSecond: random.pick([2, 2, 5, 20]) * 125_000,
+            lossPercent: random.pick([0, 0, 1]))
+        network = SimulatedNetwork.Manners()
+        let defaults = ConsensusSettings()
+        electionTimeout = defaults.electionTimeoutNanoseconds
+        heartbeat = defaults.heartbeatNanoseconds
+        maxEntriesPerAppend = defaults.maxEntriesPerAppend
+        maxAppendBytes = defaults.maxAppendBytes
+        maxInflightBytes = defaults.maxInflightBytes
+        requestDeadline = 5_000_000_000
+        (segmentBytes, heldSegments, scrubPeriod) = (640 * 1_024, 0, 8_000_000_000)
+        // Compactions would change what a follower has to fetch.
+        compactionPeriod = nil
+        situations.append(random.pick([.slowImport, .slowCatchUp]))
     }
 
     /// As much happens in minutes as else in seconds, and more goes wrong: what waits for long comes
@@ -250,7 +280,10 @@ package struct SimulationOptions: Equatable, Sendable {
                 + "\(compactionReport / 1_000_000) ms, scrubs in \(scrubPeriod / 1_000_000_000) s",
             "network \(network.delay.lowerBound / 1_000)...\(network.delay.upperBound / 1_000) us, "
                 + "late \(network.latePercent) % by \(network.longDelay / 1_000_000) ms, dropped "
-                + "\(network.dropPercent) %, twice \(network.duplicatePercent) %",
+                + "\(network.dropPercent) %, twice \(network.duplicatePercent) %"
+                + (line.map {
+                    ", lines of \($0.bytesPerSecond / 125_000) Mbit/s with \($0.lossPercent) % loss"
+                } ?? ""),
             "disk \(diskDelay.lowerBound / 1_000)...\(diskDelay.upperBound / 1_000) us, restart "
                 + "after \(restartDelay.lowerBound / 1_000)..."
                 + "\(restartDelay.upperBound / 1_000) us",
@@ -258,7 +291,8 @@ package struct SimulationOptions: Equatable, Sendable {
                 + (faults.map(\.rawValue) + (crashesVoters ? ["voters"] : [])
                 + (adversary ? ["figure 8"] : [])).joined(separator: " "),
             "good copies of a damaged segment \(goodCopies)"
-                + (lastFault.map { ", in the end \($0.rawValue)" } ?? ""),
+                + (lastFault.map { ", in the end \($0.rawValue)" } ?? "")
+                + situations.map { ", then \($0.rawValue)" }.joined(),
         ]
     }
 }

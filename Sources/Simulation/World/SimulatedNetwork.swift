@@ -3,7 +3,8 @@ import Records
 
 /// Which ends can reach each other, and how long a message takes.
 ///
-/// Ends are numbered: the nodes first, then the gateways.
+/// Ends are numbered: the nodes first, then the gateways. Where there are lines, each node has a site of
+/// its own, and the first gateway is at the site of the first node, and so on.
 struct SimulatedNetwork {
     struct Manners: Equatable, Sendable {
         /// Nanoseconds from end to end.
@@ -24,6 +25,10 @@ struct SimulatedNetwork {
     private var cloggedUntil: [Instant]
     private var lastArrival: [Instant]
     private var random: RandomSource
+    /// Of the lines between sites; nil on a local network.
+    private var quality: SimulatedLine.Quality?
+    private var sites: [Int] = []
+    private var lines: [SimulatedLine] = []
 
     init(endCount: Int, manners: Manners, random: RandomSource) {
         self.endCount = endCount
@@ -32,6 +37,23 @@ struct SimulatedNetwork {
         blocked = [Bool](repeating: false, count: endCount * endCount)
         cloggedUntil = [Instant](repeating: .zero, count: endCount * endCount)
         lastArrival = cloggedUntil
+    }
+
+    mutating func separateSites(count: Int, by quality: SimulatedLine.Quality) {
+        self.quality = quality
+        sites = (0..<endCount).map { $0 % count }
+        lines = [SimulatedLine](repeating: SimulatedLine(), count: endCount * endCount)
+    }
+
+    /// Queues the bytes on the line between the two ends, and returns when the first and the last of them
+    /// have passed it; nil where there is no line.
+    mutating func transmit(
+        _ byteCount: Int, from: Int, to: Int, now: Instant
+    ) -> ClosedRange<Instant>? {
+        guard let quality, sites[from] != sites[to], !isBlocked(from: from, to: to) else {
+            return nil
+        }
+        return lines[from * endCount + to].send(byteCount, now: now, over: quality, &random)
     }
 
     func isBlocked(from: Int, to: Int) -> Bool { blocked[from * endCount + to] }
