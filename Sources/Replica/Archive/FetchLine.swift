@@ -33,7 +33,9 @@ struct FetchLine {
         let byteCount: Int
         let version: PeerVersion
         let sentAt: Instant
+        /// What the line had delivered, and since when, as the request was sent.
         fileprivate var deliveredBefore = 0
+        fileprivate var measuredFrom = Instant.zero
         fileprivate var wasAlone = false
         fileprivate var deadline = Instant.zero
         fileprivate var isOverdue = false
@@ -58,7 +60,10 @@ struct FetchLine {
     private var inflightCount = 0
     private var deliveredBytes = 0
     private var repliedAt = Instant.zero
+    private var busySince = Instant.zero
+    /// A tenth of the shortest timeout at most, until a small reply has measured it.
     private var roundTripNanoseconds: UInt64
+    private var hasSmallReply = false
     /// The longest recent wait for the next reply.
     private var gapNanoseconds: UInt64 = 0
     /// Timeouts since the last reply.
@@ -70,10 +75,27 @@ struct FetchLine {
     init(peer: NodeID, minimumTimeoutNanoseconds: UInt64) {
         self.peer = peer
         self.minimumTimeoutNanoseconds = minimumTimeoutNanoseconds
-        roundTripNanoseconds = minimumTimeoutNanoseconds
+        roundTripNanoseconds = minimumTimeoutNanoseconds / 10
     }
 
-    var hasRoom: Bool { inflightBytes < windowBytes && inflightCount < Self.requestLimit }
+    /// When the next request may be sent, if no reply comes before.
+    var roomAt: Instant {
+        let never = Instant(nanoseconds: .max)
+        let window = windowBytes
+        guard inflightCount < Self.requestLimit else { return never }
+        guard inflightBytes >= window else { return .zero }
+        // On a slow line one chunk is more than the window. The next one is requested when most of
+        // it should have arrived, or the line would idle for a round trip after each.
+        let excess = inflightBytes - window / 4 * 3
+        guard bytesPerNanosecond > 0, let oldest = requests.first(where: { !$0.isOverdue }),
+            excess < oldest.byteCount
+        else { return never }
+        let start = max(repliedAt, oldest.sentAt.advanced(byNanoseconds: roundTripNanoseconds))
+        let wait = min(Double(excess) / bytesPerNanosecond, Double(timeoutNanoseconds))
+        return start.advanced(byNanoseconds: UInt64(wait))
+    }
+
+    private var bytesPerNanosecond: Double { max(rate.current, rate.previous) }
 
     /// A queue of three round trips covers TCP's retransmissions; it stays well below the
     /// election timeout.
@@ -81,7 +103,7 @@ struct FetchLine {
         let queue = min(
             max(3 * roundTripNanoseconds, Self.minimumQueueNanoseconds),
             minimumTimeoutNanoseconds / 10 * 3)
-        let bytes = max(rate.current, rate.previous) * Double(roundTripNanoseconds + queue)
+        let bytes = bytesPerNanosecond * Double(roundTripNanoseconds + queue)
         return max(Int(min(bytes, Double(Self.maximumWindowBytes))), Self.minimumWindowBytes)
     }
 
@@ -99,6 +121,8 @@ struct FetchLine {
         var request = request
         request.deliveredBefore = deliveredBytes
         request.wasAlone = inflightCount == 0
+        if request.wasAlone { busySince = request.sentAt }
+        request.measuredFrom = max(repliedAt, busySince)
         request.deadline = request.sentAt.advanced(byNanoseconds: timeoutNanoseconds)
         let idle = request.sentAt.nanoseconds(since: repliedAt)
         if request.wasAlone, idle > 2 * Self.ratePeriodNanoseconds { rate = (0, 0) }
@@ -167,9 +191,11 @@ struct FetchLine {
     private mutating func measure(_ request: Request, byteCount: Int, now: Instant) {
         let latency = max(now.nanoseconds(since: request.sentAt), 1_000)
         // The round trip may rise too, when the route changes.
-        let isPure = request.wasAlone && byteCount <= Self.smallReplyBytes
-        roundTripNanoseconds = min(
-            latency, isPure ? minimumTimeoutNanoseconds : roundTripNanoseconds)
+        if byteCount <= Self.smallReplyBytes, request.wasAlone || !hasSmallReply {
+            hasSmallReply = true
+            roundTripNanoseconds = minimumTimeoutNanoseconds
+        }
+        roundTripNanoseconds = min(roundTripNanoseconds, latency)
         let gap = min(
             now.nanoseconds(since: max(repliedAt, request.sentAt)),
             Self.timeoutFactorLimit * minimumTimeoutNanoseconds)
@@ -180,7 +206,8 @@ struct FetchLine {
             rate = (0, rate.current)
             ratePeriodStart = now
         }
-        let sample = Double(deliveredBytes - request.deliveredBefore) / Double(latency)
+        let elapsed = max(now.nanoseconds(since: request.measuredFrom), latency)
+        let sample = Double(deliveredBytes - request.deliveredBefore) / Double(elapsed)
         rate.current = max(rate.current, sample)
     }
 }

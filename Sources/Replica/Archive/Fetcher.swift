@@ -121,12 +121,17 @@ struct Fetcher {
         expire(now: now)
         earn(now: now)
         dueAt = Instant(nanoseconds: .max)
+        var roomAt = lines.map(\.roomAt)
         for index in wanted.indices where wanted[index].request == nil {
             guard wanted[index].notBefore <= now else {
                 dueAt = min(dueAt, wanted[index].notBefore)
                 continue
             }
-            guard let line = nextLine(for: wanted[index]), lines[line].hasRoom else { continue }
+            guard let line = nextLine(for: wanted[index]) else { continue }
+            guard roomAt[line] <= now else {
+                dueAt = min(dueAt, roomAt[line])
+                continue
+            }
             guard allowance >= UInt64(Self.pieceBytes) else {
                 let wait = (UInt64(Self.pieceBytes) - allowance) * 1_000_000_000 / rate
                 dueAt = min(dueAt, now.advanced(byNanoseconds: wait + 1_000))
@@ -134,6 +139,7 @@ struct Fetcher {
             }
             let peer = lines[line].peer
             ask(peer, request(at: index, on: line, speaking: version(peer), now: now))
+            roomAt[line] = lines[line].roomAt
         }
         for line in lines { dueAt = min(dueAt, line.deadline) }
     }
