@@ -265,6 +265,7 @@ import Testing
         query(&cluster, .stale)
         #expect(cluster.turn().map(\.node) == [1])
         cluster.lead(1, term: 1)
+        cluster.follow(2)
         query(&cluster, .stale)
         #expect(cluster.turn().map(\.node) == [1, 2])
     }
@@ -302,6 +303,7 @@ import Testing
         cluster.client.opened(NodeID(2))
         var status = NodeStatus(node: NodeID(2))
         status.nextSequence = Sequence(10)
+        status.staleMilliseconds = 0
         cluster.client.heard(status)
         read(&cluster, after: 10)
         #expect(cluster.turn().map(\.node) == [2])
@@ -391,6 +393,7 @@ import Testing
     @Test func `a node that does not answer holds up its own pages alone`() throws {
         var cluster = ScriptedCluster()
         cluster.lead(1, term: 1)
+        cluster.follow(2)
         scan(&cluster, 1, .stale)
         #expect(cluster.turn().map(\.node) == [2])
         scan(&cluster, 2, .stale)

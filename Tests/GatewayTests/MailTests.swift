@@ -88,6 +88,18 @@ private struct Post {
         #expect(post.directory.mail.notifications.isEmpty)
     }
 
+    @Test func `a claim that was lost does not shorten a later lease`() throws {
+        var post = try Post()
+        try post.owe()
+        try post.turn([0, 1])
+        try post.finish(failure: nil)
+        try post.turn([0, 1])
+        post.pass(seconds: 120)
+        try post.owe(2)
+        try post.turn([1])
+        #expect(post.attempts.map(\.desk) == [1])
+    }
+
     @Test func `a failed attempt makes the answer late, and is tried again after the pause`() throws
     {
         var post = try Post()

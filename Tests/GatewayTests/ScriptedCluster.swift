@@ -55,6 +55,17 @@ struct ScriptedCluster {
         client.heard(status)
     }
 
+    /// A follower whose state is so old.
+    mutating func follow(
+        _ node: UInt32, age: UInt32 = 0, applied: UInt64 = 0, erasedThrough: UInt64 = 0
+    ) {
+        var status = NodeStatus(node: NodeID(node))
+        status.staleMilliseconds = age
+        status.applied = LogIndex(applied)
+        status.erasedThrough = LogIndex(erasedThrough)
+        client.heard(status)
+    }
+
     /// Ends a turn and returns the frames that it sent.
     mutating func turn(after nanoseconds: UInt64 = 0) -> [(node: UInt32, FrameKind, [UInt8])] {
         now = now.advanced(byNanoseconds: nanoseconds)

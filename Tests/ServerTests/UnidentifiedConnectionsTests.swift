@@ -61,10 +61,13 @@ struct StandstillTests {
         #expect(standstill.isRecent(now: back))
         standstill.beat(now: back, next: back.advanced(byNanoseconds: 250_000_000))
         #expect(standstill.isRecent(now: back.advanced(byNanoseconds: 999_999_999)))
-        for quarter in 1...4 {
+        #expect(standstill.earliestArrival(now: back) < now)
+        for quarter in 1...12 {
             let later = back.advanced(byNanoseconds: UInt64(quarter) * 250_000_000)
             standstill.beat(now: later, next: later.advanced(byNanoseconds: 250_000_000))
         }
-        #expect(!standstill.isRecent(now: back.advanced(byNanoseconds: 1_000_000_000)))
+        let end = back.advanced(byNanoseconds: 3_000_000_000)
+        #expect(!standstill.isRecent(now: end))
+        #expect(standstill.earliestArrival(now: end) == end)
     }
 }

@@ -1,18 +1,20 @@
 #!/usr/bin/env python3
-"""A gateway with several loops is one gateway to its clients: new tokens, counters and its end."""
+"""A gateway with several loops is one gateway to its clients: new tokens, logins, counters and its end."""
 
 from __future__ import annotations
 
 import contextlib
 import json
+import math
 import os
 import re
 import sys
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 from support.harness import Cluster, Daybook, Suite, until
 from support.ports import allocate
-from support.wire import Connection, ask, bearer, equal, event, holds, json_lines, post
+from support.wire import Connection, ask, bearer, equal, event, holds, json_lines, post, sensitive
 
 PORT = allocate(10)
 SECOND = PORT + 9
@@ -80,6 +82,21 @@ def know_at_once(suite: Suite, cluster: Cluster) -> None:
                 equal(answer.status, 401, f"round {round_}: {answer.body!r}")
 
 
+def throttle_together(suite: Suite) -> None:
+    def log_in(_: int) -> str:
+        login = {"email": "eve@example.com", "password": "a-wrong-password", "application": "planox2"}
+        return str(sensitive(SECOND, "sessions/create", login).json["status"])
+
+    with suite.check("parallel logins on all loops count against one throttle"):
+        start = time.monotonic()
+        with ThreadPoolExecutor(8 * LOOPS) as pool:
+            statuses = list(pool.map(log_in, range(8 * LOOPS)))
+        # Six at once, and one more after each of the delays of 1, 2, 4 ... seconds.
+        allowed = 6 + int(math.log2(time.monotonic() - start + 1))
+        judged = len(statuses) - statuses.count("rate-limit-exceeded")
+        holds(6 <= judged <= allowed, f"{judged} were judged, of {allowed} at most: {statuses}")
+
+
 def main() -> int:
     suite = Suite()
     with Cluster(PORT, suite=suite) as cluster:
@@ -89,6 +106,7 @@ def main() -> int:
             until(lambda: is_ready(gateway), 60, "it is ready")
             serve_together(suite, cluster)
             know_at_once(suite, cluster)
+            throttle_together(suite)
             with suite.check("it ends whole when it is told to"):
                 gateway.process.terminate()
                 equal(gateway.process.wait(60), 0, "its exit code")

@@ -19,7 +19,8 @@ struct CompactTests {
         swapped: Int = 9, settled: Bool = true, reachable: Bool = true, run: Int = 7,
         before: Int = 100
     ) -> String {
-        "{\"reachable\":\(reachable),\"compaction\":{\"run\":\(run),\"swapped_through\":\(swapped),"
+        "{\"id\":1,\"applied\":12,\"reachable\":\(reachable),"
+            + "\"compaction\":{\"run\":\(run),\"swapped_through\":\(swapped),"
             + "\"settled\":\(settled),\"events_compacted\":5,\"events_erased\":0,"
             + "\"bytes_before\":\(before),\"bytes_after\":40}}"
     }
@@ -45,6 +46,11 @@ struct CompactTests {
         #expect(try !state(nodes: node(settled: false)).hasErased)
     }
 
+    @Test func `a status from before the erasure does not count`() throws {
+        #expect(try state(nodes: node()).includes(entry: 12))
+        #expect(try !state(nodes: node()).includes(entry: 13))
+    }
+
     @Test func `the summary is the word of the node that has seen most of the run`() throws {
         let nodes = [node(before: 60), node(before: 100), node(run: 6, before: 900)]
         let cluster = try state(nodes: nodes.joined(separator: ","))
@@ -56,7 +62,8 @@ struct CompactTests {
         #expect(
             summary.json == "{\"run\":7,\"policy\":\"latest\",\"state\":\"completed\","
                 + "\"segments\":3,\"events_compacted\":5,\"events_erased\":0,"
-                + "\"bytes_before\":100,\"bytes_after\":40}\n")
+                + "\"bytes_before\":100,\"bytes_after\":40,"
+                + "\"checked_nodes\":[1,1,1],\"unchecked_nodes\":[]}\n")
         #expect(RunSummary(run: "6", cluster).state == "followed by another")
     }
 

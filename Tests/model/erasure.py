@@ -7,6 +7,7 @@ import time
 import retention
 import values
 from conditions import Query
+from processes import NODES
 from violations import Violation, brief, expect, expect_status
 
 QUOTING_ACTIONS = ("events/export", "events/subscribe", "sinks/create")
@@ -67,10 +68,20 @@ def erase(world):
             expect_status(response, 404)
 
 
-def confirm(world, ids):
+def check_named_nodes(world, report):
+    """`erase --wait` names every node, and one that it calls checked has no bytes from then on."""
+    numbers = {name: NODES.get(name, 1) for name in world.cluster.nodes}
+    named = sorted(report["checked_nodes"] + report["unchecked_nodes"])
+    expect(named, sorted(numbers.values()), "an erasure does not name every node", "erased")
+    checked = [name for name, number in numbers.items() if number in report["checked_nodes"]]
+    check_files(world, [world.cluster.data(name) for name in checked])
+
+
+def confirm(world, ids, report):
     for unique_id in ids:
         world.model.erase(unique_id)
         world.model.erased[unique_id] = world.model.erased[unique_id] or time.monotonic()
+    check_named_nodes(world, report)
     check_nodes(world)
 
 
@@ -78,8 +89,8 @@ def erase_and_wait(world):
     unique_id = values.pick(world, [name for name in world.model.events if name not in world.model.holds])
     if unique_id is None:
         return False
-    world.command("erase", unique_id, "--reason", "request", "--wait")
-    confirm(world, [unique_id])
+    done = world.command("erase", unique_id, "--reason", "request", "--wait", "--json")
+    confirm(world, [unique_id], json.loads(done.stdout))
     return True
 
 
@@ -97,8 +108,9 @@ def erase_by_search(world):
     world.record.checked.add("previews")
     found = sorted(json.loads(listed)["unique_ids"])
     expect(found, ids, "the dry run of an erasure lists other events", "previews")
-    world.command("erase", *selection, "--at-most", len(ids), "--reason", "request", "--wait")
-    confirm(world, ids)
+    limit = ("--at-most", len(ids))
+    done = world.command("erase", *selection, *limit, "--reason", "request", "--wait", "--json")
+    confirm(world, ids, json.loads(done.stdout))
     return True
 
 

@@ -56,6 +56,15 @@ def fill(cluster, megabytes, name="fill"):
     return recorded
 
 
+def holds_text(directory: str, text: str) -> bool:
+    """Whether a file of the directory has the text. A running node may remove files meanwhile."""
+    for path in Path(directory).iterdir():
+        with contextlib.suppress(FileNotFoundError, IsADirectoryError):
+            if text.encode() in path.read_bytes():
+                return True
+    return False
+
+
 def flip(path, offset):
     """Turns one bit of the byte at the offset."""
     with open(path, "r+b") as file:
