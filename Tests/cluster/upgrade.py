@@ -60,6 +60,15 @@ class Mixed(Nodes):
         self.start(node)
         until(lambda: self.is_level(node), TIMEOUT_SECONDS, f"node {node} has caught up")
 
+    def until_can_stop(self, node):
+        """Waits as the guide does. A leader hands over first: older nodes do not report their links."""
+        def can_stop():
+            done = self.cli("doctor", "--can-stop", str(node), "--json")
+            if "link-unknown" in done.stdout:
+                self.cli("transfer", str(next(other for other in NODES if other != node)))
+            return done.returncode == 0
+        until(can_stop, TIMEOUT_SECONDS, f"node {node} can be stopped", 0.2)
+
     def is_level(self, node):
         row = next(row for row in self.view()["nodes"] if row["id"] == node)
         return row["reachable"] and row.get("lag_entries", 1 << 30) < 200
@@ -206,7 +215,9 @@ def one_by_one(suite, nodes, load):
         searches(nodes)
         features(nodes, load)
     with suite.check("the first node is upgraded under load, and leads the others"):
-        nodes.change(next(node for node in NODES if node != nodes.leader()), NEW)
+        first = next(node for node in NODES if node != nodes.leader())
+        nodes.until_can_stop(first)
+        nodes.change(first, NEW)
         nodes.lead(NEW)
         load.until_more(200)
         nodes.same_files()
@@ -224,6 +235,7 @@ def one_by_one(suite, nodes, load):
         load.until_more(200)
         found, _ = search(nodes, after=after)
         equal(len(found), 20, "what an old gateway finds behind the cursor of a new one")
+        nodes.until_can_stop(next(node for node in NODES if node != nodes.leader()))
         features(nodes, load)
         nodes.change_gateway(NEW)
 
@@ -244,6 +256,7 @@ def forth_and_back(suite, nodes, load):
         nodes.same_files()
     with suite.check("the last ones are upgraded, the leader among them"):
         for node in [node for node in NODES if nodes.releases[node] == OLD]:
+            nodes.until_can_stop(node)
             nodes.change(node, NEW)
             load.until_more(100)
         features(nodes, load)

@@ -118,19 +118,17 @@ struct ClusterView {
         }
     }
 
-    /// False while something may be only a moment old: a missed heartbeat, a node that has just
-    /// stopped and still counts as heard, or one that has just started.
+    /// False while something may pass by itself: a cut, a node that has just stopped and still
+    /// counts as heard, or one that has just started.
     var isSettled: Bool {
         let isStarting = pairs(linked: nil).contains {
             $0.0.uptimeMilliseconds != nil && $0.1.uptimeMilliseconds != nil
         }
-        return !isStarting
-            && nodes.allSatisfy { node in
-                guard node.isReachable else {
-                    return node.answersLeader != true && listeners(of: node.id).isEmpty
-                }
-                return !node.isCutOff || self.node(leader)?.doesNotHear.contains(node.id) == true
-            }
+        let hasCut = pairs(linked: false).contains { !$0.0.diskWentBack && !$0.1.diskWentBack }
+        let isStillHeard = nodes.contains {
+            !$0.isReachable && ($0.answersLeader == true || !listeners(of: $0.id).isEmpty)
+        }
+        return !(isStarting || hasCut || isStillHeard)
     }
 
     /// Nodes that lagged in `earlier` too and have stored nothing since, for no known reason.

@@ -41,7 +41,7 @@ extension ClusterExamination {
             name: "node-cut-off", node: id(row),
             problem: "\(title(row)) answers the gateway, but not the leader." + details,
             meaning: "New events are not on its disk." + toleranceSentence
-                + " Check the network between the nodes, and stop no other node without `--can-stop`.",
+                + " Check the network between the nodes.",
             host: host(row), command: Self.linkLog)
     }
 

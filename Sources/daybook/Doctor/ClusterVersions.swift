@@ -29,7 +29,7 @@ extension ClusterExamination {
                 problem:
                     "The upgrade is not finished: the log has rules \(rules), and this release "
                     + "knows \(newestRules)."
-                    + (obstacles.isEmpty ? "" : " It waits: \(obstacles.joined(separator: "; "))."),
+                    + (obstacles.isEmpty ? "" : " " + obstacles.joined(separator: " ")),
                 meaning: "Until then you can go back to the older release, and new features wait. "
                     + "Read docs/guides/upgrading.md first.",
                 command: daybook(obstacles.isEmpty ? "upgrade finish" : "upgrade status")))
