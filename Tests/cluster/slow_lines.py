@@ -59,7 +59,6 @@ def check_stale_age(cluster: LinedCluster, name: str, wake: Callable[[], None]) 
 def check_stale_reads(suite: Suite, cluster: LinedCluster) -> None:
     cluster.make_leader(1)
     cluster.cut("b", (1, 2))
-    cluster.cut("a", 3)
     until(lambda: not reaches(cluster, 1, 2), 60, "b has only 3")
     with suite.check("a stale read behind a long delay does not understate its age"):
         # In steps, so that heartbeats keep arriving.
@@ -69,7 +68,8 @@ def check_stale_reads(suite: Suite, cluster: LinedCluster) -> None:
         check_stale_age(cluster, "delayed", lambda: None)
     cluster.heal((1, 2), 3)
     with suite.check("a stale read after a pause does not understate its age"):
-        until(lambda: cluster.members()[3]["lag_entries"] == 0, 60, "node 3 is level")
+        path, headers = "/v1/events/delayed?stale=true", bearer(cluster.token)
+        until(lambda: ask(cluster.port("b"), "GET", path, headers=headers).status == 200, 60, "node 3 is level")
         pid = cluster.pid(3)
         os.kill(pid, signal.SIGSTOP)
         try:
