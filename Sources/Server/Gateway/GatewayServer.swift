@@ -170,17 +170,7 @@ package final class GatewayServer {
         if let listener {
             try unidentified.register(
                 listener.socket.descriptor, token: Self.listenToken, interest: .read)
-            log.write(
-                .info, "listens",
-                [
-                    ("address", configuration.listen), ("loops", "\(configuration.loopCount)"),
-                    ("loop_memory_mib", "\(configuration.memory.totalBytes >> 20)"),
-                ])
-            if !Scrypt.isAvailable {
-                log.write(
-                    .warning, "OpenSSL has no scrypt",
-                    [("effect", "logins and new passwords are refused; tokens work")])
-            }
+            logStart()
         }
         try poller.register(unidentified, token: Self.unidentifiedToken)
         try poller.register(
