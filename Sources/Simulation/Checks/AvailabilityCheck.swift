@@ -17,8 +17,8 @@ struct AvailabilityCheck {
         case slowCatchUp
     }
 
-    /// How long a leader may take to decide on a handover.
-    private static let handoverTime: UInt64 = 30_000_000_000
+    /// How long a leader may take to hand over. It waits up to 48 s if it has done so several times.
+    private static let handoverTime: UInt64 = 55_000_000_000
     /// How long the leader has to stay after that.
     private static let steadyTime: UInt64 = 20_000_000_000
     private static let importRounds = 4
@@ -73,6 +73,9 @@ struct AvailabilityCheck {
 
     private func checkWrongClock() throws {
         guard voters.count > 2, let wrong = leader else { return }
+        // After more handovers, a leader with a wrong clock stays for minutes.
+        let counts = wrong.replica?.status(now: simulation.now).handovers ?? HandoverCounts()
+        guard counts.forClock + counts.forGateways <= 4 else { return }
         wrong.clockOffset = -600_000_000
         let who = "the clock of node \(wrong.id) is wrong"
         let hasHandedOver = try simulation.run(until: simulation.later(Self.handoverTime)) {

@@ -9,7 +9,8 @@ package struct RetentionModel {
         /// The ERASE entry.
         let index: LogIndex
         let mark: Digest
-        var isRemoved = false
+        /// The compaction that took it out of the segments.
+        var removedBy: LogIndex?
     }
 
     private struct Run {
@@ -55,6 +56,8 @@ package struct RetentionModel {
     private var boundWithoutRun = Int64.min
     private var hasScheduledRun = false
     private var open: Open?
+    /// The compaction that took each of `compacted` first.
+    private var takenBy: [Int: LogIndex] = [:]
     private var marks: ClosedMark?
     private var rules = LogRules.v1
     /// Entries that deleted users whom segments may describe yet.
@@ -69,7 +72,7 @@ package struct RetentionModel {
     var isSettled: Bool { run == nil && open == nil && !isErasing }
 
     private var isErasing: Bool {
-        !deletions.isEmpty || erased.values.contains { !$0.isRemoved }
+        !deletions.isEmpty || erased.values.contains { $0.removedBy == nil }
     }
 
     /// What is left of an event when nothing is under way.
@@ -149,6 +152,7 @@ package struct RetentionModel {
             self.open?.isDone = true
             doneCount += 1
             take(open, rows)
+        case .compactAbandoned(let kept, .outputsLost): undo(after: kept, at: header)
         case .compactAbandoned(let index, let reason):
             guard let open, open.index == index, !open.isDone else { return }
             self.open = nil
@@ -244,17 +248,33 @@ package struct RetentionModel {
             if open.held.contains(row.uniqueID) {
                 reached.append(.holdKeptEvent)
             } else {
-                compacted.insert(sequence)
+                if compacted.insert(sequence).inserted { takenBy[sequence] = open.index }
                 if !open.keepsWriters { anonymous.insert(sequence) }
             }
         }
+    }
+
+    /// No member has the files of the compactions after `kept`: what they took is back.
+    private mutating func undo(after kept: LogIndex, at header: EntryHeader) {
+        reached.append(.compactionsUndone)
+        if run != nil { highestBound = boundWithoutRun }
+        (open, run) = (nil, nil)
+        for (sequence, index) in takenBy where index > kept {
+            compacted.remove(sequence)
+            anonymous.remove(sequence)
+            takenBy[sequence] = nil
+        }
+        for id in erased.keys where erased[id]?.removedBy ?? .zero > kept {
+            erased[id]?.removedBy = nil
+        }
+        deleteUsers(at: header.index)
     }
 
     private mutating func collect(_ open: Open) {
         if open.isErasure {
             deletions.removeAll { $0 < open.index }
             for id in erased.keys where erased[id].map({ $0.index < open.index }) ?? false {
-                erased[id]?.isRemoved = true
+                if erased[id]?.removedBy == nil { erased[id]?.removedBy = open.index }
             }
             return
         }

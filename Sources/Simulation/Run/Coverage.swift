@@ -28,6 +28,7 @@ package enum CoverageCase: String, CaseIterable, Sendable {
     case compactionVoidedByChange, collectedAfterLeaderChange, eventCompacted
     case eventErased, compactedThenErased, duplicateOfCompacted, lateRetryOfErased
     case compactedRowRead, erasedRowRead, holdKeptEvent, eraseRefusedByHold, userForgotten
+    case compactionsUndone
 
     // Members.
     case memberAdded, learnerPromoted, learnerRemoved, voterRemoved, formerLeaderRemoved
@@ -59,7 +60,7 @@ package enum CoverageCase: String, CaseIterable, Sendable {
     private static let rare: [CoverageCase] = [
         .operatorRestoresSegment, .startRepaired, .fetchedWrong, .compactionDoneSeenByInstall,
         .readAnsweredDamaged, .changeRefusedForQuorum, .otherDiskRefused, .wipedDiskJoins,
-        .wipedDiskVotes,
+        .wipedDiskVotes, .compactionsUndone,
     ]
 
     package var index: Int { Self.allCases.firstIndex(of: self) ?? 0 }
