@@ -77,7 +77,8 @@ def crashing_read(cluster, trigger, target, flags):
             cluster.until_ready(60)
         done = run("replay", *to, *flags)
         holds(done.returncode == 1 and "This read crashed node" in done.stderr, f"daybook replay: {done}")
-    crashed = [node for node in (1, 2, 3) if CRASH_LINE.search(cluster.log(node))]
+    # The node reports the read first, and then looks up the source line for its log.
+    crashed = until(lambda: [node for node in (1, 2, 3) if CRASH_LINE.search(cluster.log(node))], 60, "a crash")
     equal(len(crashed), 1, "nodes that crashed")
     until(lambda: cluster.pid(crashed[0]) is None, 60, "the crashed node ends")
     until(lambda: record(cluster.token, "later") == 200, 60, "a post is recorded")
