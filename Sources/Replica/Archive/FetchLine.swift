@@ -19,7 +19,8 @@ struct FetchLine {
     /// The timeout grows to this multiple of the shortest one at most.
     static let timeoutFactorLimit: UInt64 = 60
     /// The fastest delivery of this period and the one before it counts as the line's rate.
-    private static let ratePeriodNanoseconds: UInt64 = 1_000_000_000
+    /// It spans several swings of TCP's rate on a lossy line, or the peaks would go unused.
+    private static let ratePeriodNanoseconds: UInt64 = 3_000_000_000
     /// The queue on a local network: enough to cover the peer's reading.
     private static let minimumQueueNanoseconds: UInt64 = 20_000_000
     /// A reply of at most this size takes one round trip on any line.
