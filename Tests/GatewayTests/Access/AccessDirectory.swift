@@ -240,7 +240,7 @@ enum AccessDirectory {
                 .mail(.owe([MailOrder(recipient: "a@b.c", subject: .welcome(somebody))])),
                 .mail(.reports([.failed(1, attempt: 1, reason: "no")])),
             ] + users.map(DirectoryChange.createUser)
-            + sessions.map(DirectoryChange.createSession)
+            + sessions.map { DirectoryChange.createSession($0) }
         for change in changes { make(change, TestGateway.start, in: &directory) }
         make(
             .createSession(session(TokenID(199), of: UserID(11))),
