@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """A node catches up over a slow line, and while events are erased. Bytes are counted, not seconds."""
 
+import itertools
 import sys
 import time
 from pathlib import Path
@@ -9,7 +10,7 @@ from typing import Any
 from support.harness import Suite, until
 from support.lines import LinedCluster
 from support.offline import listed
-from support.wire import ask, bearer, equal, event, holds, json_lines
+from support.wire import ask, bearer, event, holds, json_lines
 
 ONE_WAY_SECONDS = 0.025
 EVENT_BYTES = 30_000
@@ -83,20 +84,22 @@ def files_with(cluster: LinedCluster, secrets: list[str]) -> list[str]:
 
 
 def slow_line(suite: Suite) -> None:
-    with LinedCluster(node_flags=("--segment-bytes", str(256 * 1024))) as cluster:
-        with suite.check("over 2 Mbit/s a node catches up, and every chunk crosses the line about once"):
-            lacking = leave_behind(cluster, events=70, mbit=2)
-            before = cluster.carried((1, 2), 3)
-            progress = Progress(cluster, events=70)
-            until(progress.is_level, 60, "node 3 is level", 0.1)
-            carried = cluster.carried((1, 2), 3) - before
-            holds(carried < OVERHEAD * lacking, f"{carried} bytes were sent for {lacking}")
-            smallest = min(row["bytes"] for row in archive(cluster, 1))
-            steps = sorted(set(progress.fetched))
-            holds(
-                any(after - earlier < smallest for earlier, after in zip(steps, steps[1:], strict=False)),
-                f"the progress moves within a segment: {steps}",
-            )
+    with (
+        suite.check("over 2 Mbit/s a node catches up, and every chunk crosses the line about once"),
+        LinedCluster(node_flags=("--segment-bytes", str(256 * 1024))) as cluster,
+    ):
+        lacking = leave_behind(cluster, events=70, mbit=2)
+        before = cluster.carried((1, 2), 3)
+        progress = Progress(cluster, events=70)
+        until(progress.is_level, 60, "node 3 is level", 0.1)
+        carried = cluster.carried((1, 2), 3) - before
+        holds(carried < OVERHEAD * lacking, f"{carried} bytes were sent for {lacking}")
+        smallest = min(row["bytes"] for row in archive(cluster, 1))
+        steps = sorted(set(progress.fetched))
+        holds(
+            any(after - earlier < smallest for earlier, after in itertools.pairwise(steps)),
+            f"the progress moves within a segment: {steps}",
+        )
 
 
 def lost_source(suite: Suite) -> None:
