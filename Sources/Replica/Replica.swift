@@ -123,7 +123,11 @@ package struct Replica {
             case .nodeHealth:
                 var cursor = ByteCursor(payload)
                 let health = try NodeHealth(&cursor, bytes)
-                if let clock = health.clock { clocks.note(clock, of: peer, now: turn.now) }
+                if let clock = health.clock,
+                    !isProbed(peer) || log.placement.isPrompt(peer, now: turn.now)
+                {
+                    clocks.note(clock, of: peer, now: turn.now)
+                }
                 log.disks.note(health.disk, of: peer, now: turn.now)
                 tree.note(health, of: peer)
             case .probe: receive(try Probe(payload, bytes), from: peer, disk: disk, &turn)

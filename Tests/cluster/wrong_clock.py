@@ -3,6 +3,7 @@
 
 import sys
 import time
+from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime
 from pathlib import Path
 
@@ -25,12 +26,14 @@ class ClockedCluster(LinedCluster):
     def __init__(self) -> None:
         self.clocks: dict[int, Faults] = {}
         self.library = ""
+        self.offsets_at_start: dict[int, int] = {}
         # No election on a busy machine: only a handover moves the leader.
         super().__init__(node_flags=("--election-timeout-ms", "2000"))
 
     def start(self, node: int, *more: str, environment: dict[str, str] | None = None) -> None:
         self.library = self.library or compile_shim(self.scratch.name)
         self.clocks[node] = Faults(f"{self.scratch.name}/clock-{node}")
+        self.clocks[node].clock(self.offsets_at_start.get(node, 0))
         super().start(node, *more, environment=self.clocks[node].environment(self.library))
 
     def seconds_ahead(self, unique_id: str) -> float:
@@ -56,6 +59,15 @@ def hands_over(cluster: ClockedCluster, seconds: int) -> int:
 def main() -> int:
     suite = Suite()
     with ClockedCluster() as cluster:
+        with suite.check("a delayed line does not make a clock seem wrong"):
+            distant, near = {1, 2, 3} - {cluster.leader()}
+            cluster.delay(distant, (near, cluster.leader()), 3)
+            for _ in range(12):
+                time.sleep(0.5)
+                ahead = [node.get("clock_ahead_ms") or 0 for node in cluster.view()["nodes"]]
+                holds(max(map(abs, ahead)) < 2500, f"the clocks are ahead by {ahead} ms")
+            cluster.heal()
+
         with suite.check("a leader whose clock is behind hands over, and a transfer to it is refused"):
             old = hands_over(cluster, -HOUR)
             refused = cluster.cli("transfer", str(old))
@@ -77,6 +89,26 @@ def main() -> int:
             ahead = cluster.seconds_ahead("at-the-wrong-clock")
             holds(ahead < 60, f"the event is {ahead} s in the future")
             equal(cluster.leader(), wrong, "the leader")
+
+        with suite.check("after a start of all nodes, a first leader with a wrong clock dates no event in the future"):
+            for node in (1, 2, 3):
+                cluster.kill(node)
+            cluster.heal()
+            cluster.offsets_at_start[wrong] = HOUR
+            cluster.node_flags = ("--election-timeout-ms", "500")
+            links = cluster.log("a").count(f"linked node={wrong}")
+            cluster.start(wrong)
+            until(lambda: cluster.log("a").count(f"linked node={wrong}") > links, 60, "the gateway's link")
+            cluster.node_flags = ("--election-timeout-ms", "5000")
+            voter, late = {1, 2, 3} - {wrong}
+            cluster.cut(wrong, late)
+            with ThreadPoolExecutor() as pool:
+                posted = pool.submit(cluster.seconds_ahead, "after-the-start")
+                cluster.start(late)
+                cluster.start(voter)
+                until(lambda: "event=leader" in cluster.log(wrong) or posted.done(), 60, "the election")
+                cluster.heal()
+                holds(posted.result() < 60, f"the event is {posted.result()} s in the future")
     return int(suite.finish())
 
 

@@ -110,6 +110,7 @@ extension ReplicatedLog {
     /// The core leads from `position` on, with an entry of no meaning.
     mutating func beginLeading(at position: LogPosition, _ turn: inout Turn) {
         leadership = position.term
+        placement.electedAt = turn.now
         let previous = catalogue.lastHeader
         _ = propose(
             Entry(
@@ -121,7 +122,7 @@ extension ReplicatedLog {
     /// checks its clock.
     mutating func startServing(_ turn: inout Turn) {
         guard !serves, leadership != nil, consensus.transferTarget == nil,
-            !placement.isCheckingClock(now: turn.now),
+            !placement.isCheckingClock(now: turn.now), !awaitsClocks(turn),
             PlantedBug.servesBeforeOwnCommit.isPlanted
                 || consensus.hasCommittedInTerm
                     && ledger.applied == consensus.lastPosition.index

@@ -69,6 +69,13 @@ struct PeerClocks {
         }
     }
 
+    /// False also while the peer's clock is unknown.
+    func agrees(_ peer: NodeID, with wall: Timestamp, now: Instant) -> Bool {
+        readings.contains {
+            $0.peer == peer && $0.isCurrent(now: now) && !$0.differs(from: wall, now: now)
+        }
+    }
+
     /// nil unless this node is outvoted. Allocates nothing while no clock differs.
     func majority(against wall: Timestamp, voters: [NodeID], now: Instant) -> Majority? {
         guard readings.contains(where: { $0.differs(from: wall, now: now) }) else { return nil }

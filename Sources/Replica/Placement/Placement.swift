@@ -26,6 +26,8 @@ struct Placement {
     /// How long a leader proposes nothing once it is outvoted. If all clocks have jumped together,
     /// the peers' next reports say so in this time, and no entry gets the time before the jump.
     static let clockCheckNanoseconds: UInt64 = 1_500_000_000
+    /// How long a new leader waits for a majority that agrees with its clock.
+    static let firstReadingNanoseconds: UInt64 = 3_000_000_000
 
     struct Peer {
         let id: NodeID
@@ -45,12 +47,20 @@ struct Placement {
     private var peers: [Peer] = []
     private var nextClockWarning: Instant?
     var outvotedSince: Instant?
+    /// When this node was last elected.
+    var electedAt: Instant = .zero
 
     func isCheckingClock(now: Instant) -> Bool {
         outvotedSince.map { now.nanoseconds(since: $0) < Self.clockCheckNanoseconds } ?? false
     }
 
     func peer(_ id: NodeID) -> Peer? { peers.first { $0.id == id } }
+
+    /// Whether the peer's frames arrive without much delay. Otherwise its clock would seem slow.
+    func isPrompt(_ id: NodeID, now: Instant) -> Bool {
+        guard let echo = peer(id)?.report.echo else { return false }
+        return now.nanoseconds(since: echo) <= 4 * Self.periodNanoseconds
+    }
 
     mutating func note(_ report: FitnessReport, of id: NodeID, now: Instant) {
         clocks.note(report, of: id, now: now)
@@ -112,6 +122,20 @@ extension ReplicatedLog {
     /// goes back, so one entry from the future would misdate all events until then.
     func cappedTime(_ wall: Timestamp, now: Instant) -> Timestamp {
         min(wall, placement.clocks.majority(against: wall, voters: voters, now: now)?.time ?? wall)
+    }
+
+    /// Whether a new leader still waits for readings of its voters' clocks, as after a start of all
+    /// nodes. Peers of an older release send none, and are taken to agree.
+    func awaitsClocks(_ turn: borrowing Turn) -> Bool {
+        let (wall, now): (Timestamp, Instant) = (turn.wall, turn.now)
+        guard now.nanoseconds(since: placement.electedAt) < Placement.firstReadingNanoseconds,
+            voters.contains(where: { $0 != identity.nodeID && speakers.version(of: $0) >= .v6 })
+        else { return false }
+        let agreeing: Int = voters.count { voter in
+            voter == identity.nodeID || placement.clocks.agrees(voter, with: wall, now: now)
+                || speakers.versions(of: voter) != nil && speakers.version(of: voter) < .v6
+        }
+        return agreeing <= voters.count / 2 && placement.outvotedSince == nil
     }
 
     /// At the start of a turn's work: stops serving for a moment when the clock is newly outvoted.

@@ -134,13 +134,16 @@ extension ClusterExamination {
                         "Events that it records as the leader have wrong times. Their order is right.",
                     host: host(node), command: "timedatectl set-ntp true"))
         }
-        let ahead = nodes.filter(isReachable).map { number("log_ahead_ms", $0) }.min() ?? 0
+        // The clock that misdated the log may still be wrong.
+        let lags = nodes.filter(isReachable).map { number("log_ahead_ms", $0) }.sorted()
+        let ahead = lags.isEmpty ? 0 : lags[(lags.count - 1) / 2]
+        let clocks = lags.first ?? 0 >= Self.clockMilliseconds ? "all" : "most"
         guard ahead >= Self.clockMilliseconds else { return }
         findings.append(
             Finding(
                 name: "log-ahead",
                 problem:
-                    "The log's time is \(Self.span(ahead)) ahead of all clocks: that of a leader was.",
+                    "The log's time is \(Self.span(ahead)) ahead of \(clocks) clocks: that of a leader was.",
                 meaning:
                     "New events get times in the future until the clocks have caught up, and no "
                     + "compaction by age runs if it is more than 5 minutes. No event is lost; wait.",
