@@ -122,7 +122,7 @@ def clusters(suite: Suite, folder: Path) -> None:
         out, hosts = folder / "numbered", [f"fd00:da::{number}" for number in (1, 2, 3)]
         for host in hosts:
             finished(["ip", "address", "add", f"{host}/128", "dev", "lo", "nodad"])
-        succeeds("setup", "--hosts", ",".join(hosts), "--out", out)
+        succeeds("setup", "--hosts", f"{hosts[0]},[{hosts[1]}],{hosts[2]}", "--out", out)
         for archive in out.glob("*.tar"):
             start_host(stack, archive)
         to = ("--to", f"https://[{hosts[1]}]:{PORT}")

@@ -122,6 +122,9 @@ def bad_input(suite, directory):
     new = f"{directory}/never"
     cases = [
         (["--hosts", "a.example,b.example,A.example"], "a.example is named twice"),
+        (["--hosts", "fd00::1,fd00:0::1,fd00::3"], "fd00:0::1 is named twice"),
+        (["--hosts", "fd00::1,[fd00::1],fd00::3"], "fd00::1 is named twice"),
+        (["--hosts", "fd00::1,[fd00::2]:7401,fd00::3"], "has a port"),
         (["--hosts", "a.example,b example,c.example"], '"b example" is no host name'),
         (["--hosts", "a.example,10.0.0.256,c.example"], '"10.0.0.256" is no host name'),
         (["--hosts", "a.example:7401,b.example,c.example"], "has a port"),

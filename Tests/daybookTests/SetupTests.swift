@@ -17,7 +17,7 @@ struct SetupTests {
         ("a,b,A", "a is named twice"), ("a,b,-c", "\"-c\" is no host name"),
         ("a,b,10.0.0.256", "\"10.0.0.256\" is no host name"), ("a,b,10.0.1", "\"10.0.1\" is no"),
         ("a,b,c:7401", "c:7401 has a port"), ("a,b,c d", "\"c d\" is no host name"),
-        ("a,b,c..d", "\"c..d\" is no host name"), ("a,b,[::1]", "\"[::1]\" is no host name"),
+        ("a,b,c..d", "\"c..d\" is no host name"), ("a,b,[::1]:7401", "[::1]:7401 has a port"),
         ((0..<16).map { "h\($0)" }.joined(separator: ","), "16 hosts are too many"),
     ]) func `hosts that cannot be are refused`(_ text: String, _ reason: String) {
         let error = #expect(throws: UsageError.self) { try SetupHosts(text) }

@@ -26,10 +26,11 @@ struct SetupHosts: Equatable {
     static func names(in text: String) throws(UsageError) -> [String] {
         var names: [String] = []
         for part in text.split(separator: ",") {
-            let name = part.split(separator: " ").joined(separator: " ").lowercased()
+            let name = withoutBrackets(
+                part.split(separator: " ").joined(separator: " ").lowercased())
             guard !name.isEmpty else { continue }
             try Self.check(name)
-            guard !names.contains(name) else {
+            guard !names.contains(where: { isSameHost($0, name) }) else {
                 throw UsageError("\(name) is named twice: each host runs one node")
             }
             names.append(name)
@@ -37,10 +38,25 @@ struct SetupHosts: Equatable {
         return names
     }
 
+    /// Removes the brackets around an IPv6 address, and changes nothing else.
+    private static func withoutBrackets(_ name: String) -> String {
+        let inner: String = String(name.dropFirst().dropLast())
+        return name == "[\(inner)]" && inner.contains(":") && isAddress(inner) ? inner : name
+    }
+
+    /// Compares addresses by value, since one of IPv6 has several spellings. Looks up no name.
+    static func isSameHost(_ one: String, _ other: String) -> Bool {
+        guard let first = try? SocketAddress.numeric(endpoint(one, port: 0)),
+            let second = try? SocketAddress.numeric(endpoint(other, port: 0))
+        else { return one == other }
+        return first.number == second.number
+    }
+
     private static func check(_ name: String) throws(UsageError) {
         if isAddress(name) || isDomainName(name) { return }
         let parts = name.split(separator: ":", omittingEmptySubsequences: false)
-        if parts.count == 2, isAddress(String(parts[0])) || isDomainName(String(parts[0])) {
+        let host: String = withoutBrackets(parts.dropLast().joined(separator: ":"))
+        if parts.count == 2 || name.hasPrefix("["), isAddress(host) || isDomainName(host) {
             throw UsageError("\(name) has a port: name the host alone, and give --port")
         }
         throw UsageError("\"\(name)\" is no host name and no address")
