@@ -129,6 +129,7 @@ def return_old_site(site):
     start(site, *MAIN_SITE)
     until_serving(site, MAIN_SITE)
     append(site, "db2", "astray")
+    site.run(f"daybook erase first-7 --reason request {client('db2')}")
     done = site.attempt(f"daybook status {client('db1', 'new-setup', 'token')}")
     holds(done.returncode != 0 and "certificate" in done.stdout, done.stdout)
     site.run(step("for host in db1"))
@@ -138,9 +139,27 @@ def return_old_site(site):
 def recover_events(site, since):
     script = f"SINCE={since:%Y-%m-%dT%H:%M:%SZ}\ntrap 'kill $(jobs -p) 2> /dev/null || true' EXIT\n"
     for host in ("db1", "db2"):
-        site.run(script + step("missing.ndjson").replace("db1", host) + "wait")
-        site.run("rm -r old-node old-log missing.ndjson")
+        site.run("rm -rf old-node old-log missing.ndjson administration.ndjson")
+        site.run(script + step("append missing.ndjson").replace("db1", host) + "wait")
     expect_events(site, "new1", ["first", "copied", "later", "stranded", "astray"], "new-setup")
+
+
+def find_erased_event(site):
+    rows = [json.loads(line) for line in (site.desk / "administration.ndjson").read_text().splitlines()]
+    [sequence] = next(row["details"]["sequences"] for row in rows if row["action"].endswith("/erase"))
+    output = site.run(step("S=5").replace("S=5", f"S={sequence}"))
+    holds('"unique_id":"first-7"' in output, output)
+
+
+def find_moved_times(site, since):
+    lines = (site.desk / "missing.ndjson").read_text()
+    for unique_id, day, utc in (("us", "03/04", "03-04"), ("eu", "24/11", "11-24")):
+        row = event(unique_id, start_time=f"{day}/2026 10:00Z", start_time_utc=f"2026-{utc}T10:00:00.000000Z")
+        lines += json.dumps(row) + "\n"
+    (site.desk / "missing.ndjson").write_text(lines)
+    site.run(f"daybook append missing.ndjson {client('new1', 'new-setup', 'token')}")
+    output = site.run(f"SINCE={since:%Y-%m-%dT%H:%M:%SZ}\n" + step("utc()"))
+    equal([json.loads(line)[0] for line in output.splitlines() if line.startswith("[")], ["us"], "the moved")
 
 
 def main() -> int:
@@ -153,6 +172,8 @@ def main() -> int:
         "a new cluster from the learner has all that reached it, and takes events": lose_majority,
         "the old site serves when it returns, but not to clients of the new authority": return_old_site,
         "events that only the old site has are recovered, once": lambda site: recover_events(site, since),
+        "an event that the old site erased is found in the new cluster": find_erased_event,
+        "an event whose date is read anew is listed": lambda site: find_moved_times(site, since),
     }
     with tempfile.TemporaryDirectory(prefix="daybook-sites-") as root:
         site = Site(Path(root), PORT, {}, hosts)
