@@ -5,6 +5,7 @@ import json
 import os
 import subprocess
 import sys
+import time
 from pathlib import Path
 from typing import Any
 
@@ -49,6 +50,11 @@ def check_commands(suite: Suite, cluster: LinedCluster) -> None:
         receipt = os.path.join(cluster.directory, "receipt.tar")
         names_node_one(json.loads(run(cluster, *erase, "--json", "--receipt", receipt)))
         names_node_one(json.loads(Path(receipt + ".nodes.json").read_text(encoding="utf-8")))
+    with suite.check("so does an erasure by search, when the event is hidden already"):
+        search = ("erase", "--search", SECRET, "--at-most", "1", "--reason", "request", "--wait")
+        told = run(cluster, *search)
+        holds("erased 0" in told and "node 1 does not answer" in told, told)
+        names_node_one(json.loads(run(cluster, *search, "--json")))
     with suite.check("so does compact --wait"):
         names_node_one(json.loads(run(cluster, "compact", "--wait", "--json")))
 
@@ -62,18 +68,34 @@ def check_reads(suite: Suite, cluster: LinedCluster) -> None:
             response = ask(cluster.base, "GET", target, headers=headers)
             holds(response.status in (200, 404), f"{target}: {response.status}")
             holds(SECRET.encode() not in response.body, f"{target} has the event")
-    with suite.check("erase --wait waits for that node, and says so"):
-        command = cluster.command("erase", "secret", "--reason", "request", "--wait")
-        errors = Path(cluster.directory, "errors")
-        with errors.open("wb") as file, subprocess.Popen(command, stderr=file) as process:
-            try:
-                until(lambda: b"node 1 still has its old files" in errors.read_bytes(), 60, "it names node 1")
-            finally:
-                process.kill()
     with suite.check("a stale read is refused when only that node is left"):
         cluster.cut("a", (2, 3))
         until(lambda: reached(cluster) == [1], 60, "the gateway reaches only node 1")
         equal(ask(cluster.base, "GET", TARGETS[1], headers=headers).status, 503, "the status")
+
+
+def check_return(suite: Suite, cluster: LinedCluster) -> None:
+    cluster.heal("a", (2, 3))
+    until(lambda: reached(cluster) == [1, 2, 3], 60, "the gateway reaches all nodes")
+    cluster.until_ready()
+    command = cluster.command("erase", "secret", "--reason", "request", "--wait", "--json")
+    errors = Path(cluster.directory, "errors")
+    with errors.open("wb") as file, subprocess.Popen(command, stdout=subprocess.PIPE, stderr=file) as process:
+        try:
+            with suite.check("erase --wait waits for a node that is cut off from the leader, and says so"):
+                until(lambda: b"node 1 still has its old files" in errors.read_bytes(), 60, "it names node 1")
+            with suite.check("it waits while that node restarts and removes the bytes, and checks it"):
+                cluster.kill(1)
+                until(lambda: reached(cluster) == [2, 3], 60, "the gateway misses node 1")
+                # Long enough for the command to see it too.
+                time.sleep(1)
+                cluster.heal()
+                cluster.start(1)
+                report = json.loads(process.communicate(timeout=120)[0])
+                equal(report["checked_nodes"], [1, 2, 3], "the checked nodes")
+                holds(not holds_text(cluster.data(1), SECRET), "node 1 has the bytes")
+        finally:
+            process.kill()
 
 
 def main() -> int:
@@ -87,13 +109,7 @@ def main() -> int:
         until(lambda: reached(cluster) == [2, 3], 60, "the gateway misses node 1")
         check_commands(suite, cluster)
         check_reads(suite, cluster)
-        with suite.check("after healing, the node removes the bytes and is checked"):
-            cluster.heal()
-            cluster.until_ready()
-            erase = ("erase", "secret", "--reason", "request", "--wait", "--json")
-            # A node closes its connections once, when it installs a peer's archive.
-            until(lambda: 1 in json.loads(run(cluster, *erase))["checked_nodes"], 60, "node 1 is checked")
-            holds(not holds_text(cluster.data(1), SECRET), "node 1 has the bytes")
+        check_return(suite, cluster)
     return int(suite.finish())
 
 

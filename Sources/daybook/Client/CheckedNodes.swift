@@ -38,6 +38,8 @@ struct CheckedNodes {
         return status.isTrue("disk_low", node) ? " (its disk is full)" : ""
     }
 
+    var responding: [UInt64] { checked + pending.map(\.id) }
+
     /// Whether every node that responds is done.
     var isSettled: Bool { pending.isEmpty }
 

@@ -77,19 +77,35 @@ enum EraseCommand {
     }
 
     /// Waits for the files of the nodes that respond; nil if that was not asked for.
+    /// Without an index, it waits for all erasures so far.
     private static func settle(
-        through index: UInt64, _ client: HTTPClient, _ arguments: Arguments
+        through index: UInt64?, _ client: HTTPClient, _ arguments: Arguments
     ) throws -> CheckedNodes? {
         guard arguments.isSet("wait") else { return nil }
-        return CheckedNodes(
-            try Settling.wait(client) { $0.includes(entry: index) && $0.hasErased }.answer)
+        let end: UInt64 = index == nil ? try nextSequence(client) : 0
+        let state: ClusterState = try Settling.wait(client) {
+            $0.includes(entry: index ?? 0) && $0.includes(eventsBefore: end) && $0.hasErased
+        }
+        return CheckedNodes(state.answer)
+    }
+
+    /// The end of the log, which a replay from beyond it reports; 0 from an older gateway.
+    private static func nextSequence(_ client: HTTPClient) throws -> UInt64 {
+        do {
+            let head = try client.send(HTTPRequest(target: "/v1/events?from=\(UInt64(1) << 52)"))
+            let body: [UInt8] = try client.collectBody(limit: HTTPClient.answerLimit)
+            guard head.status == 200 else { throw ServiceRefusal(head, body).failure }
+            return head.value("daybook-end").flatMap { UInt64($0) } ?? 0
+        } catch let failure as HTTPFailure {
+            throw CommandFailure(.notReady, "\(failure); no node was checked")
+        }
     }
 
     /// The end of a sentence that says how far it is, and a line for each unchecked node.
-    private static func ending(_ files: CheckedNodes?) -> String {
+    private static func ending(_ files: CheckedNodes?, bytes: String = "the bytes") -> String {
         guard let files else { return "; the bytes are being taken out of the files\n" }
-        return ", and no file of a node that answers has the bytes\n"
-            + files.warnings(mayHave: "the bytes")
+        return ", and no file of a node that answers has \(bytes)\n"
+            + files.warnings(mayHave: bytes)
     }
 
     // MARK: By conditions
@@ -154,8 +170,11 @@ enum EraseCommand {
             progress.say("erasing: \(erased) of \(ids.count) unique_ids")
         }
         progress.clear()
-        let files: CheckedNodes? = erased == 0 ? nil : try settle(through: index, client, arguments)
-        let end: String = erased == 0 ? "\n" : ending(files)
+        // Also if nothing matched: what an earlier command hid may still be in files.
+        let files: CheckedNodes? = try settle(through: erased > 0 ? index : nil, client, arguments)
+        let end: String =
+            erased > 0
+            ? ending(files) : files.map { ending($0, bytes: "bytes of earlier erasures") } ?? "\n"
         if arguments.isSet("json") {
             var output: [UInt8] = []
             var object = JSONObjectWriter(to: &output)

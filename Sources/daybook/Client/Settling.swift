@@ -45,12 +45,19 @@ struct ClusterState {
     }
 
     /// Whether the leader's status includes this entry: another gateway may have an earlier one.
-    func includes(entry index: UInt64) -> Bool {
+    func includes(entry index: UInt64) -> Bool { leaderValue("applied") >= index }
+
+    /// The same for events, which include the records of erasures.
+    func includes(eventsBefore sequence: UInt64) -> Bool {
+        leaderValue("next_sequence") >= sequence
+    }
+
+    private func leaderValue(_ name: StaticString) -> UInt64 {
         let leader: String = answer.text("leader", answer.document.root)
         let node: Int? = answer.elements("nodes", answer.document.root).first {
             answer.text("id", $0) == leader
         }
-        return node.flatMap { UInt64(answer.text("applied", $0)) } ?? 0 >= index
+        return node.flatMap { UInt64(answer.text(name, $0)) } ?? 0
     }
 
     private var isSettled: Bool {
@@ -78,6 +85,9 @@ enum Settling {
     private static let pauseNanoseconds: UInt64 = 200_000_000
     /// Without progress for so long, it says which nodes it waits for.
     private static let noticeNanoseconds: UInt64 = 5_000_000_000
+    /// How long it waits for a node that stops responding. A node closes its connections when it
+    /// installs a peer's archive.
+    private static let reconnectNanoseconds: UInt64 = 15_000_000_000
 
     static func wait(
         _ client: HTTPClient, until isDone: (ClusterState) -> Bool
@@ -87,19 +97,25 @@ enum Settling {
         var isSilent = false
         var changedAt: UInt64 = Clock.monotonicNanoseconds()
         var told: String = ""
+        var awaitedUntil: [UInt64: UInt64] = [:]
         while true {
             var failure = CommandFailure(.notReady, "it has begun and is not over")
             do throws(CommandFailure) {
                 let body = try client.answer(to: HTTPRequest(target: "/v1/cluster"))
                 isSilent = false
                 let state = ClusterState(answer: try JSONAnswer(body))
-                if isDone(state) { return state }
+                let nodes: CheckedNodes = CheckedNodes(state.answer)
+                let now: UInt64 = Clock.monotonicNanoseconds()
+                for id in nodes.responding { awaitedUntil[id] = now + reconnectNanoseconds }
+                if isDone(state), nodes.unchecked.allSatisfy({ awaitedUntil[$0] ?? 0 <= now }) {
+                    return state
+                }
                 if state.progress != known {
                     known = state.progress
                     changedAt = Clock.monotonicNanoseconds()
                     patience.progress(now: changedAt)
                 }
-                let obstacles: String = CheckedNodes(state.answer).obstacles
+                let obstacles: String = nodes.obstacles
                 failure = CommandFailure(.notReady, "it has begun and is not over" + obstacles)
                 if Clock.monotonicNanoseconds() - changedAt >= noticeNanoseconds, obstacles != told
                 {
