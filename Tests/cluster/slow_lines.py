@@ -117,6 +117,25 @@ def check_import(cluster: LinedCluster) -> None:
     holds(False, "; ".join(troubles))
 
 
+def check_replays() -> None:
+    """One page for each reader takes longer than the request deadline."""
+    flags = ("--loops", "1", "--request-deadline-ms", "2000")
+    with LinedCluster(founders=(1,), gateway_flags=flags, node_flags=()) as cluster:
+        lines = (json.dumps(event(f"page-{number}", notes=["x" * 2000])) for number in range(120))
+        headers = [*bearer(cluster.token), ("Content-Type", "application/x-ndjson")]
+        until(lambda: cluster.post("first") == 200, 60, "a post")
+        ask(cluster.port(), "POST", "/v1/events", "\n".join(lines).encode(), headers, 120)
+        expected = cluster.cli("replay", "--until", "120").stdout
+        holds(len(expected) > 200_000, f"a replay of {len(expected)} bytes")
+        cluster.limit(1, "a", mbit=2)
+        before = cluster.carried(1, "a")
+        with ThreadPoolExecutor(8) as pool:
+            replays = list(pool.map(lambda _: cluster.cli("replay", "--until", "120", "--wait", "40"), range(8)))
+        equal([(done.returncode, done.stdout == expected) for done in replays], [(0, True)] * 8, "the replays")
+        carried = cluster.carried(1, "a") - before
+        holds(carried < 1.5 * 8 * len(expected), f"{carried} bytes crossed the line for {8 * len(expected)}")
+
+
 def main() -> int:
     suite = Suite()
     with LinedCluster(gateways="ab", gateway_flags=("--loops", "1"), node_flags=()) as cluster:
@@ -129,6 +148,8 @@ def main() -> int:
             leader = cluster.leader()
             os.kill(cluster.pid(leader), signal.SIGSTOP)
             until(lambda: cluster.post("after-the-stop") == 200, 60, "another leader takes events")
+    with suite.check("many replays over a slow line finish, and their pages cross it once"):
+        check_replays()
     return int(suite.finish())
 
 

@@ -59,6 +59,8 @@ package struct ClusterClient {
     private var open: Batch?
     private var commands: [PendingCommand] = []
     var queries: [PendingQuery] = []
+    /// Since the last turn.
+    var hasAnsweredScan = false
     var quarantine = ReadQuarantine()
     var requests: [PendingRequest] = []
     var fetches: [PendingFetch] = []
@@ -103,7 +105,7 @@ package struct ClusterClient {
             earliest = min(earliest ?? deadline, deadline)
         }
         note(batches.first?.deadline)
-        note(queries.first?.deadline)
+        note(earliestQueryDeadline)
         for command in commands { note(command.deadline) }
         note(requests.first?.deadline)
         note(fetches.first?.deadline)

@@ -39,8 +39,9 @@ extension ClusterClient {
     /// Longest that a slow line keeps a fetch waiting: less than commands wait for a response.
     private static let slowFetchNanoseconds: UInt64 = 25_000_000_000
 
-    /// Data from the node is arriving. Its fetches wait for the line, so they do not time out yet.
+    /// Data from the node is arriving. Its fetches and reads wait for the line, so they do not time out yet.
     package mutating func receiving(from node: NodeID, now: Instant) {
+        extendQueries(at: node, now: now)
         let extended: Instant = now.advanced(byNanoseconds: deadlineNanoseconds)
         for index in fetches.indices where fetches[index].node == node {
             let limit: Instant = fetches[index].askedAt.advanced(

@@ -10,7 +10,12 @@ package import Records
 struct PendingQuery {
     let exchange: ExchangeID
     var query: Query
-    let deadline: Instant
+    /// Later while the read waits for its turn or for a slow line, and responses keep coming.
+    var deadline: Instant
+    /// From then on, waiting no longer moves the deadline.
+    let extendsUntil: Instant
+    /// It has waited for other scans, and gets a whole deadline once it is sent.
+    var wasQueued = false
     /// It reads a stretch of the log, and does not wait for news.
     let isScan: Bool
     /// Any node that has what the query is after may answer it; without one the leader does.
@@ -64,7 +69,28 @@ extension ClusterClient {
                 exchange: exchange,
                 query: Query(id: takeID(), consistency: consistency, subject: subject),
                 deadline: now.advanced(byNanoseconds: deadlineNanoseconds),
+                extendsUntil: now.advanced(byNanoseconds: 4 * deadlineNanoseconds),
                 isScan: isScan, goesAnywhere: anywhere))
+    }
+
+    /// Data from the node is arriving, and the responses to its reads wait behind it. If they timed
+    /// out and were asked again, the line would fill up with responses that nobody takes.
+    mutating func extendQueries(at node: NodeID, now: Instant) {
+        for index in queries.indices
+        where queries[index].node == node && now < queries[index].extendsUntil {
+            queries[index].deadline = now.advanced(byNanoseconds: deadlineNanoseconds)
+        }
+    }
+
+    /// A scan has been answered, so the queue of scans moves.
+    private mutating func extendQueuedScans(now: Instant) {
+        for index in queries.indices
+        where queries[index].isScan && queries[index].node == nil
+            && now < queries[index].extendsUntil
+        {
+            queries[index].deadline = now.advanced(byNanoseconds: deadlineNanoseconds)
+            queries[index].wasQueued = true
+        }
     }
 
     /// The client is gone: nobody waits for its reads any more. Events go on.
@@ -98,6 +124,7 @@ extension ClusterClient {
             queries[place].node = nil
             if leader != nil { queries[place].makeLinearizable() }
         } else {
+            if queries[place].isScan { hasAnsweredScan = true }
             guard case .slice = queries[place].query.subject else {
                 let query = queries.remove(at: place)
                 return deliveries.append(.rows(query.exchange, head, rows: bytes.copy(rows)))
@@ -178,6 +205,10 @@ extension ClusterClient {
                 guard nodes[node].scans.isFree else { continue }
                 nodes[node].scans.begin(now: now)
                 room = ScanRoom(nodes, leader: leader)
+                if pending.wasQueued {
+                    pending.deadline = now.advanced(byNanoseconds: deadlineNanoseconds)
+                    pending.wasQueued = false
+                }
             }
             pending.node = id
             queries[place] = pending
@@ -189,9 +220,16 @@ extension ClusterClient {
     }
 
     mutating func giveUpQueries(now: Instant) {
-        let isOver = queries.prefix { $0.deadline <= now }
-        guard !isOver.isEmpty else { return }
-        for query in isOver { deliveries.append(.noRows(query.exchange)) }
-        queries.removeFirst(isOver.count)
+        if hasAnsweredScan { extendQueuedScans(now: now) }
+        hasAnsweredScan = false
+        guard let deadline = earliestQueryDeadline, deadline <= now else { return }
+        for query in queries where query.deadline <= now {
+            deliveries.append(.noRows(query.exchange))
+        }
+        queries.removeAll { $0.deadline <= now }
+    }
+
+    var earliestQueryDeadline: Instant? {
+        queries.indices.lazy.map { queries[$0].deadline }.min()
     }
 }
