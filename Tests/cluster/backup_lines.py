@@ -108,6 +108,25 @@ def check_all(suite, cluster):
             size = finish(path, backup)
         others = sum(count for node, count in carried().items() if node not in source)
         holds(others < size, f"the other nodes sent {others} bytes for {size}")
+    cluster.heal()
+
+    with suite.check("a backup outlasts many erasures"):
+        cluster.start_gateway(name="c")
+        cluster.until_ready("c")
+        cluster.limit(NODES, "c", mbit=4, one_way=True)
+        path, backup = start_backup(cluster, "erased", to="c")
+        with backup:
+            for number in range(10):
+                # Each erasure rewrites the segment that is being copied.
+                until_carried(cluster, backup, cluster.carried(NODES, "c") + MIB // 4)
+                done = cluster.cli("erase", f"many-{number}", "--reason", "request", "--wait")
+                equal(done.returncode, 0, f"the exit code of erase, {done.stderr}")
+            cluster.heal()
+            finish(path, backup)
+
+
+def until_carried(cluster, backup, count):
+    until(lambda: backup.process.poll() is not None or cluster.carried(NODES, "c") > count, 120, "progress")
 
 
 def main():

@@ -11,7 +11,7 @@ import TreeFiles
 /// the manifest is replaced, which is the one step that counts. Cut short before it, the backup is
 /// the one that was there; behind it, it is the new one.
 struct BackupTarget {
-    /// How often the node's manifest may change while it is copied from.
+    /// How often the node's manifest may change in a row while no chunk is copied.
     static let attempts = 5
 
     struct Copied {
@@ -65,9 +65,8 @@ struct BackupTarget {
     ) throws {
         var refused: [(node: UInt64, reason: String)] = []
         var conflict: HistoryConflict?
-        var attempt = 0
         var choice: SourceChoice = SourceChoice(source, through: sealed)
-        while attempt < Self.attempts {
+        while choice.changesWithoutProgress < Self.attempts {
             guard let node = try choice.next(excluding: refused.map(\.node)) else {
                 throw conflict ?? noNodeAgrees(refused.map(\.reason))
             }
@@ -84,9 +83,7 @@ struct BackupTarget {
                 switch failure {
                 case .failed(let reason): throw reason
                 case .lost(let reason): try choice.lost(node, reason)
-                case .absent:
-                    choice.changed(node)
-                    attempt += 1
+                case .absent: choice.changed(node)
                 }
             } catch let error as FetchValidation.BadNode {
                 refused.append((node.id, "node \(node.id): \(error.reason)"))

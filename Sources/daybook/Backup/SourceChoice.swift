@@ -15,6 +15,8 @@ struct SourceChoice {
     private var failures: [UInt64: Int] = [:]
     /// The nodes that responded quickly; nil while they are to be compared.
     private var quick: [UInt64]?
+    /// How often a node's files have changed since the last chunk came.
+    private(set) var changesWithoutProgress: Int = 0
 
     /// `sealed`: the entry that a node must have archived.
     init(_ source: BackupSource, through sealed: UInt64) {
@@ -54,10 +56,16 @@ struct SourceChoice {
     }
 
     /// Chunks have come: the time for retries begins anew.
-    mutating func advanced() { patience.progress(now: Clock.monotonicNanoseconds()) }
+    mutating func advanced() {
+        patience.progress(now: Clock.monotonicNanoseconds())
+        changesWithoutProgress = 0
+    }
 
     /// The node has other files than its manifest named.
-    mutating func changed(_ node: BackupSource.Node) { failures[node.id, default: 0] += 1 }
+    mutating func changed(_ node: BackupSource.Node) {
+        failures[node.id, default: 0] += 1
+        changesWithoutProgress += 1
+    }
 
     /// The node, or the way to it, has failed. Throws `reason` when nothing has come for too long.
     mutating func lost(_ node: BackupSource.Node, _ reason: CommandFailure) throws(CommandFailure) {
