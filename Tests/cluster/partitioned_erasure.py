@@ -98,6 +98,22 @@ def check_return(suite: Suite, cluster: LinedCluster) -> None:
             process.kill()
 
 
+def check_removal(suite: Suite, cluster: LinedCluster) -> None:
+    with suite.check("erase --wait names a node that is removed while it waits"):
+        cluster.make_leader(2)
+        cluster.cut(1, (2, 3))
+        until(lambda: cluster.post("another") == 200, 60, "the post")
+        command = cluster.command("erase", "another", "--reason", "request", "--wait", "--json")
+        errors = Path(cluster.directory, "errors")
+        with errors.open("wb") as file, subprocess.Popen(command, stdout=subprocess.PIPE, stderr=file) as erase:
+            try:
+                until(lambda: b"node 1 still has its old files" in errors.read_bytes(), 60, "it names node 1")
+                until(lambda: cluster.cli("member", "remove", "1").returncode == 0, 60, "node 1 is removed")
+                names_node_one(json.loads(erase.communicate(timeout=120)[0]))
+            finally:
+                erase.kill()
+
+
 def main() -> int:
     suite = Suite()
     with LinedCluster(node_flags=("--checkpoint-every-s", "1")) as cluster:
@@ -110,6 +126,7 @@ def main() -> int:
         check_commands(suite, cluster)
         check_reads(suite, cluster)
         check_return(suite, cluster)
+        check_removal(suite, cluster)
     return int(suite.finish())
 
 

@@ -9,8 +9,12 @@ struct CheckedNodes {
     private(set) var unchecked: [UInt64] = []
     /// Nodes that respond and are not done, each with the reason.
     private var pending: [(id: UInt64, reason: String)] = []
+    /// Nodes that left the cluster while the command waited. They count as unchecked.
+    private let removed: [UInt64]
 
-    init(_ status: JSONAnswer) {
+    init(_ cluster: ClusterState) {
+        let status: JSONAnswer = cluster.answer
+        removed = cluster.removedNodes
         let root: Int = status.document.root
         let log: Int? = status.member("compaction", root)
         let done: UInt64 = log.flatMap { UInt64(status.text("done_through", $0)) } ?? 0
@@ -54,11 +58,14 @@ struct CheckedNodes {
         unchecked.map { id in
             "node \(id) does not answer and may still have \(what), until it has caught up\n"
         }.joined()
+            + removed.map { id in
+                "node \(id) was removed meanwhile and may still have \(what): delete its directory\n"
+            }.joined()
     }
 
     func append(_ object: inout JSONObjectWriter, to output: inout [UInt8]) {
         let lists: [(name: StaticString, ids: [UInt64])] = [
-            ("checked_nodes", checked), ("unchecked_nodes", unchecked),
+            ("checked_nodes", checked), ("unchecked_nodes", (unchecked + removed).sorted()),
         ]
         for (name, ids) in lists {
             object.name(name, to: &output)

@@ -147,7 +147,7 @@ struct RunSummary {
         self.run = run
         (state, policy, segments) = cluster.run(run)
         let answer = cluster.answer
-        files = CheckedNodes(answer)
+        files = CheckedNodes(cluster)
         for node in answer.elements("nodes", answer.document.root) {
             guard let part = answer.member("compaction", node), answer.text("run", part) == run
             else { continue }

@@ -86,7 +86,7 @@ enum EraseCommand {
         let state: ClusterState = try Settling.wait(client) {
             $0.includes(entry: index ?? 0) && $0.includes(eventsBefore: end) && $0.hasErased
         }
-        return CheckedNodes(state.answer)
+        return CheckedNodes(state)
     }
 
     /// The end of the log, which a replay from beyond it reports; 0 from an older gateway.

@@ -6,6 +6,8 @@ import Records
 /// What `GET /v1/cluster` says of compactions.
 struct ClusterState {
     let answer: JSONAnswer
+    /// Members that an earlier response listed, and this one does not.
+    var removedNodes: [UInt64] = []
 
     /// The leader's word on the log.
     private var log: Int? { answer.member("compaction", answer.document.root) }
@@ -64,7 +66,7 @@ struct ClusterState {
         guard let log, answer.member("leader", answer.document.root).map(answer.raw) != "null",
             UInt64(answer.text("done_through", log)) != nil
         else { return false }
-        return CheckedNodes(answer).isSettled
+        return CheckedNodes(self).isSettled
     }
 
     /// Changes whenever something moves.
@@ -98,13 +100,17 @@ enum Settling {
         var changedAt: UInt64 = Clock.monotonicNanoseconds()
         var told: String = ""
         var awaitedUntil: [UInt64: UInt64] = [:]
+        var seen: Set<UInt64> = []
         while true {
             var failure = CommandFailure(.notReady, "it has begun and is not over")
             do throws(CommandFailure) {
                 let body = try client.answer(to: HTTPRequest(target: "/v1/cluster"))
                 isSilent = false
-                let state = ClusterState(answer: try JSONAnswer(body))
-                let nodes: CheckedNodes = CheckedNodes(state.answer)
+                var state = ClusterState(answer: try JSONAnswer(body))
+                let nodes: CheckedNodes = CheckedNodes(state)
+                let members: [UInt64] = nodes.responding + nodes.unchecked
+                seen.formUnion(members)
+                state.removedNodes = seen.subtracting(members).sorted()
                 let now: UInt64 = Clock.monotonicNanoseconds()
                 for id in nodes.responding { awaitedUntil[id] = now + reconnectNanoseconds }
                 if isDone(state), nodes.unchecked.allSatisfy({ awaitedUntil[$0] ?? 0 <= now }) {

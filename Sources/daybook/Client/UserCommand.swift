@@ -28,7 +28,7 @@ enum UserCommand {
                 state.forgetsUsers
                 ? ", and no file of a node that answers says who it was"
                 : "; address and names stay in the files until `daybook upgrade finish`"
-            warnings = CheckedNodes(state.answer).warnings(mayHave: "the personal data")
+            warnings = CheckedNodes(state).warnings(mayHave: "the personal data")
         }
         StandardStream.output.write("deleted \(arguments.positional[0])\(end)\n\(warnings)")
         return .done
