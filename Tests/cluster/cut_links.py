@@ -65,6 +65,7 @@ def cut_off(suite: Suite, cluster: LinedCluster) -> None:
         code, found = findings(cluster, "node-cut-off")
         equal((code, found["node-cut-off"]["node"]), (1, 3), "the exit code and the node")
         holds("restart" not in found["node-cut-off"]["command"], f"{found}")
+        holds("no confirmation" in found["node-cut-off"]["meaning"], f"{found}")
         status_says(
             cluster,
             "node 3 does not answer the leader",
@@ -136,11 +137,27 @@ def stalled(suite: Suite, cluster: LinedCluster) -> None:
         status_says(cluster, "survives the loss of any one node")
 
 
+def successor(suite: Suite) -> None:
+    with (
+        suite.check("a voter that misses the leader is no successor, however many others it reaches"),
+        LinedCluster(founders=range(1, 6), node_flags=NODE_FLAGS) as cluster,
+    ):
+        cluster.make_leader(2)
+        # Node 2 keeps nodes 3 and 5. Without node 2, only node 4 has links to a majority.
+        cluster.cut(1, (2, 3, 5))
+        cluster.cut(2, 4)
+        cluster.cut(3, 5)
+        post(cluster, "missed")
+        status_says(cluster, "node 4 does not answer the leader", "node 1 does not answer the leader")
+        until(lambda: cluster.view()["critical_nodes"] == [2], 60, "node 2 is critical")
+
+
 def main() -> int:
     suite = Suite()
     with LinedCluster(gateways="ab", node_flags=NODE_FLAGS) as cluster:
         for part in (cut_off, followers, gateways, stalled):
             part(suite, cluster)
+    successor(suite)
     return int(suite.finish())
 
 

@@ -125,10 +125,12 @@ package struct ClusterTopology {
         return !storage.disk.isLow && storage.takeover == nil
     }
 
-    /// Whether one of these voters has links to enough of the others to lead.
+    /// Whether one of these voters has links to enough of the others to lead. One that does not
+    /// answer the leader may lack entries, and then gets no majority of votes.
     private func hasMajority(among remaining: [NodeID], unknownLinksWork: Bool) -> Bool {
         let needed = voters.count / 2 + 1
-        return remaining.contains { candidate in
+        let candidates = remaining.filter { $0 == leader?.node || answersLeader($0) != false }
+        return candidates.contains { candidate in
             remaining.count { $0 == candidate || isLinked(candidate, $0) ?? unknownLinksWork }
                 >= needed
         }

@@ -40,8 +40,8 @@ extension ClusterExamination {
         return Finding(
             name: "node-cut-off", node: id(row),
             problem: "\(title(row)) answers the gateway, but not the leader." + details,
-            meaning: "New events are not on its disk." + toleranceSentence
-                + " Check the network between the nodes.",
+            meaning: "The leader gets no confirmation that it stores new events."
+                + toleranceSentence + " Check the network between the nodes.",
             host: host(row), command: Self.linkLog)
     }
 
