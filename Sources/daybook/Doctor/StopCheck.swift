@@ -8,6 +8,9 @@ enum StopCheck {
     private static let watchNanoseconds: UInt64 = 4_000_000_000
     /// Longer than the 100 ms between two statuses of a node.
     private static let pauseNanoseconds: UInt64 = 250_000_000
+    /// Before the first view, whose end of the log the voters have to reach. A gateway's view lags,
+    /// and may lack an event that it has just acknowledged.
+    private static let settleNanoseconds: UInt64 = 1_000_000_000
     /// Consecutive bad views that end the watch. Fewer may be a late heartbeat.
     private static let badViewLimit = 4
 
@@ -31,8 +34,9 @@ enum StopCheck {
             $0.serves && $0.nodes.allSatisfy(\.isReachable)
         }
         .best.client
-        let first = try ClusterView.fetch(client).1
         let end = Clock.monotonicNanoseconds() + watchNanoseconds
+        client.pause(nanoseconds: settleNanoseconds)
+        let first = try ClusterView.fetch(client).1
         var (previous, badViews) = (first, 0)
         while true {
             client.pause(nanoseconds: pauseNanoseconds)
