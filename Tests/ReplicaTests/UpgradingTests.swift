@@ -34,10 +34,11 @@ struct UpgradingTests {
         third: ClosedRange<UInt16> = PeerVersion.spoken
     ) throws -> ScriptedNode {
         var node = try ScriptedNode(members: 3, rules: .v1)
-        node.replica.greeted(by: hello(2, second))
-        node.replica.greeted(by: hello(3, third))
         try node.lead()
         try settle(&node)
+        // Only now: a new leader waits for the clocks of current peers, and these report none.
+        node.replica.greeted(by: hello(2, second))
+        node.replica.greeted(by: hello(3, third))
         return node
     }
 
