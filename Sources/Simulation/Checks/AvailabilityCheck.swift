@@ -28,6 +28,7 @@ struct AvailabilityCheck {
     let simulation: Simulation
 
     func run(_ situation: Situation) throws {
+        try settle()
         simulation.note("situation: \(situation.rawValue)")
         switch situation {
         case .partialReach: try checkPartialReach()
@@ -43,6 +44,16 @@ struct AvailabilityCheck {
 
     private var leader: SimulatedNode? {
         voters.first { node in node.process?.look { $0.serves } ?? false }
+    }
+
+    /// Lets a transfer that an operator ordered earlier end, so that the situation is not blamed for
+    /// its election, and opens the connections that no frame has needed yet.
+    private func settle() throws {
+        let isSettled = try simulation.run(until: simulation.later(simulation.patience)) {
+            leader != nil
+        }
+        guard isSettled else { throw Violation("nobody serves before a situation") }
+        try simulation.connectAll()
     }
 
     private func checkPartialReach() throws {

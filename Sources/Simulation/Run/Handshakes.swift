@@ -65,6 +65,16 @@ extension Simulation {
         process.linked = members
     }
 
+    /// A real node connects to every member at once. Here a connection opens with its first frame, so
+    /// two followers that never stood for election have not met.
+    func connectAll() throws {
+        for sender in nodes {
+            for receiver in nodes where sender.process?.linked.contains(receiver.id) ?? false {
+                _ = try disk(of: sender, life: sender.life, heardBy: receiver)
+            }
+        }
+    }
+
     /// Members come and go while a connection is open: who is none any more is told so.
     private func isStillLetIn(
         _ sender: SimulatedNode, _ known: Greeting, by receiver: SimulatedNode, at place: Int
