@@ -11,11 +11,15 @@ def public_key(world):
     return world.get("/tlog/vkey").body.decode().strip()
 
 
-def verify(world, name, content):
+def verify_file(world, path, *flags):
     world.record.checked.add("provable")
+    world.cluster.succeed("verify", path, "--key", public_key(world), *flags, invariant="provable")
+
+
+def verify(world, name, content):
     path = world.directory / name
     path.write_bytes(content)
-    world.cluster.succeed("verify", path, "--key", public_key(world), invariant="provable")
+    verify_file(world, path)
 
 
 def merkle_root(hashes):
