@@ -95,7 +95,7 @@ package struct ProofArchive: Sendable {
     private mutating func begin(_ output: inout [UInt8]) {
         guard !hasBegun else { return }
         hasBegun = true
-        append(Array(Self.readme.utf8), named: "README.txt", to: &output)
+        append(Array(ExportReadme.standard.utf8), named: ExportReadme.name, to: &output)
         append(proof, named: Self.proofName, to: &output)
     }
 
@@ -136,32 +136,4 @@ package struct ProofArchive: Sendable {
         object.close(to: &bytes)
         return bytes + [0x0A]
     }
-
-    private static let readme = """
-        Events of a Daybook log, with the proof that none of their period is missing.
-
-        events-*.csv     the events as a table, for people
-        events-*.ndjson  the same events, one a line. "record" is what was recorded, in Base64. Of an event
-                         that is not in the table there is its leaf entry alone, and why:
-                           other           the request did not ask for it, or its reader may not read it
-                           administration  it is about users, tokens or settings
-                           compacted       a later revision took its place, and it was removed
-                           erased          its content was erased for good
-                           outside         it was recorded before or after the period
-        proof.txt        ties these events to the signed checkpoint of the log
-        manifest.json    what was asked for, by whom and when
-
-        To check it without the log's servers, with the log's public key, which you have from its owner:
-
-            daybook verify FILE.tar --key KEY
-            tools/verify_export.py FILE.tar KEY
-
-        Both say which events and which time the file covers. Whoever changed, removed or added an event
-        changed what both of them compute.
-
-        Not proven: that an event which was left out as "other" is not one that was asked for. Ask for it
-        by its sequence. How the sender's times were read (start_time_utc, stop_time_utc) and the names of
-        writers (written_by_name) are no part of a record either.
-
-        """
 }
