@@ -13,6 +13,8 @@ from rows import compare_rows, compare_sequences, select
 from violations import expect, expect_status
 
 TABLE_COLUMNS = ("unique_id", "script_name", "host_name", "file_name", "start_time", "stop_time", "leaf_hash")
+# What a complete export takes, besides `resource=all`.
+COMPLETE_PARAMETERS = ("complete", "format", "revisions", "from", "until", "recorded_since", "recorded_until")
 
 
 def check_export(world, read):
@@ -20,10 +22,16 @@ def check_export(world, read):
     query = Query.of_replay(given)
     form, resource = given.get("format", "csv"), given.get("resource", "audit_events_fmp")
     only_newest = given.get("revisions") == "newest"
+    is_complete = given.get("complete") is True
+    selects = any(
+        name not in COMPLETE_PARAMETERS and value != "" and (name, value) != ("resource", "all")
+        for name, value in given.items()
+    )
     invalid = (
         not query.is_valid
         or len(given.get("unique_id", "").encode()) > 255
-        or (resource == "all" and form in ("csv", "tar"))
+        or (resource == "all" and form in ("csv", "tar") and not is_complete)
+        or (is_complete and (form != "tar" or selects))
         or (only_newest and form == "tar")
     )
     end_before, time_before = model.end, world.clock.now()
@@ -37,10 +45,12 @@ def check_export(world, read):
             "a tar finds no checkpoint",
         )
         return
-    if refusals := read.refusals(invalid=invalid, denied=resource_is_denied(read)):
+    denied = resource_is_denied(read) or (is_complete and read.reader.application is not None)
+    if refusals := read.refusals(invalid=invalid, denied=denied):
         expect_status(response, *refusals)
         return
-    ends_later = "recorded_until" in given and times.parse(given["recorded_until"]) > time_before
+    ends = [given[name] for name in ("recorded_since", "recorded_until") if name in given]
+    ends_later = any(times.parse(end) > time_before for end in ends)
     if form == "tar" and response.status == 400 and ends_later:
         # A period that has not ended cannot be proven.
         return
@@ -51,6 +61,11 @@ def check_export(world, read):
         expect(required, [], "a period with events is refused as empty")
         return
     expect_status(response, 200)
+    if is_complete:
+        path = world.directory / "complete.tar"
+        path.write_bytes(response.body)
+        proofs.verify_file(world, path, "--strict")
+        return
     if form == "tar":
         check_tar(world, response.body, read.reader, given)
         return

@@ -82,7 +82,8 @@ PARAMETERS = {
         "format": one_of("ndjson", "cloudevents"),
     },
     "/v1/export": REPLAY
-    | {"format": one_of("csv", "ndjson", "json", "tar"), "revisions": one_of("all", "newest")},
+    | {"format": one_of("csv", "ndjson", "json", "tar"), "revisions": one_of("all", "newest")}
+    | {"complete": any_of(True, False, False)},
     "/v1/events/{unique_id}": CONSISTENCY | {"unique_id": UNIQUE_ID, "revision": REVISION, "history": FLAG},
     f"{EVENTS}/read": COMMON | {"unique_id": UNIQUE_ID, "revision": REVISION},
     f"{EVENTS}/history": COMMON | {"unique_id": UNIQUE_ID},
