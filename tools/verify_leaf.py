@@ -1,101 +1,249 @@
 #!/usr/bin/env python3
 """Recomputes the leaf hash of a replayed row from nothing but the row and its salt.
 
-    tools/verify_leaf.py SALT_HEX < row.json
+    verify_leaf.py SALT_HEX [--strict] < row.json
 
-Reads one JSON line as `GET /v1/events` gives it. Prints `ok` and the hash, or both hashes.
-Exit codes: 0 the same, 1 another, 2 not a row.
-The layout is docs/reference/record-format.md; nothing is shared with the server's code.
+Reads one JSON line as `GET /v1/events` gives it. Prints `ok` and the hash, then the members that the hash
+does not cover. verify_proof.py shows that this hash is in the log.
+Exit codes: 0 the same hash; 1 another hash, no row, or with --strict a member that is not covered; 2 usage.
+The layout is docs/reference/record-format.md. This file needs no other, and shares no code with the server.
 """
 
+import argparse
+import base64
+import contextlib
 import hashlib
 import json
+import re
 import struct
 import sys
-from datetime import datetime, timedelta, timezone
+from dataclasses import dataclass
+from datetime import datetime, timedelta
 
-EPOCH = datetime(1970, 1, 1, tzinfo=timezone.utc)
+EPOCH = datetime(1970, 1, 1)
+MICROSECOND = timedelta(microseconds=1)
+# The years 1 to 9999, in microseconds.
+WRITABLE = range((datetime.min - EPOCH) // MICROSECOND, (datetime.max - EPOCH) // MICROSECOND + 1)
+EXACT_TIME = re.compile(
+    r"(\d{4})-(\d\d)-(\d\d)[Tt ](\d\d):(\d\d):(\d\d)(?:\.(\d{1,9}))?(?:[Zz]|([+-])([01]\d|2[0-3]):([0-5]\d))",
+    re.ASCII,
+)
+WHITE_SPACE = re.compile(r"[ \t\r\n]*")
+# Bytes of a row. The longest record makes a quarter of that; a longer row is malformed.
+LINE_BYTES = 1024 * 1024
+
 AUDIT_EVENT, ADMINISTRATION = 1, 2
+# The fields of a canonical record in their order, and the bits of those that may be absent.
+FIELDS = {
+    AUDIT_EVENT: (
+        *("application", "written_by", "unique_id", "script_name", "host_name", "file_name"),
+        *("start_time", "stop_time", "updated_in", "notes"),
+    ),
+    ADMINISTRATION: ("application", "written_by", "action", "subject", "details"),
+}
+PRESENCE = {"stop_time": 1, "notes": 2, "updated_in": 4}
+# These hold JSON as it was sent, and have a length of 32 bits.
+JSON_FIELDS = ("notes", "details")
+
+# The members of a JSON object: each name with the text of its value.
+Members = dict[str, str]
 
 
-def raw_members(line):
-    """The members of the object in `line`: each name with its value's text, as it stands."""
-    decoder = json.JSONDecoder()
+def time_text(microseconds: int) -> str:
+    """RFC 3339 in UTC; the nearest time within the years 1 to 9999."""
+    nearest = min(max(microseconds, WRITABLE[0]), WRITABLE[-1])
+    return (EPOCH + nearest * MICROSECOND).isoformat(timespec="microseconds") + "Z"
 
-    def skip(place):
-        while line[place] in " \t\r\n":
-            place += 1
-        return place
 
-    members = {}
-    place = skip(0)
-    if line[place] != "{":
-        raise ValueError("the row is not an object")
-    place = skip(place + 1)
-    while line[place] != "}":
-        name, place = decoder.raw_decode(line, place)
-        place = skip(place)
-        if line[place] != ":" or name in members:
-            raise ValueError(f"member {name!r}")
-        start = skip(place + 1)
-        _, place = decoder.raw_decode(line, start)
-        members[name] = line[start:place]
-        place = skip(place)
-        if line[place] == ",":
-            place = skip(place + 1)
+def exact_time(text: str) -> int | None:
+    """Microseconds since 1970, if the text is RFC 3339 and so means the same in every application."""
+    found = EXACT_TIME.fullmatch(text)
+    if not found:
+        return None
+    year, month, day, hour, minute, second = map(int, found.groups()[:6])
+    fraction, sign, hours, minutes = found.groups("0")[6:]
+    try:
+        local = datetime(year, month, day, hour, minute, second, int(fraction[:6].ljust(6, "0")))
+    except ValueError:
+        return None
+    offset = timedelta(hours=int(hours), minutes=int(minutes)) * (-1 if sign == "-" else 1)
+    moment = (local - EPOCH - offset) // MICROSECOND
+    return moment if moment in WRITABLE else None
+
+
+def time_members(start: int | None, stop: int | None) -> Members:
+    """How a row shows these moments."""
+    if start is None:
+        return {}
+    members = {"start_time_utc": quoted(time_text(start))}
+    if stop is not None:
+        seconds, rest = divmod(abs(stop - start), 1_000_000)
+        duration = "-" * (stop < start) + f"{seconds}.{rest:06}".rstrip("0").rstrip(".")
+        members |= {"stop_time_utc": quoted(time_text(stop)), "duration_seconds": duration}
     return members
 
 
-def short(text):
-    encoded = text.encode()
-    return struct.pack("<H", len(encoded)) + encoded
+def quoted(text: str) -> str:
+    """A JSON string as the server writes it."""
+    escaped = text.replace("\\", "\\\\").replace('"', '\\"')
+    if not escaped.isprintable():
+        escaped = re.sub(r"[\x00-\x1f]", lambda control: f"\\u{ord(control[0]):04x}", escaped)
+    return f'"{escaped}"'
 
 
-def canonical(members):
-    """The canonical record of a row."""
-    value = lambda name: json.loads(members[name])
-    if "action" in members:
-        resource, presence, raw = ADMINISTRATION, 0, "details"
-        names = ["application", "written_by", "action", "subject"]
-    else:
-        resource, raw = AUDIT_EVENT, "notes"
-        optional = {"stop_time": 1, "notes": 2, "updated_in": 4}
-        presence = sum(bit for name, bit in optional.items() if name in members)
-        names = ["application", "written_by", "unique_id", "script_name", "host_name",
-                 "file_name", "start_time"]
-        names += [name for name in ("stop_time", "updated_in") if name in members]
-    record = struct.pack("<BBBBI", 1, resource, presence, 0, value("revision"))
-    record += b"".join(short(value(name)) for name in names)
-    if raw in members:
-        text = members[raw].encode()
-        record += struct.pack("<I", len(text)) + text
-    return record
+def raw_members(text: str) -> Members:
+    """Parses one object strictly. ValueError for anything else, and for a repeated name."""
+    decoder, members = json.JSONDecoder(), Members()
 
+    def skip(offset: int) -> int:
+        space = WHITE_SPACE.match(text, offset)
+        return space.end() if space else offset
 
-def leaf_hash(members, salt):
-    recorded_at = datetime.fromisoformat(json.loads(members["recorded_at"]).replace("Z", "+00:00"))
-    microseconds = (recorded_at - EPOCH) // timedelta(microseconds=1)
-    commitment = hashlib.sha256(salt + canonical(members)).digest()
-    entry = struct.pack("<BQq", 1, json.loads(members["sequence"]), microseconds) + commitment
-    return hashlib.sha256(b"\x00" + entry).hexdigest()
-
-
-def main():
+    offset, separator = skip(0), "{"
     try:
-        salt = bytes.fromhex(sys.argv[1])
-        if len(sys.argv) != 2 or len(salt) != 16:
-            raise ValueError("give the salt as 32 hexadecimal digits")
-        members = raw_members(sys.stdin.buffer.read().decode() + "\n")
-        found = leaf_hash(members, salt)
-        claimed = json.loads(members["leaf_hash"])
-    except (ValueError, KeyError, IndexError, struct.error) as error:
-        print(f"not a row with its salt: {error}", file=sys.stderr)
-        return 2
-    if found != claimed:
-        print(f"the row makes {found}, but says {claimed}")
+        if type(json.loads(text)) is not dict:
+            raise ValueError("it is no JSON object")
+        while text[offset] == separator and text[skip(offset + 1)] != "}":
+            name, offset = decoder.raw_decode(text, skip(offset + 1))
+            if name in members:
+                raise ValueError("a member is repeated")
+            start = skip(skip(offset) + 1)
+            _, end = decoder.raw_decode(text, start)
+            members[name], offset, separator = text[start:end], skip(end), ","
+    except RecursionError:
+        raise ValueError("it is nested too deeply") from None
+    return members
+
+
+def as_text(value: object) -> str:
+    if type(value) is not str:
+        raise ValueError("a text is missing")
+    return value
+
+
+def as_count(value: object) -> int:
+    if type(value) is not int or not 0 <= value < 2**63:
+        raise ValueError("a number is missing")
+    return value
+
+
+def as_time(value: object) -> int:
+    """Only the spelling of `time_text`."""
+    moment = exact_time(as_text(value))
+    if moment is None or time_text(moment) != value:
+        raise ValueError("a time is missing")
+    return moment
+
+
+@dataclass(frozen=True)
+class Record:
+    """A canonical record: all that a leaf commits to besides the salt, the sequence and the time."""
+
+    resource: int
+    revision: int
+    fields: dict[str, str]
+
+    @staticmethod
+    def decode(record: bytes) -> "Record":
+        if len(record) < 8 or record[0] != 1 or record[1] not in FIELDS:
+            raise ValueError("no record")
+        _, resource, presence, _, revision = struct.unpack_from("<BBBBI", record)
+        fields, offset = {}, 8
+        for name in FIELDS[resource]:
+            if name not in PRESENCE or presence & PRESENCE[name]:
+                start = offset + (4 if name in JSON_FIELDS else 2)
+                offset = start + int.from_bytes(record[offset:start], "little")
+                fields[name] = record[start:offset].decode()
+        if offset != len(record):
+            raise ValueError("no record")
+        return Record(resource, revision, fields)
+
+    @staticmethod
+    def of_row(row: Members) -> "Record":
+        resource = ADMINISTRATION if "action" in row else AUDIT_EVENT
+        fields = {
+            name: row[name] if name in JSON_FIELDS else as_text(json.loads(row[name]))
+            for name in FIELDS[resource]
+            if name in row or name not in PRESENCE
+        }
+        return Record(resource, as_count(json.loads(row["revision"])), fields)
+
+    def encode(self) -> bytes:
+        presence = sum(PRESENCE.get(name, 0) for name in self.fields)
+        record = struct.pack("<BBBBI", 1, self.resource, presence, 0, self.revision)
+        for name, text in self.fields.items():
+            record += struct.pack("<I" if name in JSON_FIELDS else "<H", len(text.encode())) + text.encode()
+        return record
+
+    def exact_times(self) -> tuple[int | None, int | None]:
+        """Start and stop, where the record alone determines them."""
+        return exact_time(self.fields.get("start_time", "")), exact_time(self.fields.get("stop_time", ""))
+
+
+def leaf_entry(sequence: int, recorded_at: int, salt: bytes, record: bytes) -> bytes:
+    return struct.pack("<BQq", 1, sequence, recorded_at) + hashlib.sha256(salt + record).digest()
+
+
+def leaf_hash(entry: bytes) -> bytes:
+    return hashlib.sha256(b"\x00" + entry).digest()
+
+
+def derived_members(record: Record, salt: bytes) -> Members:
+    """What a row may have besides its fields, and what must then be there."""
+    start, stop = record.exact_times()
+    members = time_members(start, stop)
+    if stop is not None:
+        members["stop_time_utc"] = quoted(time_text(stop))
+    # The lines of an export have these.
+    return members | {
+        "salt": quoted(salt.hex()),
+        "record": quoted(base64.b64encode(record.encode()).decode()),
+    }
+
+
+def verify_row(row: Members, salt: bytes) -> tuple[str, list[str]]:
+    """The leaf hash, and the members that it does not cover. ValueError if the row contradicts itself."""
+    record = Record.of_row(row)
+    sequence, recorded_at = as_count(json.loads(row["sequence"])), as_time(json.loads(row["recorded_at"]))
+    found = leaf_hash(leaf_entry(sequence, recorded_at, salt, record.encode())).hex()
+    claimed = as_text(json.loads(row["leaf_hash"]))
+    if claimed != found:
+        raise ValueError(f"it makes the hash {found}, but says {claimed[:64]!a}")
+    derived = derived_members(record, salt)
+    for name in derived:
+        if name in row and json.loads(row[name]) != json.loads(derived[name]):
+            raise ValueError(f"its {name} is not what its record says")
+    covered = {*record.fields, *derived, "sequence", "revision", "recorded_at", "leaf_hash"}
+    return found, [name for name in row if name not in covered]
+
+
+def salt_argument(text: str) -> bytes:
+    with contextlib.suppress(ValueError):
+        if len(salt := bytes.fromhex(text)) == 16:
+            return salt
+    raise argparse.ArgumentTypeError("give the salt as 32 hexadecimal digits")
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
+    parser.add_argument("salt", type=salt_argument, help="from the response to the post")
+    parser.add_argument("--strict", action="store_true", help="fail if the hash does not cover a member")
+    arguments = parser.parse_args()
+    try:
+        line = sys.stdin.buffer.read(LINE_BYTES + 1)
+        if len(line) > LINE_BYTES:
+            raise ValueError("it is too long")
+        found, uncovered = verify_row(raw_members(line.decode()), arguments.salt)
+    except KeyError as name:
+        print(f"the row proves nothing: it has no member {name}")
+        return 1
+    except (OSError, ValueError, RecursionError, struct.error) as error:
+        print(f"the row proves nothing: {error}")
         return 1
     print(f"ok {found}")
-    return 0
+    if uncovered:
+        print(f"not proven: {', '.join(ascii(name[:64]) for name in uncovered)}")
+    return int(arguments.strict and bool(uncovered))
 
 
 if __name__ == "__main__":

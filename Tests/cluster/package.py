@@ -22,9 +22,11 @@ from pathlib import Path
 
 from support import harness, image, versions
 from support.harness import BINARY, ROOT, Daybook, Suite, is_ready, until
+from support.honest_files import HonestLog
 from support.load import Load, account_for
 from support.machine import Booted, Machine, Service, apart, run_in
 from support.ports import allocate
+from support.sandbox import Sandbox
 from support.three_hosts import three_hosts
 from support.wire import CREATE, ask, equal, event, holds, post, replay
 
@@ -149,6 +151,10 @@ def install(suite, machine, deb):
         equal(machine.run("runuser", "-u", "daybook", "--", *read), "secret", "what the service reads")
         machine.run("runuser", "-u", "nobody", "--", *read, code=1)
         machine.run("rm", "/etc/daybook/genesis")
+    with suite.check("the Python verifiers are installed"):
+        names = sorted(path.name for path in Path(ROOT, "tools").glob("verify_*.py"))
+        equal(sorted(os.listdir(machine.path("/usr/share/daybook/verifiers"))), names, "the files")
+        machine.run("test", "-x", "/usr/share/daybook/verifiers/verify_export.py")
     with suite.check("bash completes commands, flags and files"):
         script = """source /usr/share/bash-completion/completions/daybook
             t() { COMP_WORDS=("$@") COMP_CWORD=$(($# - 1)); _daybook; echo "${COMPREPLY[@]}"; }
@@ -223,6 +229,24 @@ def remove(suite, machine):
 # The others
 
 
+def check_verifiers(folder):
+    with Sandbox() as box, box.serving(box.root / "data"):
+        log, installed = HonestLog(box), sorted(folder.iterdir())
+        receipt = log.post("one")
+        target = f"/tlog/proof?sequence={receipt['sequence']}"
+        (box.root / "proof").write_bytes(until(lambda: log.get(target), 120, "a signed proof"))
+        log.export()
+        key, row = log.get("/tlog/vkey").decode(), log.get("/v1/events")
+        for script, arguments, expected in (
+            ("verify_export.py", ("export.tar", key), "1 event"),
+            ("verify_proof.py", ("proof", key), f"leaf {receipt['leaf_hash']}"),
+            ("verify_leaf.py", (receipt["salt"],), f"ok {receipt['leaf_hash']}"),
+        ):
+            said = subprocess.check_output([folder / script, *arguments], cwd=box.root, input=row).decode()
+            holds(expected in said, said)
+        equal(sorted(folder.iterdir()), installed, "the files")
+
+
 def archive(suite, packages, scratch):
     with suite.check("the archive for other systems has the program and its units"):
         file = glob.glob(f"{packages}/*.tar.gz")[0]
@@ -233,6 +257,8 @@ def archive(suite, packages, scratch):
         holds(said.startswith(b"daybook "), said)
         units = sorted(name for name in os.listdir(f"{ROOT}/cluster/systemd") if name.startswith("daybook-"))
         equal(sorted(os.listdir(f"{place}/lib/systemd/system")), units, "units")
+    with suite.check("its Python verifiers run where they are, and leave nothing behind"):
+        check_verifiers(Path(place, "share", "daybook", "verifiers"))
     with suite.check("the archive's file for logrotate rotates the access log"):
         logs = Path(scratch, "logs")
         logs.mkdir(mode=0o750)

@@ -113,12 +113,10 @@ def check_exports(suite: Suite, cluster: Cluster, log: Log) -> None:
         export("--recorded-since", since, "--recorded-until", until)
         code, text = verified(own)
         equal(code, 0, f"the exit code of daybook verify ({text})")
-        holds("none is missing" in text and "the event before them" in text, text)
-        holds("the event after them" in text, text)
-        code, text = verified(other)
-        equal(code, 0, f"the exit code of verify_export.py ({text})")
+        holds("the event before them" in text and "the event after them" in text, text)
+        equal(verified(other), (0, text), "the verdict of verify_export.py")
         first, last = rows[10]["sequence"], rows[-10]["sequence"]
-        holds(f"sequences {first - 1} to {last}," in text and "outside: 2" in text, text)
+        holds(f"from sequence {first} to {last - 1}" in text, text)
     with suite.check("with a condition the others are counted, and the table is for people"):
         export("--filter", "unique_id:id-3")
         for command in (own, other):
@@ -137,7 +135,7 @@ def check_exports(suite: Suite, cluster: Cluster, log: Log) -> None:
             for command in (own, other):
                 code, text = verified(command)
                 equal(code, 1, f"the exit code of {command[0]} ({text})")
-                holds("proves nothing" in text or "not proven" in text, text)
+                holds("proves nothing" in text, text)
 
 
 def is_open(port: int) -> bool:

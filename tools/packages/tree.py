@@ -42,6 +42,10 @@ def make_tree(tree: Path, binary: Path, program: Program, release: Release) -> N
     copy(SYSTEMD / "renew.sh", share / "daybook" / "renew.sh")
     (share / "daybook" / "renew.sh").chmod(0o755)
     copy(SYSTEMD / "low-ports.conf", share / "daybook" / "low-ports.conf")
+    for verifier in (ROOT / "tools").glob("verify_*.py"):
+        copy(verifier, share / "daybook" / "verifiers" / verifier.name)
+        if verifier.read_text().startswith("#!"):
+            (share / "daybook" / "verifiers" / verifier.name).chmod(0o755)
     # logrotate reads /etc alone, where the archive puts nothing.
     copy(Path(__file__).parent / "logrotate", share / "daybook" / "logrotate")
     for name, page in man_pages(program, release.epoch).items():

@@ -1,0 +1,176 @@
+"""Part of verify_export.py: what the lines add up to, and whether they are the period that was asked for."""
+
+import json
+import math
+import re
+from collections import Counter
+
+from verify_leaf import as_time, exact_time, time_text
+from verify_lines import LABELS, Line
+from verify_proof import ProofError
+from verify_removals import Removals
+
+HOUR = 3_600_000_000
+STRING = r'"(?:[^"\\]|\\.)*+"'
+MANIFEST = re.compile(
+    rf'\{{"made_at":({STRING}),"made_by":({STRING}),"version":({STRING}),'
+    rf'"request":\{{((?:{STRING}:{STRING}(?:,{STRING}:{STRING})*+)?)\}}'
+)
+
+
+class Tally:
+    """Counts the lines of a run. Its size does not depend on their number."""
+
+    def __init__(self, run: range, removals: Removals) -> None:
+        self.run = run
+        self.removals = removals
+        # The sequence of the next line.
+        self.next = run.start
+        self.events = self.unsigned_times = self.writer_names = 0
+        self.left_out: Counter[str] = Counter()
+        # Of those, the ones that a record confirms; and of these, the ones that the log only found removed.
+        self.proven_left_out: Counter[str] = Counter()
+        self.baseline = 0
+        # When the first and the last line were recorded, with and without those that are `outside`.
+        self.times: list[int] = []
+        self.inside_times: list[int] = []
+        self.begins_outside = self.ends_outside = False
+
+    def add(self, line: Line) -> None:
+        sequence, time = self.next, line.recorded_at
+        if sequence >= self.run.stop:
+            raise ProofError("it has more than its proof says")
+        if line.sequence != sequence:
+            raise ProofError(f"event {sequence} is missing")
+        if self.times and time < self.times[1]:
+            raise ProofError(f"event {sequence} was recorded before the event that precedes it")
+        self.next += 1
+        self.times = [self.times[0] if self.times else time, time]
+        if line.label:
+            self.left_out[line.label] += 1
+        if line.label == "outside":
+            self.begins_outside |= sequence == self.run.start
+            self.ends_outside |= self.next == self.run.stop
+            if sequence != self.run.start and self.next != self.run.stop:
+                raise ProofError(f"event {sequence} is called outside of the period, but is within it")
+            return
+        self.inside_times = [self.inside_times[0] if self.inside_times else time, time]
+        if not line.label:
+            self.events += 1
+            self.unsigned_times += line.has_unsigned_times
+            self.writer_names += "written_by_name" in line.members
+        elif self.removals.confirm(line.label, sequence):
+            self.proven_left_out[line.label] += 1
+            self.baseline += sequence in self.removals.baseline
+
+
+class Manifest:
+    """Nobody signs it, so it proves nothing. It must not contradict the lines, and it says which ends the
+    export should have."""
+
+    def __init__(self, contents: bytes) -> None:
+        try:
+            text = contents.decode()
+            found = MANIFEST.match(text)
+            if not found:
+                raise ValueError("other members")
+            made_at, _, _ = map(_string, found.groups()[:3])
+            as_time(made_at)
+            pairs = [_string(literal) for literal in re.findall(STRING, found[4])]
+            # Of a repeated name the gateway reads the first value.
+            request = dict(reversed(list(zip(pairs[::2], pairs[1::2], strict=True))))
+            self.first, self.end = _sequence(request.get("from")), _sequence(request.get("until"))
+        except ValueError:
+            raise ProofError("manifest.json is damaged") from None
+        self.since, self.until = (_moments(request.get(f"recorded_{end}")) for end in ("since", "until"))
+        self.counts = text[found.end() :]
+
+    def check_counts(self, tally: Tally, parts: int, is_complete: bool) -> None:
+        labels = ",".join(f'"{label}":{tally.left_out[label]}' for label in LABELS)
+        last = ',"complete":true' if is_complete else ""
+        if self.counts != f',"events":{tally.events},"left_out":{{{labels}}},"parts":{parts}{last}}}\n':
+            raise ProofError("the counts in manifest.json are not those of its events")
+
+
+def _string(literal: str) -> str:
+    """ValueError also for half of a surrogate pair."""
+    return str(json.loads(literal)).encode().decode()
+
+
+def _sequence(text: str | None) -> int | None:
+    if not text:
+        return None
+    if not re.fullmatch(r"[0-9]+", text) or (sequence := int(text.lstrip("0")[:21] or "0")) >= 2**64:
+        raise ValueError("no sequence")
+    return sequence
+
+
+def midnight(date: str) -> int | None:
+    """In UTC, of a date that is written `YYYY-MM-DD`."""
+    return exact_time(f"{date}T00:00:00Z")
+
+
+def _moments(text: str | None) -> tuple[float, float] | None:
+    """The earliest and the latest moment that a time of the request can mean.
+
+    The gateway read a time without a zone in that of the reader's application, which the file does not name.
+    Its date still narrows it down: no zone is more than 26 hours from UTC.
+    """
+    if not text:
+        return None
+    if (exact := exact_time(text)) is not None:
+        return exact, exact
+    if (day := midnight(text[:10])) is not None:
+        return day - 26 * HOUR, day + 50 * HOUR
+    return -math.inf, math.inf
+
+
+class Period:
+    """Where an export begins and ends, and whether these are the ends that its request names."""
+
+    def __init__(self, tally: Tally, manifest: Manifest, tree_size: int) -> None:
+        run, has_before, has_after = tally.run, tally.begins_outside, tally.ends_outside
+        if run.stop - run.start == 1 and has_before:
+            # The only line bounds one end. `recorded_until` always leads to the line after the period,
+            # unless `until` cuts that off.
+            expects_after = manifest.until is not None and manifest.end != run.stop
+            has_before = manifest.since is not None and not expects_after
+            has_after = not has_before
+        # The run without its `outside` lines, and when those were recorded.
+        self.sequences = range(run.start + has_before, run.stop - has_after)
+        self.before = tally.times[0] if has_before else None
+        self.after = tally.times[1] if has_after else None
+        # Every event recorded between these is among `sequences`. `lower` is None if they begin with the log.
+        self.lower = tally.times[0] if self.sequences.start else None
+        self.upper = tally.times[1]
+        self.ends_with_checkpoint = self.sequences.stop == tree_size
+        self.is_beginning_proven = has_before or run.start == (manifest.first or 0)
+        # An older checkpoint must not pass for the end of a longer period.
+        names_end = manifest.end is not None or manifest.until is not None
+        self.is_end_proven = (
+            has_after or run.stop == manifest.end or (self.ends_with_checkpoint and not names_end)
+        )
+        if not self._fits(manifest, run, tally.inside_times):
+            raise ProofError("the period in manifest.json is not that of its events")
+
+    def _fits(self, manifest: Manifest, run: range, inside: list[int]) -> bool:
+        since, until = manifest.since, manifest.until
+        return (
+            run.start >= (manifest.first or 0)
+            and (manifest.end is None or run.stop <= manifest.end)
+            and (self.before is None or (since is not None and self.before < since[1]))
+            and (self.after is None or (until is not None and self.after >= until[0]))
+            and (not inside or since is None or inside[0] >= since[0])
+            and (not inside or until is None or inside[1] < until[1])
+        )
+
+    def covers(self, since: int | None, until: int | None) -> bool:
+        """Whether it has all that was recorded at or after `since` and before `until`."""
+        lower = -math.inf if self.lower is None else self.lower
+        return (since is None or lower < since < self.upper) and (
+            until is None or lower < until <= self.upper
+        )
+
+    def __str__(self) -> str:
+        start = "since the log began" if self.lower is None else f"after {time_text(self.lower)}"
+        return f"what was recorded {start} and before {time_text(self.upper)}"
