@@ -25,6 +25,8 @@ package struct CompactionRules: Equatable, Sendable {
     package var keepsWriters: Bool
     /// What entries up to this one say of subscriptions goes.
     package var settled: LogIndex
+    /// The newest erasure of records: commands before it lose the text that they quote.
+    package var quotesErasedBefore: LogIndex = .zero
 
     package init(
         compaction: LogIndex, generation: UInt32, policy: CompactionPolicy, cut: Sequence,
@@ -48,7 +50,9 @@ package struct CompactionRules: Equatable, Sendable {
         _ compaction: Records.Compaction, at index: LogIndex, held: HeldIDs, erased: ErasedEvents,
         knownUsers: Set<UserID>?, keepsWriters: Bool, settled: LogIndex
     ) {
-        guard let policy = CompactionPolicy(rawValue: compaction.policy) else { return nil }
+        let known: CompactionPolicy? =
+            compaction.isBaseline ? .erasures : CompactionPolicy(rawValue: compaction.policy)
+        guard let policy = known else { return nil }
         self.init(
             compaction: index, generation: compaction.generation, policy: policy,
             cut: compaction.cut, timeBound: compaction.timeBound, held: held, erased: erased,

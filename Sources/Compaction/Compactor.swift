@@ -43,6 +43,8 @@ package struct Compactor {
     private var nextErasedSequence: Sequence
     private var hasher = ChunkHasher()
     private(set) var tally = SegmentTally()
+    /// The stubs of the output, old and new.
+    private(set) var removals: RemovalBitmaps
     /// Where the entries of the output are, as far as it is made; of no use in a plan.
     package private(set) var catalogue: SegmentCatalogue
 
@@ -64,6 +66,7 @@ package struct Compactor {
         self.superseded = superseded
         self.mode = mode
         stubs = StubEncoder(hash: SHA256())
+        removals = RemovalBitmaps(input.firstSequence..<input.nextSequence)
         previous = before?.seal
         previousChecksum = before?.seal.checksum ?? 0
         nextErased = rules.erased.firstPlace(from: input.firstSequence)
@@ -206,6 +209,7 @@ package struct Compactor {
             let recordedAt = entry.timestamp.advanced(byMicroseconds: ordinal)
             let fate = try self.fate(of: stored, bytes, sequence, recordedAt)
             place = stored.range.upperBound
+            removals.insert(fate?.resource ?? stored.resource, at: sequence)
             guard let fate else { continue }
             copy(bytes, copied..<stored.range.lowerBound)
             bodyByteCount += replace(stored, fate, bytes, sequence, recordedAt)
@@ -239,6 +243,8 @@ extension Compactor {
         case compacted(RecordView)
         /// nil where a compaction was there before.
         case erased(RecordView?, mark: Digest)
+
+        var resource: Resource { if case .compacted = self { .stub } else { .erased } }
     }
 
     /// nil for what stays. Called in the order of sequences.
@@ -287,7 +293,9 @@ extension Compactor {
         case .erased:
             tally.stubs += 1
             return nil
-        case .administration: throw .record(offset: stored.range.lowerBound)
+        case .administration:
+            guard RecordErasure.isMark(mark) else { throw .record(offset: stored.range.lowerBound) }
+            return .erased(try view(stored, bytes), mark: mark)
         }
     }
 
@@ -330,8 +338,8 @@ extension Compactor {
         return byteCount - stored.range.count
     }
 
-    /// The payload in `range` without the erased unique_id that it names, or the deleted user whom it
-    /// describes; nil when there is neither in it.
+    /// The payload in `range` without the erased unique_id that it names, the deleted user whom it
+    /// describes, or the text that it quotes; nil when it stays as it is.
     private func redacted(
         _ entry: EntryHeader, _ bytes: Span<UInt8>, _ range: Range<Int>
     ) -> [UInt8]? {
@@ -345,11 +353,16 @@ extension Compactor {
             ControlPayload.erase(erasure.redacted).append(to: &payload)
             return payload
         case .directory:
-            guard let command = try? DirectoryCommand(&cursor, bytes), cursor.remaining == 0,
-                rules.redacts(command, at: entry.index)
+            guard let command = try? DirectoryCommand(&cursor, bytes), cursor.remaining == 0
             else { return nil }
             var payload: [UInt8] = []
-            command.redacted.append(to: &payload)
+            if rules.redacts(command, at: entry.index) {
+                command.redacted.append(to: &payload)
+            } else if entry.index < rules.quotesErasedBefore, let kept = command.withoutQuotedText {
+                kept.append(to: &payload)
+            } else {
+                return nil
+            }
             return payload
         default: return nil
         }

@@ -1,5 +1,5 @@
 import Bytes
-import Records
+package import Records
 package import SegmentLog
 
 /// Runs the compaction of one segment against the files of a directory.
@@ -22,6 +22,7 @@ package struct SegmentCompaction<D: Disk> {
         /// What stands beside the output, nil where nothing changed.
         package let written: (digests: ChunkDigests, catalogue: SegmentCatalogue)?
         package let tally: SegmentTally
+        package let removals: RemovalBitmaps
     }
 
     private let disk: D
@@ -64,7 +65,9 @@ package struct SegmentCompaction<D: Disk> {
         var search = compactor(.plan)
         try read(into: &search) { search throws(ReadFailure) in !search.changes }
         guard search.changes else {
-            return Output(descriptor: input, written: nil, tally: try search.finish())
+            return Output(
+                descriptor: input, written: nil, tally: try search.finish(),
+                removals: search.removals)
         }
         let file = FileName.segment(input.firstIndex, generation: rules.generation)
         try begin(file)
@@ -86,7 +89,7 @@ package struct SegmentCompaction<D: Disk> {
         }
         return Output(
             descriptor: compactor.descriptor(digests),
-            written: (digests, compactor.catalogue), tally: tally)
+            written: (digests, compactor.catalogue), tally: tally, removals: compactor.removals)
     }
 
     private func begin(_ file: String) throws(ReadFailure) {

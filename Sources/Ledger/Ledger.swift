@@ -58,6 +58,7 @@ package struct Ledger {
     /// The cluster that the first entry of the log names: another one where a backup was restored.
     package private(set) var origin: Identifier?
     package internal(set) var retention = Retention()
+    var baseline: RemovalBaseline = .unknown
     /// The newest root of the tree over all events that a majority has; nil before the first.
     package internal(set) var checkpoint: TreeRoot?
     /// All members; empty before the genesis.
@@ -294,7 +295,7 @@ package struct Ledger {
         else { throw .malformed(header.index, offset: start) }
         switch command.change {
         case .compact, .addHold, .removeHold: return applyRetention(command, at: header)
-        case .erase: throw .malformed(header.index, offset: start)
+        case .erase, .eraseRecords: throw .malformed(header.index, offset: start)
         case .look(let uniqueID):
             guard uniqueID.isEmpty else { throw .malformed(header.index, offset: start) }
             return

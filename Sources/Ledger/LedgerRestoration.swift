@@ -10,9 +10,11 @@ extension Ledger {
     ///
     /// Holds and erasures stay as they are newest; compactions that were under way and mail that is owed
     /// are forgotten, and tokens and sessions too unless `keepsTokens`. No sink or subscription stays
-    /// beyond the last event, which records the restore.
+    /// beyond the last event, which records the restore. If the log `hasStubs` they are recorded again,
+    /// because it may end before their removal records.
     package mutating func found(
-        _ genesis: Genesis, on seal: EntryHeader, segmentCount: Int, keepsTokens: Bool
+        _ genesis: Genesis, on seal: EntryHeader, segmentCount: Int, keepsTokens: Bool,
+        hasStubs: Bool = false
     ) {
         if !keepsTokens { directory.voidCredentials() }
         if directory.token(genesis.administrator.id) == nil {
@@ -32,6 +34,8 @@ extension Ledger {
         // The new cluster signs with a key and a name of its own.
         checkpoint = nil
         retention.end(with: seal, segmentCount: UInt64(segmentCount))
+        if rules.version >= .v4 { baseline = .complete }
+        if hasStubs { restartBaseline(.restored) }
         if known.version < .v3, rules.version >= .v3 {
             retention.deletedUsers(at: seal.index)
             directory.raise()

@@ -58,7 +58,7 @@ extension Ledger {
         case .removeHold(let id):
             retention.removeHold(id, at: header)
             answers.remember(command.request, .released, at: header.index)
-        case .createToken, .revokeToken, .erase, .look, .directory:
+        case .createToken, .revokeToken, .erase, .eraseRecords, .look, .directory:
             preconditionFailure("no command of retention: \(command.change)")
         }
     }
@@ -69,6 +69,11 @@ extension Ledger {
         guard header.recordCount == 1,
             case .erase(let erasure)? = payload(of: entry, from: record.range.upperBound)
         else { throw .malformed(header.index, offset: record.range.upperBound) }
+        if RecordErasure.isMark(erasure.closedMark) {
+            guard rules.version >= .v4, erasure.records.allSatisfy({ $0 < header.firstSequence })
+            else { throw .malformed(header.index, offset: record.range.upperBound) }
+            return eraseRecords(erasure, at: header)
+        }
         let id = erasure.uniqueID
         let sequences = try sequences(of: id.span, 0..<id.count)
         // A hold that is open names few; an erasure is rare.
@@ -79,16 +84,38 @@ extension Ledger {
             erasure.request, .erased(UInt64(sequences.count)), at: header.index)
     }
 
+    /// Hides administrative records. Earlier commands may quote the same text, and no index knows
+    /// which: like the deletion of a user, this has the leader search all segments.
+    private mutating func eraseRecords(_ erasure: Erasure, at header: EntryHeader) {
+        let sequences: [Sequence] = erasure.records.filter { !retention.isHidden($0) }
+        retention.erase(erasure, sequences: sequences, at: header) { _ in false }
+        retention.deletedUsers(at: header.index)
+        if !erasure.notifications.isEmpty {
+            derive([.eraseHosts(notifications: erasure.notifications)], at: header.timestamp)
+        }
+        answers.remember(erasure.request, .erased(UInt64(sequences.count)), at: header.index)
+    }
+
     mutating func applyCompaction(_ entry: Entry) throws(Defect) {
         let header = entry.header
-        let payload = payload(of: entry, from: header.bodyRange.lowerBound)
-        switch payload {
+        var start: Int = header.bodyRange.lowerBound
+        if header.kind == .compactDone {
+            for _ in 0..<header.recordCount { start = try view(entry, at: start).range.upperBound }
+        }
+        switch payload(of: entry, from: start) {
         case .compact(let compaction):
+            let remaining: UInt64 = pendingBaseline?.remainingCount ?? 0
+            if compaction.isBaseline, compaction.inputs.count > remaining { return }
             retention.open(
                 compaction, at: header, users: directory.users, rules: rules.version)
-        case .compactDone(let index, let outputs): retention.done(index, outputs: outputs)
+        case .compactDone(let index, let outputs, let isRecorded):
+            guard let step = retention.open?.compaction else { return }
+            let next: RemovalBaseline = baseline(after: step, isRecorded: isRecorded)
+            if retention.done(index, outputs: outputs) { baseline = next }
         case .compactAbandoned(let kept, .outputsLost):
-            if rules.version >= .v4 { retention.undoCompactions(after: kept, at: header) }
+            guard rules.version >= .v4, kept < retention.compactedThrough else { return }
+            retention.undoCompactions(after: kept, at: header)
+            if baseline != .unknown { restartBaseline(.outputsLost) }
         case .compactAbandoned(let index, let reason):
             retention.abandon(index, reason, at: header)
         case .collect(let index): retention.collect(index, at: header)

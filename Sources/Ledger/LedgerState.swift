@@ -63,6 +63,7 @@ extension Ledger {
         if format >= .removals {
             (checkpoint ?? TreeRoot(size: 0, hash: .zero)).append(to: &bytes)
         }
+        if format >= .fourthRules { baseline.append(to: &bytes) }
     }
 
     /// Goes on from a state that `appendState` wrote, or wrote once. `archive` has tables of all
@@ -91,5 +92,6 @@ extension Ledger {
             let root = try TreeRoot(&cursor, bytes)
             if root.size > 0 { checkpoint = root }
         }
+        if format >= .fourthRules { baseline = try RemovalBaseline(&cursor, bytes) }
     }
 }

@@ -7,7 +7,7 @@ package import Records
 // - at most one compaction is open; a change of what it would make voids it until it is done
 // - a run goes over the segments in their order, from the first
 // - a unique_id is held or erased, never both; an erased one stays closed for ever
-// - hidden events are those of erased unique_ids, in ascending order
+// - hidden events are those of erased unique_ids and erased administrative records, in ascending order
 // - under the third rules, and while no entry is in `deletions`, no segment describes a user whom the
 //   directory does not have
 
@@ -20,7 +20,7 @@ package struct Hold: Equatable, Sendable {
     package let since: Timestamp
 }
 
-/// A unique_id that was erased, by what is left of it.
+/// A unique_id that was erased, or the records of a `RecordErasure`, by what is left of it.
 package struct Erased: Equatable, Sendable {
     package let mark: Digest
     /// The ERASE entry.
@@ -159,6 +159,10 @@ package struct Retention: Equatable, Sendable {
         hidden[place(ofHidden: range.lowerBound)..<place(ofHidden: range.upperBound)]
     }
 
+    package func isHidden(_ sequence: Sequence) -> Bool {
+        !hidden(in: sequence..<sequence.advanced(by: 1)).isEmpty
+    }
+
     /// The erased unique_ids that the compaction at `index` takes out.
     package func erased(before index: LogIndex) -> [Erased] {
         erased.filter { $0.index < index }
@@ -263,7 +267,7 @@ package struct Retention: Equatable, Sendable {
         }
         let isErasure = compaction.policy == CompactionPolicy.erasures.rawValue
         guard isErasure == (newestErasure != nil) else { return "erasures come first" }
-        if isErasure { return nil }
+        guard compaction.isStepOfRun else { return nil }
         guard let run, run.policy.rawValue == compaction.policy, run.cut == compaction.cut,
             run.timeBound == compaction.timeBound,
             UInt64(compaction.inputs.count) <= run.segmentCount - run.doneCount
@@ -289,15 +293,17 @@ package struct Retention: Equatable, Sendable {
             index: index, startedAt: time, compaction: compaction,
             follows: compactedThrough, held: holds.map(\.uniqueID),
             users: deletions.isEmpty ? nil : users.map(\.id), keepsWriters: rules >= .v3,
-            settled: rules >= .v3 ? previousSeal : .zero)
+            settled: rules >= .v3 && !compaction.isBaseline ? previousSeal : .zero)
     }
 
-    mutating func done(_ index: LogIndex, outputs: [Digest]) {
+    /// false if the entry is void.
+    mutating func done(_ index: LogIndex, outputs: [Digest]) -> Bool {
         guard let open, open.index == index, !open.isDone,
             outputs.count == open.compaction.inputs.count
-        else { return }
+        else { return false }
         self.open?.outputs = outputs
         compactedThrough = index
+        return true
     }
 
     mutating func abandon(
@@ -305,16 +311,13 @@ package struct Retention: Equatable, Sendable {
     ) {
         guard let open, open.index == index, !open.isDone else { return }
         self.open = nil
-        guard let run, reason != .superseded,
-            open.compaction.policy != CompactionPolicy.erasures.rawValue
-        else { return }
+        guard let run, reason != .superseded, open.compaction.isStepOfRun else { return }
         end(run, reason == .noMajority ? .noMajority : .stopped, at: header.timestamp)
     }
 
     /// Undoes the compactions after `kept`, whose outputs no member has. The entry counts as a
     /// compaction whose result is the archive as `kept` left it, so `compactedThrough` only rises.
     mutating func undoCompactions(after kept: LogIndex, at header: EntryHeader) {
-        guard kept < compactedThrough else { return }
         open = nil
         compactedThrough = header.index
         if let run {
@@ -345,7 +348,7 @@ package struct Retention: Equatable, Sendable {
                 let mark = erased[place].mark
                 naming.removeAll { $0.mark == mark && $0.index < index }
             }
-        } else {
+        } else if open.compaction.isStepOfRun {
             run?.doneCount += UInt64(open.compaction.inputs.count)
             endRunIfComplete(at: header.timestamp)
         }

@@ -101,7 +101,7 @@ package enum RunEntry: Equatable, Sendable {
         }
         var cursor: ByteCursor = ByteCursor(entry.header.bodyRange)
         switch try? ControlPayload(entry.header.kind, &cursor, entry.bytes.span) {
-        case .compact(let step)? where step.policy != CompactionPolicy.erasures.rawValue:
+        case .compact(let step)? where step.isStepOfRun:
             self = .step(entry.header.index)
         case .compactAbandoned(let step, let reason)? where reason != .outputsLost:
             self = .abandoned(step)

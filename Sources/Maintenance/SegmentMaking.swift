@@ -1,6 +1,7 @@
 import BugZoo
 package import Compaction
 import Crypto
+package import Records
 import RevisionTables
 package import SegmentLog
 
@@ -20,6 +21,8 @@ package struct CompactionInput: Equatable, Sendable {
 package struct MadeSegment: Equatable, Sendable {
     package let descriptor: SegmentDescriptor
     package let tally: SegmentTally
+    /// nil if it has no stubs.
+    package let removals: RemovalRange?
 }
 
 /// The making of one output, and of what stands beside it. Depends on no other output, so several
@@ -37,7 +40,9 @@ package struct SegmentMaking: Sendable {
             disk: disk, input: input.segment, after: input.before, rules: rules,
             superseded: superseded, recycling: recycled
         ).run()
-        let made = MadeSegment(descriptor: output.descriptor, tally: output.tally)
+        let made = MadeSegment(
+            descriptor: output.descriptor, tally: output.tally,
+            removals: output.removals.hasStubs ? output.removals.range : nil)
         guard let written = output.written else { return made }
         let places: SegmentPlaces
         if let summary = try carriedSummary(output.tally, on: disk) {

@@ -5,8 +5,9 @@ package import Records
 /// again until the compaction is over: a new leader knows nothing of what the last one heard.
 package struct CompactionReport: Equatable, Sendable {
     package enum Stage: Equatable, Sendable {
-        /// The files are there, one for each input, with these digests.
-        case made([Digest])
+        /// The files are there, one for each input, with these digests. `removals`: the ranges
+        /// that the step has to record; nil before `LogRules.v4`.
+        case made([Digest], removals: [RemovalRange]? = nil)
         /// The command's time and this node's clock disagree: it takes no part in the decision.
         case withheld
         /// An input of its own is damaged or missing.
@@ -31,30 +32,45 @@ package struct CompactionReport: Equatable, Sendable {
         var cursor = ByteCursor(payload)
         compaction = LogIndex(try cursor.integer(bytes))
         switch try cursor.integer(bytes, as: UInt8.self) {
-        case 1:
-            let count = try cursor.integer(bytes, as: UInt32.self)
-            guard Int(count) * Digest.byteCount == cursor.remaining else {
-                throw ByteDefect(offset: cursor.offset - 4)
-            }
-            var outputs: [Digest] = []
-            for _ in 0..<count { outputs.append(try Digest(&cursor, bytes)) }
-            stage = .made(outputs)
+        case 1: stage = .made(try Self.outputs(&cursor, bytes))
         case 2: stage = .withheld
         case 3: stage = .failed
         case 4: stage = .swapped
         case 5: stage = .lacking(has: LogIndex(try cursor.integer(bytes)))
+        case 6:
+            let outputs: [Digest] = try Self.outputs(&cursor, bytes)
+            let count: UInt32 = try cursor.integer(bytes)
+            guard count <= outputs.count else { throw ByteDefect(offset: cursor.offset - 4) }
+            var removals: [RemovalRange] = []
+            for _ in 0..<count { removals.append(try RemovalRange(&cursor, bytes)) }
+            stage = .made(outputs, removals: removals)
         default: throw ByteDefect(offset: cursor.offset - 1)
         }
         try cursor.finish()
     }
 
+    private static func outputs(
+        _ cursor: inout ByteCursor, _ bytes: Span<UInt8>
+    ) throws(ByteDefect) -> [Digest] {
+        let count: UInt32 = try cursor.integer(bytes)
+        guard Int(count) * Digest.byteCount <= cursor.remaining else {
+            throw ByteDefect(offset: cursor.offset - 4)
+        }
+        var outputs: [Digest] = []
+        for _ in 0..<count { outputs.append(try Digest(&cursor, bytes)) }
+        return outputs
+    }
+
     package func append(to payload: inout [UInt8]) {
         payload.append(littleEndian: compaction.value)
         switch stage {
-        case .made(let outputs):
-            payload.append(1)
+        case .made(let outputs, let removals):
+            payload.append(removals == nil ? 1 : 6)
             payload.append(littleEndian: UInt32(outputs.count))
             for output in outputs { output.append(to: &payload) }
+            guard let removals else { return }
+            payload.append(littleEndian: UInt32(removals.count))
+            for range in removals { range.append(to: &payload) }
         case .withheld: payload.append(2)
         case .failed: payload.append(3)
         case .swapped: payload.append(4)

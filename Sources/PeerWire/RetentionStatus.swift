@@ -28,6 +28,8 @@ package struct RetentionStatus: Equatable, Sendable {
 
     package let schedule: Schedule?
     package let oldestEvent: OldestEvent
+    /// Segments whose existing stubs still have to be recorded.
+    package var segmentsToRecord: UInt64 = 0
 
     package init(schedule: Schedule?, oldestEvent: OldestEvent) {
         self.schedule = schedule
@@ -45,6 +47,7 @@ package struct RetentionStatus: Equatable, Sendable {
                 sequence, recordedAt: Timestamp(microseconds: try cursor.integer(bytes)))
         default: throw ByteDefect(offset: cursor.offset - 1)
         }
+        segmentsToRecord = try cursor.integer(bytes)
     }
 
     func append(to payload: inout [UInt8]) {
@@ -58,6 +61,7 @@ package struct RetentionStatus: Equatable, Sendable {
             payload.append(littleEndian: sequence.value)
             payload.append(littleEndian: recordedAt.microseconds)
         }
+        payload.append(littleEndian: segmentsToRecord)
     }
 }
 

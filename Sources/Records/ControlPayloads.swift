@@ -137,14 +137,18 @@ package enum CompactionPolicy: UInt32, Sendable {
 
 /// A compaction that every replica is to run. Its entry's index names it.
 package struct Compaction: Equatable, Sendable {
-    /// Inputs that an entry has room for. Erasures that are in more segments wait.
-    package static let inputLimit = (Limits.entryBytes - 1_024) / Digest.byteCount
+    /// Inputs whose outputs and removal records fit into one COMPACT_DONE. Erasures that are in more
+    /// segments wait.
+    package static let inputLimit: Int = 32_768
+    /// The `policy` of a step that removes nothing, and records the stubs of its inputs. From
+    /// `LogRules.v4` on; no command can order it.
+    package static let baselinePolicy: UInt32 = 3
 
     /// The segments, in log order, by the digests of their files.
     package let inputs: [Digest]
     /// Events from this sequence on do not count when the policy is judged.
     package let cut: Sequence
-    /// A `CompactionPolicy`.
+    /// A `CompactionPolicy`, or `baselinePolicy`.
     package let policy: UInt32
     /// Of the retention state that it was judged by; with another one at its place in the log it
     /// is void.
@@ -153,6 +157,9 @@ package struct Compaction: Equatable, Sendable {
     package let timeBound: Timestamp
     /// Of the outputs.
     package let generation: UInt32
+
+    package var isBaseline: Bool { policy == Self.baselinePolicy }
+    package var isStepOfRun: Bool { policy != CompactionPolicy.erasures.rawValue && !isBaseline }
 
     package init(
         inputs: [Digest], cut: Sequence, policy: UInt32, policyVersion: UInt32,
@@ -209,6 +216,9 @@ package struct Erasure: Equatable, Sendable {
     /// Empty in a compacted segment.
     package let uniqueID: [UInt8]
     package let reason: String
+    /// Only with the mark of a `RecordErasure`: the records that go, and the notifications.
+    package var records: [Sequence] = []
+    package var notifications: [UInt64] = []
 
     package init(
         request: Identifier, author: TokenID, closedMark: Digest, uniqueID: [UInt8], reason: String
@@ -236,6 +246,9 @@ package struct Erasure: Equatable, Sendable {
             throw ByteDefect(offset: cursor.offset)
         }
         reason = try cursor.text(bytes)
+        guard RecordErasure.isMark(closedMark) else { return }
+        records = try RecordErasure.numbers(&cursor, bytes).map { Sequence($0) }
+        notifications = try RecordErasure.numbers(&cursor, bytes)
     }
 
     func append(to body: inout [UInt8]) {
@@ -244,6 +257,9 @@ package struct Erasure: Equatable, Sendable {
         closedMark.append(to: &body)
         body.append(counted: uniqueID)
         body.append(counted: reason)
+        guard RecordErasure.isMark(closedMark) else { return }
+        RecordErasure.append(records.map(\.value), to: &body)
+        RecordErasure.append(notifications, to: &body)
     }
 }
 
@@ -253,8 +269,9 @@ package enum ControlPayload: Equatable, Sendable {
     case seal(Seal?)
     case membership(Membership)
     case compact(Compaction)
-    /// A majority made these outputs, one for each input, in their order.
-    case compactDone(compaction: LogIndex, outputs: [Digest])
+    /// A majority made these outputs, one for each input, in their order. `isRecorded`, from
+    /// `LogRules.v4` on: the entry's records are all the removal records that the step needs.
+    case compactDone(compaction: LogIndex, outputs: [Digest], isRecorded: Bool = false)
     case compactAbandoned(compaction: LogIndex, CompactionAbandonment)
     /// The inputs of this compaction may be unlinked.
     case collect(compaction: LogIndex)
@@ -288,7 +305,10 @@ package enum ControlPayload: Equatable, Sendable {
         case .compact: self = .compact(try Compaction(&cursor, bytes))
         case .compactDone:
             let compaction = LogIndex(try cursor.integer(bytes))
-            self = .compactDone(compaction: compaction, outputs: try cursor.digests(bytes))
+            let outputs: [Digest] = try cursor.digests(bytes)
+            let isRecorded: Bool = cursor.remaining > 0
+            if isRecorded, try !cursor.flag(bytes) { throw ByteDefect(offset: cursor.offset - 1) }
+            self = .compactDone(compaction: compaction, outputs: outputs, isRecorded: isRecorded)
         case .compactAbandoned:
             let compaction = LogIndex(try cursor.integer(bytes))
             guard let reason = CompactionAbandonment(rawValue: try cursor.integer(bytes)) else {
@@ -312,9 +332,10 @@ package enum ControlPayload: Equatable, Sendable {
         case .seal(let seal): seal?.append(to: &body)
         case .membership(let membership): membership.append(to: &body)
         case .compact(let compaction): compaction.append(to: &body)
-        case .compactDone(let compaction, let outputs):
+        case .compactDone(let compaction, let outputs, let isRecorded):
             body.append(littleEndian: compaction.value)
             body.append(digests: outputs)
+            if isRecorded { body.append(1) }
         case .compactAbandoned(let compaction, let reason):
             body.append(littleEndian: compaction.value)
             body.append(reason.rawValue)

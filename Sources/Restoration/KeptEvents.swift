@@ -11,6 +11,7 @@ struct KeptEvents {
     /// Erased events whose bytes are still stored.
     private(set) var unremoved: Set<Sequence> = []
     private(set) var lost: LostRevisions
+    private(set) var hasStubs: Bool = false
     private let erased: Set<Sequence>
     private let until: Sequence
     private var leaf: Leaf = Leaf(hash: SHA256())
@@ -34,7 +35,9 @@ struct KeptEvents {
                 add(
                     leaf.hash(
                         of: record, in: bytes.span, sequence: sequence, recordedAt: recordedAt))
-            case .stub(let stub): add(leaf.hash(entry: stub.leafEntry))
+            case .stub(let stub):
+                add(leaf.hash(entry: stub.leafEntry))
+                hasStubs = true
             }
             if case .stub(.erased) = stored { return }
             if erased.contains(sequence) {

@@ -89,7 +89,7 @@ package struct Restoration<Source: Disk, Target: Disk> {
         guard let seal = end.last else { preconditionFailure("a segment without its SEAL") }
         ledger.found(
             genesis, on: seal, segmentCount: manifest.segments.count + 1,
-            keepsTokens: keepsTokens)
+            keepsTokens: keepsTokens, hasStubs: kept.hasStubs)
         let state = StateTableFile(
             seal: seal.index, bytes: StateTable.encode(ledger, clusterID: genesis.clusterID))
         let descriptor = end.descriptor(state: state, hash)
@@ -111,7 +111,9 @@ package struct Restoration<Source: Disk, Target: Disk> {
     private func segment(
         _ file: SegmentFile, _ descriptor: SegmentDescriptor, of parent: Manifest
     ) throws(RestorationFailure) -> [UInt8] {
-        let bytes = try reading { () throws(DiskError) in try source.contents(of: file.name) }
+        let bytes = try reading { () throws(DiskError) in
+            try SegmentBytes.contents(of: file, on: source)
+        }
         guard let bytes else { throw .damaged(file, 0, .missing) }
         var entries = SegmentEntries(
             bytes.span, file: file, expected: descriptor.header(after: file.previous))

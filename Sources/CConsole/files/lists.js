@@ -1,7 +1,7 @@
 // Pages that are lists: changes, notifications, sinks.
 
 import { ask, call, list } from "./api.js";
-import { find, make, say } from "./dom.js";
+import { find, make, plural, say } from "./dom.js";
 import { moment, whole } from "./time.js";
 
 /** @typedef {import("./api.js").Row} Row @typedef {import("./dom.js").Child} Child */
@@ -30,8 +30,48 @@ export async function showChanges(signal) {
   show("Changes", "Who changed permissions, users, settings or members, who removed events, and who exported them.",
     table(["When", "Who", "What", "Of what", "Details"], rows.reverse().map((row) => [
       make("span", { title: whole(row.recorded_at) }, moment(row.recorded_at)), row.written_by_name ?? row.written_by,
-      row.action, row.subject, make("span", { class: "soft" }, facts(row.details ?? {})),
+      row.action, row.subject, make("span", { class: "soft" }, describe(row.action, row.details ?? {})),
     ]), "Nobody has changed anything yet."));
+}
+
+/** @param {string} action @param {Row} details */
+function describe(action, details) {
+  if (action === "nodes/repair" || action === "nodes/alarm") return alterations(details, action === "nodes/repair");
+  return action === "audit_events_fmp/remove" ? removal(details) : facts(details);
+}
+
+/**
+ * What a node found in its own files, with both hashes of the first differences.
+ * @param {Row} details @param {boolean} isRepaired
+ */
+function alterations({ node, count, differences = [] }, isRepaired) {
+  /** @type {Record<string, string>} */
+  const kinds = {
+    content: "edited event", removed: "hidden event", metadata: "edited unsigned fields of event", tree: "edited hash of event",
+    segment: "edited segment from event", damaged: "damaged segment from event", unrecorded: "unrecorded removals from event", archive: "archive unlike a peer's from event",
+  };
+  const shown = differences.slice(0, 3).map((/** @type {Row} */ one) => `${kinds[one.kind] ?? one.kind} ${one.sequence} (hash ${one.found.slice(0, 12)} instead of ${one.expected.slice(0, 12)})`);
+  const rest = count > shown.length ? `, and ${count - shown.length} more` : "";
+  return `Node ${node} ${isRepaired ? "repaired its files" : "cannot repair its files"}: ${shown.join(", ")}${rest}.`;
+}
+
+/**
+ * A removal record in words. Its digests are of use only to verifiers.
+ * @param {Row} details
+ */
+function removal({ cause, time_bound: bound, ranges = [] }) {
+  if (!ranges.length) return "Finished recording earlier removals.";
+  /** @type {Record<string, string>} */
+  const causes = {
+    latest: "Removed earlier revisions",
+    "newer-than": `Removed events recorded before ${bound && whole(bound)}`,
+    erasure: "Removed the content of erased events",
+    "before-upgrade": "Recorded removals from before the upgrade",
+    restored: "Recorded the removals of the restored log",
+    "outputs-lost": "Recorded removals again after compactions were undone",
+  };
+  const last = ranges[ranges.length - 1];
+  return `${causes[cause] ?? `Removed events (${cause})`}, in ${plural(ranges.length, "segment")} between sequences ${ranges[0].first} and ${last.first + last.count - 1}.`;
 }
 
 /**

@@ -13,6 +13,7 @@ enum RetentionStatusEncoder {
         object.name("time_bound", to: &output)
         append(status.schedule?.timeBound, to: &output)
         object.member("held_back", status.schedule?.isHeldBack ?? false, to: &output)
+        object.member("segments_to_record", status.segmentsToRecord, to: &output)
         switch status.oldestEvent {
         case .unknown: break
         case .noEvents:

@@ -184,6 +184,7 @@ enum AnswerSchemas {
         .required("kind", .words(["token", "session"])), .required("id", id),
         .required("application", .text()), .optional("email", .text()), .optional("name", .text()),
         .required("expires_at", .nullable(.time)), .required("permissions", .array(.text())),
+        .optional("may_export_complete", .flag),
     ])
 
     private static let volume = Schema.object([
@@ -325,6 +326,7 @@ enum AnswerSchemas {
         case .addHold: .object([.required("held", .constant(true))])
         case .removeHold: .object([.required("held", .constant(false))])
         case .eraseNative: erased
+        case .eraseRecords: QuotePage.schema
         case .readSettings, .updateSettings: .object([.required("record_reads", .flag)])
         case .createSubscription, .acknowledge: subscription
         case .indexSubscriptions:
@@ -412,12 +414,15 @@ enum AnswerSchemas {
             .optional("hears", .array(.integer())), .optional("does_not_hear", .array(.integer())),
             .optional("answers_leader", .flag), .optional("stalled", .flag),
             .optional("no_progress_ms", .integer()), .optional("uptime_ms", .integer()),
+            .optional("altered_from", .integer()), .optional("alteration", .text()),
+            .optional("has_log_key", .flag), .optional("log_key_id", .hexadecimal(8)),
+            .optional("unsigned_seconds", .integer()), .optional("signing_stalled", .flag),
         ], isOpen: true)
 
     private static let retention = Schema.object([
         .required("policy", .nullable(.text())), .required("every_seconds", .nullable(.integer())),
         .required("next_run_at", .nullable(.time)), .required("time_bound", .nullable(.time)),
-        .required("held_back", .flag),
+        .required("held_back", .flag), .required("segments_to_record", .integer()),
         .optional(
             "oldest_event",
             .nullable(
@@ -439,7 +444,14 @@ enum AnswerSchemas {
             .optional("unreached_leader", .integer()), .optional("members_changing", .flag),
             .optional("survives_node_loss", .nullable(.flag)),
             .optional("critical_nodes", .array(.integer())),
+            .optional("witnesses", .array(witness)),
         ], isOpen: true)
+
+    private static let witness: Schema = .object([
+        .required("name", .text()), .required("signed_events", .integer()),
+        .required("failures", .integer()), .optional("conflict_events", .integer()),
+        .optional("error", .text()),
+    ])
 
     private static let certificate = Schema.object([
         .required("holder", .text()), .optional("file", .text()), .required("expires_at", .time),

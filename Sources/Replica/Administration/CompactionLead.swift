@@ -71,6 +71,8 @@ struct CompactionLead {
     private var waiting: (compaction: LogIndex, since: Instant)?
     /// After a compaction without a majority.
     private var retryAt = Instant.zero
+    /// The same for the baseline, whose failure delays neither erasures nor runs.
+    private var baselineRetryAt: Instant = .zero
     private var burst = ErasureBurst()
     private var lostOutputs: LostOutputs = LostOutputs()
     var scheduled = ScheduledRuns()
@@ -94,6 +96,8 @@ struct CompactionLead {
             let pause = log.settings.erasurePauseNanoseconds
             guard !burst.mayGoOn(newest, pause: pause, now: turn.now) else { return }
             beginErasure(through: newest, &log, &turn)
+        } else if let baseline = log.ledger.pendingBaseline, turn.now >= baselineRetryAt {
+            beginStep(of: baseline, &log, &turn)
         } else if let run = log.ledger.retention.run {
             beginStep(of: run, &log, &turn)
         } else if let index = scheduled.beginRun(&log, &turn) {
@@ -110,17 +114,14 @@ struct CompactionLead {
         let quorum = log.consensus.configuration.quorum
         let stages = voters.compactMap { voter in
             reports[voter].flatMap { $0.compaction == open.index ? $0.stage : nil }
-        }
+        }.filter { $0.counts(under: log.ledger.rules.version) }
         if open.isDone {
             guard stages.count(where: { $0 == .swapped }) >= quorum else { return }
             propose(.collect(compaction: open.index), &log, &turn)
             return
         }
-        for case .made(let outputs) in stages
-        where stages.count(where: { $0 == .made(outputs) }) >= quorum
-            && outputs.count == open.compaction.inputs.count
-        {
-            propose(.compactDone(compaction: open.index, outputs: outputs), &log, &turn)
+        if let completion = StepCompletion(open, agreedAmong: stages, quorum: quorum) {
+            proposed = completion.propose(&log, &turn) ?? proposed
             return
         }
         if waiting?.compaction != open.index {
@@ -130,7 +131,8 @@ struct CompactionLead {
         guard stages.count == voters.count || waited >= log.settings.compactionNanoseconds else {
             return
         }
-        retryAt = turn.now.advanced(byNanoseconds: log.settings.compactionNanoseconds)
+        let later: Instant = turn.now.advanced(byNanoseconds: log.settings.compactionNanoseconds)
+        if open.compaction.isBaseline { baselineRetryAt = later } else { retryAt = later }
         turn.notices.append(.compactionAbandoned(open.index))
         propose(.compactAbandoned(compaction: open.index, .noMajority), &log, &turn)
     }
@@ -201,7 +203,7 @@ struct CompactionLead {
             return turn.notices.append(.compactionFailed(newest, reason))
         }
         begin(
-            inputs, .erasures, cut: log.ledger.retention.sealedSequence,
+            inputs, CompactionPolicy.erasures.rawValue, cut: log.ledger.retention.sealedSequence,
             timeBound: Timestamp(microseconds: .max), &log, &turn)
     }
 
@@ -239,19 +241,31 @@ struct CompactionLead {
         let count = log.lacksRoom(now: turn.now) ? 1 : log.settings.compactionSegments
         let end = min(first + count, Int(run.segmentCount))
         begin(
-            Array(segments[first..<end]), run.policy, cut: run.cut, timeBound: run.timeBound, &log,
-            &turn)
+            Array(segments[first..<end]), run.policy.rawValue, cut: run.cut,
+            timeBound: run.timeBound, &log, &turn)
+    }
+
+    private mutating func beginStep(
+        of baseline: PendingBaseline, _ log: inout ReplicatedLog, _ turn: inout Turn
+    ) {
+        let inputs: [SegmentDescriptor] = Array(
+            log.catalogue.archive.segments.prefix(Int(baseline.segmentCount))
+                .dropFirst(Int(baseline.doneCount)).prefix(log.settings.compactionSegments))
+        guard log.hasCompacted, let last = inputs.last else { return }
+        begin(
+            inputs, Records.Compaction.baselinePolicy, cut: last.nextSequence,
+            timeBound: Timestamp(microseconds: .max), &log, &turn)
     }
 
     private mutating func begin(
-        _ inputs: [SegmentDescriptor], _ policy: CompactionPolicy, cut: Sequence,
+        _ inputs: [SegmentDescriptor], _ policy: UInt32, cut: Sequence,
         timeBound: Timestamp, _ log: inout ReplicatedLog, _ turn: inout Turn
     ) {
         let generation = inputs.reduce(0) { max($0, $1.generation) } + 1
         propose(
             .compact(
                 Records.Compaction(
-                    inputs: inputs.map(\.digest), cut: cut, policy: policy.rawValue,
+                    inputs: inputs.map(\.digest), cut: cut, policy: policy,
                     policyVersion: log.ledger.retention.version, timeBound: timeBound,
                     generation: generation)), &log, &turn)
     }

@@ -35,6 +35,8 @@ struct Compacting {
         var phase = Phase.waiting
         var outputs: [SegmentDescriptor] = []
         var tally = SegmentTally()
+        /// The outputs that need a removal record.
+        var removals: [RemovalRange] = []
         var isCollected = false
         /// It failed for want of room: there may be some later.
         var lackedRoom = false
@@ -42,10 +44,11 @@ struct Compacting {
         var run: LogIndex?
 
         /// What to tell the leader; nil while there is nothing to tell.
-        var stage: CompactionReport.Stage? {
+        func stage(under rules: LogRules) -> CompactionReport.Stage? {
             switch phase {
             case .waiting, .making: nil
-            case .made, .swapping: .made(outputs.map(\.digest))
+            case .made, .swapping:
+                .made(outputs.map(\.digest), removals: rules >= .v4 ? removals : nil)
             case .withheld: .withheld
             case .failed: .failed
             case .swapped: .swapped
@@ -104,9 +107,7 @@ struct Compacting {
         }
         guard let open = retention.open, parts.last?.open.index != open.index else { return }
         var part = Part(open: open)
-        if open.compaction.policy != CompactionPolicy.erasures.rawValue {
-            part.run = retention.run?.index
-        }
+        if open.compaction.isStepOfRun { part.run = retention.run?.index }
         if archive.compactedThrough >= open.index { part.phase = .swapped }
         parts.append(part)
         reportDeadline = .zero
@@ -114,6 +115,7 @@ struct Compacting {
 
     /// Adds what a part has made, now that the manifest shows it.
     mutating func count(_ part: Part) {
+        guard !part.open.compaction.isBaseline else { return }
         let made = CompactionFigures(part.tally)
         total += made
         guard let run = part.run else { return }
@@ -135,6 +137,9 @@ extension CompactionRules {
                     .init(mark: $0.mark, sequences: $0.sequences)
                 }), knownUsers: step.users.map { Set($0) },
             keepsWriters: step.keepsWriters, settled: step.settled)
+        quotesErasedBefore =
+            retention.erased(before: step.index).last { RecordErasure.isMark($0.mark) }?.index
+            ?? .zero
     }
 }
 
@@ -322,6 +327,10 @@ extension Archive {
             for output in made {
                 compacting.parts[0].outputs.append(output.descriptor)
                 compacting.parts[0].tally += output.tally
+                let hasNewStubs: Bool = output.tally.compacted + output.tally.erased > 0
+                if let range = output.removals, hasNewStubs || part.open.compaction.isBaseline {
+                    compacting.parts[0].removals.append(range)
+                }
             }
             if compacting.parts[0].outputs.count < part.open.compaction.inputs.count {
                 makeOutputs(log, &turn)
@@ -374,7 +383,7 @@ extension Archive {
     func report(_ log: ReplicatedLog) -> CompactionReport? {
         if let lacking = lackingReport(log) { return lacking }
         if let part = compacting.parts.last, part.open.index == log.ledger.retention.open?.index,
-            let stage = part.stage
+            let stage = part.stage(under: log.ledger.rules.version)
         {
             return CompactionReport(compaction: part.open.index, stage: stage)
         }

@@ -38,6 +38,7 @@ extension Replica {
         administration.forget(client)
         log.placement.gateways.forget(client)
         reads.forget(client)
+        signing.forget(client)
         openSubmits.removeAll { $0.client == client }
         refusals.forget(client)
         unjudged.forget(client)
@@ -103,6 +104,7 @@ extension Replica {
         status.retention = RetentionStatus(
             schedule: administration.compactions.scheduled.status(log),
             oldestEvent: oldestEvent.oldest)
+        status.retention?.segmentsToRecord = log.ledger.pendingBaseline?.remainingCount ?? 0
         status.erasedThrough = log.ledger.retention.erased.last?.index ?? .zero
         status.membersIndex = log.ledger.membership.index
         status.members = log.memberStatuses(now: now)
@@ -114,9 +116,13 @@ extension Replica {
         status.elsewhere = elsewhere
         status.certificateEnd = certificateEnd
         status.logAhead = logAhead(now: now)
-        status.differedFrom = log.settings.differedFrom
+        status.differedFrom =
+            log.settings.differedFrom ?? integrity.recorder.repairs.first?.first.sequence
+        status.alteration = integrity.alteration
         status.treeSize = tree.report?.root.size ?? 0
         status.checkpointSize = log.ledger.checkpoint?.size ?? 0
+        status.signing = signing.status(
+            periodNanoseconds: log.settings.checkpointNanoseconds, now: now)
         if let withheld = archive.compacting.withheld,
             withheld.run == status.storage.compaction.run?.index
         {

@@ -29,7 +29,16 @@ enum RetentionLines {
                     + schedule(own, status))
         }
         lines.append("oldest event: \(oldestEvent(retention, status))")
-        return lines.map { Printable.text($0) + "\n" }.joined()
+        return lines.map { Printable.text($0) + "\n" }.joined() + baseline(status)
+    }
+
+    /// Empty unless earlier removals are being recorded.
+    static func baseline(_ status: JSONAnswer) -> String {
+        guard let retention = status.member("retention", status.document.root),
+            let count = UInt64(status.text("segments_to_record", retention)), count > 0
+        else { return "" }
+        return "recording earlier removals: \(Counted.text("\(count)", "segment")) to go; "
+            + "until then they cannot be proven\n"
     }
 
     private static func schedule(_ retention: Int, _ status: JSONAnswer) -> String {

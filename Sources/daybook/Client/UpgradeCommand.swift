@@ -29,7 +29,7 @@ enum UpgradeCommand {
         for _ in 0..<pauseLimit {
             let answer = try JSONAnswer(client.answer(to: HTTPRequest(target: "/v1/cluster")))
             if case let text = AccessLines.text(answer), !text.isEmpty {
-                return StandardStream.output.write(text)
+                return StandardStream.output.write(text + RetentionLines.baseline(answer))
             }
             client.pause(nanoseconds: 250_000_000)
         }
@@ -78,6 +78,7 @@ enum UpgradeCommand {
                 ["For rules \(newest) it waits:"] + obstacles.map { "- " + $0 }
             }
         let lines = ["The log has rules \(rules), since entry \(answer.text("since", upgrade))."]
-        return (lines + next).map { Printable.text($0) + "\n" }.joined() + table.text()
+        return (lines + next).map { Printable.text($0) + "\n" }.joined()
+            + RetentionLines.baseline(answer) + table.text()
     }
 }

@@ -1,0 +1,80 @@
+import Bytes
+import Ledger
+import PeerWire
+import Records
+
+// Invariants:
+// - removal records stand in the COMPACT_DONE of their step, so neither is committed without the other
+// - a COMPACT_DONE with records is never void: no entry between the applied state and it can void its step
+
+/// What a majority made in a compaction step, and the COMPACT_DONE entry that says so.
+struct StepCompletion {
+    private let open: OpenCompaction
+    private let outputs: [Digest]
+    /// nil under rules without removal records.
+    private let removals: [RemovalRange]?
+
+    /// nil unless `quorum` of the reported stages have the same files and the same stubs.
+    init?(_ open: OpenCompaction, agreedAmong stages: [CompactionReport.Stage], quorum: Int) {
+        for case .made(let outputs, let removals) in stages
+        where stages.count(where: { $0 == .made(outputs, removals: removals) }) >= quorum
+            && outputs.count == open.compaction.inputs.count
+        {
+            (self.open, self.outputs, self.removals) = (open, outputs, removals)
+            return
+        }
+        return nil
+    }
+
+    /// Proposes the entry and returns its index; nil while it has to wait for a command.
+    func propose(_ log: inout ReplicatedLog, _ turn: inout Turn) -> LogIndex? {
+        if removals != nil, Self.mayVoidStep(log.openCommand?.change) { return nil }
+        let records: [RemovalRecord] = records(log.ledger)
+        var body: [UInt8] = []
+        for record in records {
+            let offset: Int = body.count
+            record.append(to: &body)
+            RecordEncoder.decide(revision: Revision(1), salts: log.salts, at: offset, in: &body)
+        }
+        ControlPayload.compactDone(
+            compaction: open.index, outputs: outputs, isRecorded: removals != nil
+        ).append(to: &body)
+        return log.propose(.compactDone, records: records.count, body: body, &turn)
+    }
+
+    private static func mayVoidStep(_ proposed: DirectoryCommand.Change?) -> Bool {
+        switch proposed {
+        case nil, .createToken, .revokeToken, .look, .directory, .compact: false
+        default: true
+        }
+    }
+
+    private func records(_ ledger: Ledger) -> [RemovalRecord] {
+        let step: Records.Compaction = open.compaction
+        let policy: CompactionPolicy? = CompactionPolicy(rawValue: step.policy)
+        let cause: String =
+            switch policy {
+            case .erasures: "erasure"
+            case .some(let policy): policy.slug
+            case nil: (ledger.pendingBaseline?.cause ?? .beforeUpgrade).slug
+            }
+        let ranges: [RemovalRange] = removals ?? []
+        let isComplete: Bool = ledger.hasRemovalBaseline(after: step)
+        // The end of a baseline is recorded even if its last segments have no stubs.
+        let end: Int = max(ranges.count, step.isBaseline && isComplete ? 1 : 0)
+        return stride(from: 0, to: end, by: RemovalRecord.rangeLimit).map { start in
+            RemovalRecord(
+                cause: cause, cut: step.cut, timeBound: policy == .newerThan ? step.timeBound : nil,
+                isBaselineComplete: isComplete,
+                ranges: Array(ranges[start...].prefix(RemovalRecord.rangeLimit)))
+        }
+    }
+}
+
+extension CompactionReport.Stage {
+    /// false for the report of a node that has yet to apply the UPGRADE to removal records.
+    func counts(under rules: LogRules) -> Bool {
+        guard case .made(_, let removals) = self else { return true }
+        return (removals != nil) == (rules >= .v4)
+    }
+}
