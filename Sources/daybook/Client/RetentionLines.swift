@@ -1,3 +1,4 @@
+import Bytes
 import JSON
 import Records
 
@@ -37,7 +38,7 @@ enum RetentionLines {
         guard let retention = status.member("retention", status.document.root),
             let count = UInt64(status.text("segments_to_record", retention)), count > 0
         else { return "" }
-        return "recording earlier removals: \(Counted.text("\(count)", "segment")) to go; "
+        return "recording earlier removals: \(Counted.text(count, "segment")) to go; "
             + "until then they cannot be proven\n"
     }
 
