@@ -24,6 +24,19 @@ package struct SliceRequest: Equatable, Sendable {
         case listings = 6
         /// Of whatever is there, its place and what makes its leaf: `EvidenceRow`.
         case evidence = 7
+        /// The same with only what follows from signed bytes. This form and the following ones need
+        /// `PeerVersion.v6`.
+        case signedEvidence = 8
+        /// Of each stub and each event that an erasure hides, its place and a `RemovalMark`.
+        case removed = 9
+        /// Of each removal or erasure record, its place with when it was recorded, and the stored
+        /// record.
+        case removalRecords = 10
+
+        /// Whether it has a row for every sequence, whatever the filter says.
+        package var isEvidence: Bool { self == .evidence || self == .signedEvidence }
+
+        package var spoken: PeerVersion { rawValue >= Self.signedEvidence.rawValue ? .v6 : .v5 }
     }
 
     /// Events of one question by their sequences.
@@ -141,6 +154,14 @@ extension EventFilter {
         let duration = try cursor.integer(bytes, as: UInt64.self)
         return duration == .max ? nil : duration
     }
+}
+
+/// What became of an event: the one byte of its row in the form `removed`.
+package enum RemovalMark: UInt8, Sendable {
+    case compacted = 1
+    case erased = 2
+    /// It is erased, but its content is still stored.
+    case hidden = 3
 }
 
 /// Where a match stands in the log, and in a sort by start_time.

@@ -18,6 +18,11 @@ package enum TreeItem: Equatable, Sendable {
     case run(from: Sequence, count: UInt32)
     /// What proves that the newest checkpoint continues the tree with so many leaves, and that checkpoint.
     case consistency(from: UInt64)
+    /// The hashes that lead from an event to the root of the tree of this size. From `PeerVersion.v6` on.
+    case inclusionPath(Sequence, size: UInt64)
+    /// The size of the newest committed checkpoint, as 8 bytes. Only a leader responds, after a
+    /// majority has confirmed that it leads. From `PeerVersion.v6` on.
+    case checkpointSize
 
     /// Kind and numbers as they stand in a `Fetch`; nil for what cannot be.
     init?(kind: UInt8, _ index: UInt64, _ first: UInt32, _ second: UInt32) {
@@ -31,6 +36,9 @@ package enum TreeItem: Equatable, Sendable {
         case 14 where index < LogIndex.limit: self = .moment(Timestamp(microseconds: Int64(index)))
         case 15 where index < LogIndex.limit: self = .run(from: Sequence(index), count: first)
         case 16 where index < LogIndex.limit: self = .consistency(from: index)
+        case 31: self = .checkpointSize
+        case 30 where index < LogIndex.limit:
+            self = .inclusionPath(Sequence(index), size: UInt64(second) << 32 | UInt64(first))
         default: return nil
         }
     }
@@ -39,12 +47,15 @@ package enum TreeItem: Equatable, Sendable {
         switch self {
         case .checkpoint: (9, .zero, 0, 0)
         case .key: (10, .zero, 0, 0)
+        case .checkpointSize: (31, .zero, 0, 0)
         case .tile(let level, let number, let width): (11, LogIndex(number), level, width)
         case .leafEntries(let number, let width): (12, LogIndex(number), 0, width)
         case .inclusion(let sequence): (13, LogIndex(sequence.value), 0, 0)
         case .moment(let time): (14, LogIndex(UInt64(max(0, time.microseconds))), 0, 0)
         case .run(let first, let count): (15, LogIndex(first.value), count, 0)
         case .consistency(let old): (16, LogIndex(old), 0, 0)
+        case .inclusionPath(let sequence, let size):
+            (30, LogIndex(sequence.value), UInt32(truncatingIfNeeded: size), UInt32(size >> 32))
         }
     }
 }

@@ -1,3 +1,4 @@
+import Bytes
 import PeerWire
 import Records
 
@@ -18,21 +19,62 @@ extension SliceReading {
             let record = try RecordView(
                 decoding: bytes, at: stored.range.lowerBound, end: stored.range.upperBound)
             if isInside, !isHidden, filter.accepts(record, in: bytes) {
-                EvidenceRow.append(
-                    record, in: bytes, sequence: sequence, recordedAt: recordedAt, leaf: &leaf,
-                    to: &found.rows)
+                if job.request.form == .signedEvidence {
+                    EvidenceRow.appendSigned(
+                        record, in: bytes, sequence: sequence, recordedAt: recordedAt, leaf: &leaf,
+                        to: &found.rows)
+                } else {
+                    EvidenceRow.append(
+                        record, in: bytes, sequence: sequence, recordedAt: recordedAt, leaf: &leaf,
+                        to: &found.rows)
+                }
                 return keep(sequence, startedAt: record.startedAt, rowFrom: start)
             }
             leafEntry = leaf.entry(
                 of: record, in: bytes, sequence: sequence, recordedAt: recordedAt)
             reason = stored.resource == .administration ? .administration : .other
         case .stub, .erased:
-            leafEntry = try RecordStub(decoding: bytes, in: stored.range).leafEntry
-            reason = stored.resource == .erased ? .erased : .compacted
+            let stub = try RecordStub(decoding: bytes, in: stored.range)
+            leafEntry = stub.leafEntry
+            reason = filter.reach.accepts(stub) ? .compacted : .other
         }
-        if isHidden { reason = .erased }
+        if isHidden || stored.resource == .erased {
+            reason = filter.reach.acceptsErased ? .erased : .other
+        }
         EvidenceRow.append(
             leafEntry, of: sequence, isInside ? reason : .outside, to: &found.rows)
         keep(sequence, rowFrom: start)
+    }
+
+    /// Takes an event if it is a stub or hidden by an erasure. Its row is a `RemovalMark`.
+    mutating func takeRemoved(_ stored: StoredHead, _ sequence: Sequence) {
+        let mark: RemovalMark
+        switch stored.resource {
+        case .stub: mark = .compacted
+        case .erased: mark = .erased
+        case .auditEvent, .administration:
+            guard job.hidden.holds(sequence) else { return }
+            mark = .hidden
+        }
+        found.rows.append(mark.rawValue)
+        keep(sequence, rowFrom: found.rows.count - 1)
+    }
+
+    /// Takes the record of a removal or an erasure. Its row is the stored record.
+    mutating func takeRemovalRecord(
+        _ stored: StoredHead, of entry: Entry, _ sequence: Sequence, _ recordedAt: Timestamp
+    ) throws(EntryDefect) {
+        guard stored.resource == .administration else { return }
+        let bytes: Span<UInt8> = entry.bytes.span
+        let record: RecordView = try RecordView(
+            decoding: bytes, at: stored.range.lowerBound, end: stored.range.upperBound)
+        let action: [UInt8] = bytes.copy(record.uniqueID)
+        guard
+            action.elementsEqual(RemovalRecord.action.utf8)
+                || action.elementsEqual(RemovalRecord.erasureAction.utf8)
+        else { return }
+        let start: Int = found.rows.count
+        found.rows += bytes.copy(stored.range)
+        keep(sequence, startedAt: recordedAt, rowFrom: start)
     }
 }

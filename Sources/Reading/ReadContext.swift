@@ -150,7 +150,7 @@ package struct ReadContext {
         var head = head(id, stale)
         let until = max(min(request.until ?? head.end, head.end), request.from)
         let whole = request.from..<until
-        let isWhole = request.form == .evidence
+        let isWhole = request.form.isEvidence
         let stretch = isWhole ? whole : window(whole, request.filter)
         var pieces: [ReadJob.Piece] = []
         if !request.named.isEmpty {
@@ -182,6 +182,10 @@ package struct ReadContext {
         var request = request
         // Events that come while the slice is read take no place of what it shows.
         request.filter.newestBefore = request.filter.newestBefore.map { min($0, head.end) }
+        if request.filter.resources != .auditEvents, request.filter.reach.administration == .own {
+            request.filter.reach.clusterAdministrators = ledger.directory.users
+                .filter { $0.standing.contains(.administersCluster) }.map(\.id)
+        }
         return job(
             request, layout, client, head, hidden: Array(ledger.retention.hidden(in: seen)), pieces)
     }

@@ -120,15 +120,19 @@ struct SliceReading {
     private func mayMatch(
         _ records: ReadJob.Records, of place: Int, in manifest: Manifest
     ) throws(Damage) -> Bool {
-        guard case .sequences = records, !job.showsCompacted, job.request.form != .evidence else {
-            return true
-        }
+        guard case .sequences(let range) = records, !job.showsCompacted,
+            !job.request.form.isEvidence
+        else { return true }
         let passes = ReadJob.passesSegments(filter)
         guard passes || filter.recordedSince != nil || filter.recordedUntil != nil else {
             return true
         }
         do throws(ReadFailure) {
             guard let summary = try source.summary(of: place, in: manifest) else { return true }
+            if job.request.form == .removed {
+                return summary.compactedCount > 0 || summary.erasedCount > 0
+                    || job.hidden.contains(where: range.contains)
+            }
             return summary.mayBeRecorded(for: filter) && (!passes || summary.mayMatch(filter))
         } catch { throw Damage(reason: "\(error)") }
     }
@@ -142,7 +146,7 @@ struct SliceReading {
             return try read(records, of: entry(holding: sequence, places, manifest), &leaf)
         }
         if let since = filter.recordedSince, !isFalling, !rest.isEmpty,
-            job.request.form != .evidence
+            !job.request.form.isEvidence
         {
             // Entries in front of it are passed by unread.
             let start = max(rest.lowerBound, places.sequence(before: since))
@@ -243,8 +247,12 @@ struct SliceReading {
     ) throws(EntryDefect) {
         let ordinal = Int(sequence.value - entry.header.firstSequence.value)
         let recordedAt = entry.header.timestamp.advanced(byMicroseconds: ordinal)
-        if job.request.form == .evidence {
+        switch job.request.form {
+        case .evidence, .signedEvidence:
             return try takeEvidence(stored, of: entry, sequence, recordedAt, &leaf)
+        case .removed: return takeRemoved(stored, sequence)
+        case .removalRecords: return try takeRemovalRecord(stored, of: entry, sequence, recordedAt)
+        case .count, .places, .rows, .summaries, .sums, .moments, .listings: break
         }
         guard filter.accepts(recordedAt: recordedAt) else { return }
         if job.request.form == .moments {
@@ -302,7 +310,7 @@ struct SliceReading {
         }
         let start = found.rows.count
         switch job.request.form {
-        case .count, .places, .moments, .evidence: break
+        case .count, .places, .moments, .evidence, .signedEvidence, .removed, .removalRecords: break
         case .rows:
             EventRow.append(
                 record, in: bytes, sequence: sequence, recordedAt: recordedAt, leaf: &leaf,

@@ -80,7 +80,8 @@ package struct UnsettledSlice: Sendable {
                 switch request.form {
                 case .count: break
                 case .sums: rows = sums
-                case .places, .rows, .summaries, .moments, .listings, .evidence:
+                case .places, .rows, .summaries, .moments, .listings, .evidence, .signedEvidence,
+                    .removed, .removalRecords:
                     slice.places = found.matches.map(\.place)
                 }
                 slice.rows = rows

@@ -9,6 +9,8 @@ package enum EventUse: Equatable, Sendable {
     case append, read, history, index
     case replay(EventFilter.Resources)
     case export(EventFilter.Resources)
+    /// Of all applications' audit events and administrative events.
+    case completeExport
     /// Of a subscription with such a reach.
     case subscription(Reach)
 
@@ -16,6 +18,7 @@ package enum EventUse: Equatable, Sendable {
     private var readsAdministration: Bool {
         switch self {
         case .replay(let resources), .export(let resources): resources != .auditEvents
+        case .completeExport: true
         case .append, .read, .history, .index, .subscription: false
         }
     }
@@ -28,7 +31,7 @@ package enum EventUse: Equatable, Sendable {
             case .history: ("audit_events_fmp", "history")
             case .index: ("audit_events_fmp", "index")
             case .replay: ("events", "replay")
-            case .export: ("events", "export")
+            case .export, .completeExport: ("events", "export")
             case .subscription: ("events", "subscribe")
             }
         guard whereOwnersAreKnown, readsAdministration else { return [own] }
@@ -64,6 +67,11 @@ extension GatewayCore {
         }
         guard knowsOwners, use != .append else { return .all }
         let reaches = permissions.map { authority.reach($0.resource, $0.action) ?? .own }
+        if use == .completeExport, reaches.contains(.own) {
+            throw Refusal(
+                .permissionDenied,
+                "A complete export has the events of all applications, so it needs the reach `all`.")
+        }
         let isBounded = use == .subscription(.own)
         return EventReach(
             auditEvents: isBounded ? .own : reaches[0], administration: reaches[reaches.count - 1],

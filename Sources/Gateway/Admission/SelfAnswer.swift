@@ -34,6 +34,8 @@ extension GatewayCore {
                     return true
                 } catch { return false }
             }, to: &body)
+        let mayExport: Bool = (try? access(credential, to: .completeExport)) != nil
+        object.member("may_export_complete", mayExport, to: &body)
         object.close(to: &body)
         return Self.json(body)
     }

@@ -57,8 +57,10 @@ extension GatewayCore {
                     + "logs).", requestID)
         case .damaged, nil:
             refuse(
-                Refusal(.notReady, "The node that was asked cannot say it now."), on: .native,
-                requestID: requestID)
+                Refusal(
+                    .notReady,
+                    "No leader has confirmed the newest checkpoint, or no node that has the tree "
+                        + "and the key responds. Try again."), on: .native, requestID: requestID)
         }
     }
 }
@@ -68,7 +70,7 @@ extension Answer {
         let (type, age): (StaticString, String) =
             switch item {
             case .tile, .leafEntries: ("application/octet-stream", "max-age=31536000, immutable")
-            case .checkpoint, .key, .inclusion, .moment, .run, .consistency:
+            case .checkpointSize, .checkpoint, .key, .inclusion, .moment, .run, .inclusionPath, .consistency:
                 ("text/plain; charset=utf-8", "max-age=5")
             }
         self.init(

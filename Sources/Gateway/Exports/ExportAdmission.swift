@@ -31,7 +31,7 @@ extension GatewayCore {
         case "newest": filter.newestBefore = until ?? .greatest
         default: faults.append(ParameterFault("revisions", .unrecognized, "all or newest"))
         }
-        if filter.resources == .all, format == .csv {
+        if filter.resources == .all, format == .csv, query.word("complete") != "true" {
             let detail = "a table has events or administration; all go with ndjson and json"
             faults.append(ParameterFault("resource", .notAllowed, detail))
         }
@@ -39,11 +39,22 @@ extension GatewayCore {
             faults.append(
                 ParameterFault("recorded_until", .notAllowed, "nothing proves a time to come"))
         }
-        let access = try access(credential, to: .export(filter.resources))
+        if isProof, let start = filter.recordedSince, start > moment.wall {
+            faults.append(
+                ParameterFault("recorded_since", .notAllowed, "nothing proves a time to come"))
+        }
+        let isComplete: Bool = flag(query, "complete", &faults)
+        if isComplete {
+            faults += Self.faults(ofComplete: query, isProof: isProof)
+            filter.resources = .all
+        }
+        let access = try access(
+            credential, to: isComplete ? .completeExport : .export(filter.resources))
         filter.reach = access.reach
         guard faults.isEmpty, let format else { throw Refusal.judging(faults) }
         let slice = SliceRequest(
-            from: from, until: until, form: isProof ? .evidence : .rows,
+            from: from, until: until,
+            form: isComplete ? .signedEvidence : isProof ? .evidence : .rows,
             byteLimit: GatewayLimits.pageBytes, filter: filter)
         let export = EventExport(format, ofAdministration: filter.resources == .administration)
         let replay = ReplayAdmission(
@@ -61,5 +72,19 @@ extension GatewayCore {
             look(
                 "events/export", at: filter.uniqueID ?? [], asked, credential, request,
                 then: admission))
+    }
+
+    /// A complete export takes a period and nothing else that selects events.
+    private static func faults(ofComplete query: NativeQuery, isProof: Bool) -> [ParameterFault] {
+        var names: [StaticString] = EventCondition.all.map(\.name).filter {
+            !"\($0)".hasPrefix("recorded_")
+        }
+        names += ["search.term", "search.attributes"]
+        if query.word("resource") != "all" { names.append("resource") }
+        let faults: [ParameterFault] = names.filter { query.text($0) != nil }.map {
+            ParameterFault("\($0)", .notAllowed, "a complete export has all events of its period")
+        }
+        return isProof
+            ? faults : faults + [ParameterFault("complete", .notAllowed, "only with format=tar")]
     }
 }

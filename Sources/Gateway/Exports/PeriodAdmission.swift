@@ -13,14 +13,35 @@ package struct PeriodAdmission: Sendable {
     private var end: Sequence?
     /// Whether the time that the client gave for `awaited` is spent.
     package var hasWaited = false
+    /// Of a complete export, once its run is known.
+    private var removals: (run: RunProof, search: RemovalSearch)?
+    /// A removal or erasure record that it needs, and that the last checkpoint did not have.
+    private var unsignedRecord: Sequence?
 
     init(_ replay: ReplayAdmission, _ origin: ProofArchive.Origin) {
         self.replay = replay
         self.origin = origin
     }
 
+    private var isComplete: Bool { replay.slice.form == .signedEvidence }
+
+    package var heldBytes: Int { removals?.search.heldBytes ?? 0 }
+
+    /// Why a log of these rules cannot give the export; nil if it can.
+    package func refusal(under rules: LogRules) -> Refusal? {
+        guard isComplete, rules < .v4 else { return nil }
+        let detail: String =
+            "this log does not record removals yet: upgrade every server, then run "
+            + "`daybook upgrade finish`"
+        return Refusal.judging([ParameterFault("complete", .notAllowed, detail)])
+    }
+
+    /// To be read next; nil when `question` is next.
+    package var nextRead: SliceRequest? { removals?.search.nextRead }
+
     /// To be asked next.
     package var question: TreeItem {
+        if let path = removals?.search.nextPath { return path }
         let filter = replay.slice.filter
         if let since = filter.recordedSince, begin == nil { return .moment(since) }
         if let until = filter.recordedUntil, end == nil { return .moment(until) }
@@ -29,7 +50,7 @@ package struct PeriodAdmission: Sendable {
     }
 
     /// The event that has to be signed, when `take` has refused with `not-ready`.
-    package var awaited: Sequence { until?.advanced(by: -1) ?? from }
+    package var awaited: Sequence { unsignedRecord ?? until?.advanced(by: -1) ?? from }
 
     /// The event in front of the period shows where that begins.
     private var from: Sequence {
@@ -46,6 +67,10 @@ package struct PeriodAdmission: Sendable {
 
     /// Takes what was answered to `question`. Returns what to read, once all is known.
     package mutating func take(_ answer: [UInt8]) throws(Refusal) -> ReplayAdmission? {
+        if removals != nil {
+            try removals?.search.take(path: answer)
+            return completeReplay
+        }
         guard case .run = question else {
             guard answer.count == 8 else { throw Refusal(.applicationCrash) }
             let sequence = Sequence(answer.span.littleEndian(at: 0))
@@ -70,10 +95,45 @@ package struct PeriodAdmission: Sendable {
                 .notReady,
                 "The end of this period is not signed yet, which takes up to a minute. Ask again.")
         }
+        guard isComplete else { return replay(of: proof, removals: nil) }
+        guard let treeSize = NoteBody(endOf: answer)?.size else { throw Refusal(.applicationCrash) }
+        let last: Sequence = max(min(signed, end ?? signed), Sequence(proof.first))
+        let first: Sequence = min(max(Sequence(proof.first), begin ?? .zero), last)
+        removals = (proof, RemovalSearch(period: first..<last, treeSize: treeSize))
+        return completeReplay
+    }
+
+    /// Takes the response to `nextRead`. Returns what to read, once all is known.
+    package mutating func take(_ slice: Slice) throws(Refusal) -> ReplayAdmission? {
+        do { try removals?.search.take(slice) } catch {
+            // If the export waits and goes on, it begins again with a newer checkpoint.
+            removals = nil
+            switch error {
+            case .refused(let refusal): throw refusal
+            case .unsigned(let record):
+                unsignedRecord = record
+                throw Refusal(
+                    .notReady,
+                    "The record of a removal in this period is not signed yet, which takes up to "
+                        + "a minute. Try again.")
+            }
+        }
+        return completeReplay
+    }
+
+    private var completeReplay: ReplayAdmission? {
+        guard let (run, search) = removals, search.nextRead == nil, search.nextPath == nil else {
+            return nil
+        }
+        return replay(of: run, removals: search.proofs)
+    }
+
+    private func replay(of run: RunProof, removals: RemovalProofs?) -> ReplayAdmission {
         var slice = replay.slice
-        (slice.from, slice.until) = (Sequence(proof.first), signed)
+        (slice.from, slice.until) = (Sequence(run.first), Sequence(run.first + run.count))
         let archive = ProofArchive(
-            origin, ofAdministration: slice.filter.resources == .administration, proof: answer)
+            origin, ofAdministration: slice.filter.resources == .administration,
+            proof: Array(run.text.utf8), removals: removals)
         return ReplayAdmission(
             access: replay.access, slice: slice, newest: nil, form: StreamForm(archive),
             follow: false, stale: false, after: nil)

@@ -28,8 +28,18 @@ package struct ProofArchive: Sendable {
     private var partCount = 0
     private var eventCount: UInt64 = 0
     private var leftOut: [EvidenceRow.Reason: UInt64] = [:]
+    /// Only a complete export has these, and a second table for administrative events.
+    private var removals: RemovalProofs?
+    private var administrationSheet: EventExport = EventExport(.csv, ofAdministration: true)
+    private var administrationTable: [UInt8] = []
+    /// An event of a complete export that was removed after `removals` were collected. The tar
+    /// cannot be finished then.
+    private(set) var unproven: Sequence?
 
-    init(_ origin: Origin, ofAdministration: Bool, proof: [UInt8]) {
+    init(
+        _ origin: Origin, ofAdministration: Bool, proof: [UInt8], removals: RemovalProofs? = nil
+    ) {
+        self.removals = removals
         self.origin = origin
         self.ofAdministration = ofAdministration
         self.proof = proof
@@ -37,7 +47,11 @@ package struct ProofArchive: Sendable {
     }
 
     /// Bytes that wait for the end of their part.
-    var heldBytes: Int { lines.count + table.count }
+    var heldBytes: Int {
+        lines.count + table.count + administrationTable.count + (removals?.heldBytes ?? 0)
+    }
+
+    var isComplete: Bool { removals != nil }
 
     /// Takes lines of `EvidenceRow`, each ended by a line feed.
     mutating func append(_ rows: Span<UInt8>, to output: inout [UInt8]) {
@@ -46,20 +60,54 @@ package struct ProofArchive: Sendable {
         while start < rows.count {
             let end = min(rows.lineFeed(from: start, end: rows.count) + 1, rows.count)
             let line = rows.extracting(start..<end)
-            lines.append(line)
             if let reason = Self.reason(line) {
-                leftOut[reason, default: 0] += 1
+                append(leftOut: line, reason)
             } else {
-                eventCount += 1
-                sheet.append(line, to: &table)
+                append(event: line)
             }
             start = end
         }
         if lines.count >= Self.partBytes { endPart(&output) }
     }
 
+    private mutating func append(event line: Span<UInt8>) {
+        lines.append(line)
+        eventCount += 1
+        let opening: [UInt8] = Self.administrationOpening
+        if isComplete, line.count > opening.count, line.equals(opening.span, in: 0..<opening.count)
+        {
+            administrationSheet.append(line, to: &administrationTable)
+        } else {
+            sheet.append(line, to: &table)
+        }
+    }
+
+    /// A complete export gives the reason that its records prove: a compacted event may have been
+    /// erased since they were collected.
+    private mutating func append(leftOut line: Span<UInt8>, _ stated: EvidenceRow.Reason) {
+        var reason: EvidenceRow.Reason = stated
+        if let removals {
+            let sequence: Sequence = Sequence(RowSequence(line).value)
+            guard let proven = removals.reason(for: sequence),
+                (proven == .outside) == (stated == .outside)
+            else {
+                unproven = unproven ?? sequence
+                return
+            }
+            reason = proven
+        }
+        leftOut[reason, default: 0] += 1
+        lines += Self.leftOutOpening
+        lines += reason.rawValue.utf8
+        lines.append(
+            line.extracting((Self.leftOutOpening.count + stated.rawValue.utf8.count)..<line.count))
+    }
+
+    private static let leftOutOpening: [UInt8] = Array("{\"left_out\":\"".utf8)
+    private static let administrationOpening: [UInt8] = Array("{\"action\":".utf8)
+
     private static func reason(_ line: Span<UInt8>) -> EvidenceRow.Reason? {
-        let opening = Array("{\"left_out\":\"".utf8)
+        let opening = leftOutOpening
         guard line.count > opening.count, line.equals(opening.span, in: 0..<opening.count) else {
             return nil
         }
@@ -95,18 +143,32 @@ package struct ProofArchive: Sendable {
     private mutating func begin(_ output: inout [UInt8]) {
         guard !hasBegun else { return }
         hasBegun = true
-        append(Array(ExportReadme.standard.utf8), named: ExportReadme.name, to: &output)
+        let readme: String = isComplete ? ExportReadme.complete : ExportReadme.standard
+        append(Array(readme.utf8), named: ExportReadme.name, to: &output)
         append(proof, named: Self.proofName, to: &output)
+        let parts: [[UInt8]] = removals?.takeParts(partBytes: Self.partBytes) ?? []
+        for (index, part) in parts.enumerated() {
+            append(part, named: "removals-\(Self.padded(index + 1)).ndjson", to: &output)
+        }
+    }
+
+    private static func padded(_ number: Int) -> String {
+        String(repeating: "0", count: max(0, 5 - "\(number)".count)) + "\(number)"
     }
 
     private mutating func endPart(_ output: inout [UInt8]) {
         partCount += 1
-        let name = "events-" + String(repeating: "0", count: max(0, 5 - "\(partCount)".count))
+        let number: String = Self.padded(partCount)
         sheet.finish(&table)
-        append(lines, named: "\(name)\(partCount).ndjson", to: &output)
-        append(table, named: "\(name)\(partCount).csv", to: &output)
+        append(lines, named: "events-\(number).ndjson", to: &output)
+        append(table, named: "events-\(number).csv", to: &output)
         (lines, table) = ([], [])
         sheet = EventExport(.csv, ofAdministration: ofAdministration)
+        guard isComplete else { return }
+        administrationSheet.finish(&administrationTable)
+        append(administrationTable, named: "administration-\(number).csv", to: &output)
+        administrationTable = []
+        administrationSheet = EventExport(.csv, ofAdministration: true)
     }
 
     mutating func finish(_ output: inout [UInt8]) {
@@ -133,6 +195,7 @@ package struct ProofArchive: Sendable {
         }
         counts.close(to: &bytes)
         object.member("parts", UInt64(partCount), to: &bytes)
+        if isComplete { object.member("complete", true, to: &bytes) }
         object.close(to: &bytes)
         return bytes + [0x0A]
     }

@@ -216,9 +216,12 @@ private struct Operation {
     private func headers(_ code: Int) -> [(name: String, isRequired: Bool)] {
         switch code {
         case 200:
-            [("stale", "Daybook-Stale-Age"), ("from", "Daybook-End")]
-                .filter { parameter, _ in route.query.contains { "\($0.name)" == parameter } }
-                .map { _, header in (header, false) }
+            [
+                ("stale", "Daybook-Stale-Age"), ("from", "Daybook-End"),
+                ("complete", "Daybook-Complete"),
+            ]
+            .filter { parameter, _ in route.query.contains { "\($0.name)" == parameter } }
+            .map { _, header in (header, false) }
         case 401: isCompatible ? [] : [("WWW-Authenticate", true)]
         case 429, 503: [("Retry-After", true)]
         default: []

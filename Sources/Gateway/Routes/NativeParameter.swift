@@ -63,6 +63,9 @@ enum NativeParameters {
     static let replay =
         rows + [
             .query("newest", .number(UInt64(UInt32.max)), "begin with so many of the last events"),
+            .query(
+                "purpose", .words(["erasure"]),
+                "only unique_ids, and the conditions are not recorded; for those who may erase"),
             .query("follow", .flag, "go on with what is recorded from now on"),
             .query("keep_alive", .flag, "an empty line after 15 seconds of silence"),
             .query("format", .words(["ndjson", "cloudevents"]), "the form of the rows"), after,
@@ -77,6 +80,9 @@ enum NativeParameters {
             .query(
                 "revisions", .words(["all", "newest"]),
                 "each revision of an event, or the newest one alone; all by default"),
+            .query(
+                "complete", .flag,
+                "with format=tar: everything of a period, and the proof that nothing is missing"),
         ]
 
     static let event: [NativeParameter] = [

@@ -22,6 +22,8 @@ package struct StreamForm: Sendable {
     let isCloudEvents: Bool
     /// Lines only if the reader asks for them: released clients take each for a row.
     let keepsAlive: Bool
+    /// Whether rows are reduced to an `ErasureListing`.
+    var isErasureListing: Bool = false
     private var content = Content.rows
 
     package init(_ page: EventPage) {
@@ -62,19 +64,31 @@ package struct StreamForm: Sendable {
         return 0
     }
 
+    /// Whether its rows have only what follows from signed bytes, and so no names of writers.
+    package var isCompleteExport: Bool {
+        if case .archive(let archive) = content { archive.isComplete } else { false }
+    }
+
+    /// An event whose removal a complete export cannot prove. The response has to be broken off.
+    package var unprovenEvent: Sequence? {
+        if case .archive(let archive) = content { archive.unproven } else { nil }
+    }
+
     /// For proxies, which would keep what comes until there is more (nginx), and for caches.
     package func headers(until: Sequence?) -> [(StaticString, String)] {
         let format: String
         switch content {
-        case .rows: return [("Cache-Control", "no-cache"), ("X-Accel-Buffering", "no")]
+        case .rows: return [("Cache-Control", "no-store"), ("X-Accel-Buffering", "no")]
         case .page: return [("Cache-Control", "no-store")]
         case .export(let export): format = export.format.rawValue
         case .archive: format = "tar"
         }
         let name = "attachment; filename=\"daybook.\(format)\""
-        let fields: [(StaticString, String)] = [
+        var fields: [(StaticString, String)] = [
             ("Cache-Control", "no-store"), ("Content-Disposition", name),
         ]
+        // Older gateways ignore the parameter, so clients look for this confirmation.
+        if isCompleteExport { fields.append(("Daybook-Complete", "true")) }
         return fields + (until.map { [("Daybook-Until", "\($0.value)")] } ?? [])
     }
 
@@ -112,7 +126,7 @@ package struct StreamForm: Sendable {
         let taken = content
         content = .rows
         switch taken {
-        case .rows: return streamed(rows, cluster)
+        case .rows: return streamed(isErasureListing ? ErasureListing.reduce(rows) : rows, cluster)
         case .page(var page):
             page.append(rows.span, to: &output)
             content = .page(page)

@@ -24,6 +24,8 @@ package struct PublishedLog: Sendable {
     /// nil when this node does not have it.
     func read(_ item: TreeItem, _ source: any EntrySource) throws(ReadFailure) -> [UInt8]? {
         switch item {
+        // `SigningWatch` responds to clients, and peers do not ask.
+        case .checkpointSize: return nil
         case .key: return signer.map { Array("\($0.key)\n".utf8) }
         case .checkpoint: return checkpoint.flatMap { signer?.note(of: $0) }.map { Array($0.utf8) }
         case .tile(let level, let number, let width):
@@ -31,7 +33,7 @@ package struct PublishedLog: Sendable {
         case .leafEntries(let number, let width):
             let first = number * UInt64(TreeHash.tileWidth)
             guard let tree, first + UInt64(width) <= tree.size else { return nil }
-            return try leafEntries(first..<(first + UInt64(width)), source).reduce(into: []) {
+            return try provenEntries(first..<(first + UInt64(width)), source).reduce(into: []) {
                 $0 += [UInt8($1.count >> 8), UInt8($1.count & 0xFF)] + $1
             }
         case .inclusion(let sequence): return try inclusion(of: sequence.value, source)
@@ -42,13 +44,28 @@ package struct PublishedLog: Sendable {
         case .run(let first, let count):
             return try run(first.value, UInt64(count), source)
         case .consistency(let old): return try consistency(from: old, source)
+        case .inclusionPath(let sequence, let size):
+            guard sequence.value < size, size <= tree?.size ?? 0 else { return nil }
+            var hash = TreeHash()
+            let path = try hashes(source).inclusion(of: sequence.value, size: size, &hash)
+            return path.reduce(into: []) { $1.append(to: &$0) }
         }
     }
 
-    private func hashes(_ source: any EntrySource) -> StoredHashes {
-        StoredHashes { file, range throws(ReadFailure) in
+    /// The tree's hashes, which lead to its root and to the checkpoint's, or throw.
+    private func hashes(_ source: any EntrySource) throws(ReadFailure) -> VerifiedHashes {
+        var hash = TreeHash()
+        let stored = StoredHashes { file, range throws(ReadFailure) in
             try source.contents(of: file, range: range)
         }
+        let root: TreeRoot = tree ?? TreeRoot(size: 0, hash: hash.empty)
+        let hashes = VerifiedHashes(stored, root: root)
+        if let checkpoint, checkpoint.size <= root.size,
+            try hashes.root(size: checkpoint.size, &hash) != checkpoint.hash
+        {
+            throw .corrupt(file: FileName.treeHead, offset: 0, defect: .digest)
+        }
+        return hashes
     }
 
     private func tile(
@@ -57,9 +74,8 @@ package struct PublishedLog: Sendable {
         guard let tree, level < 8 else { return nil }
         let known = tree.size >> (8 * UInt64(level))
         guard number * UInt64(TreeHash.tileWidth) + UInt64(width) <= known else { return nil }
-        var hash = TreeHash()
-        let tile = try hashes(source).tile(
-            level: level, number, width: width, known: known / UInt64(TreeHash.tileWidth), &hash)
+        let first: UInt64 = number * UInt64(TreeHash.tileWidth)
+        let tile = try hashes(source).hashes(level: level, first..<(first + UInt64(width)))
         return tile.reduce(into: []) { $1.append(to: &$0) }
     }
 
@@ -124,6 +140,16 @@ package struct PublishedLog: Sendable {
     }
 
     // MARK: Leaf entries
+
+    private func provenEntries(
+        _ range: Range<UInt64>, _ source: any EntrySource
+    ) throws(ReadFailure) -> [[UInt8]] {
+        let entries: [[UInt8]] = try leafEntries(range, source)
+        var leaf = Leaf(hash: SHA256())
+        guard try hashes(source).hashes(level: 0, range) == entries.map({ leaf.hash(entry: $0) })
+        else { throw .corrupt(file: FileName.tree(level: 0), offset: 0, defect: .digest) }
+        return entries
+    }
 
     private func leafEntries(
         _ range: Range<UInt64>, _ source: any EntrySource
@@ -214,13 +240,14 @@ extension ReplicatedLog {
 
 extension TreeItem {
     /// Events whose leaf entries are wanted.
-    fileprivate var leaves: Range<UInt64> {
+    var leaves: Range<UInt64> {
         switch self {
         case .leafEntries(let number, let width):
             let first = number * UInt64(TreeHash.tileWidth)
             return first..<(first + UInt64(width))
         case .inclusion(let sequence): return sequence.value..<(sequence.value + 1)
-        case .checkpoint, .key, .tile, .moment, .run, .consistency: return 0..<0
+        case .checkpointSize: return 0..<0
+        case .checkpoint, .key, .tile, .moment, .run, .inclusionPath, .consistency: return 0..<0
         }
     }
 }

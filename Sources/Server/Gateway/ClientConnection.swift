@@ -25,6 +25,7 @@ final class ClientConnection {
         case period(PeriodAdmission)
         /// The end of the log.
         case position(PositionCheck)
+        case quotes(QuoteSearch)
         case proof(ProofExchange)
     }
 
@@ -93,7 +94,8 @@ final class ClientConnection {
         case .index(let search): return held + search.heldBytes
         case .bulk(let bulk): return held + bulk.reading.heldBytes
         case .replay(let replay): return held + replay.form.heldBytes
-        case .none, .directory, .thread, .event, .read, .command, .cluster, .period, .position,
+        case .period(let period): return held + period.heldBytes
+        case .none, .directory, .thread, .event, .read, .command, .cluster, .position, .quotes,
             .proof:
             return held
         }
@@ -104,7 +106,8 @@ final class ClientConnection {
     func probeEnd(now: Instant) -> Bool {
         switch exchange {
         case .index, .bulk, .proof, .replay: http.probeEnd(now: now.nanoseconds)
-        case .none, .directory, .thread, .event, .read, .command, .cluster, .period, .position:
+        case .none, .directory, .thread, .event, .read, .command, .cluster, .period, .position,
+            .quotes:
             false
         }
     }

@@ -63,6 +63,7 @@ extension GatewayServer {
             if let version = core.directory?.version { loops.answered(by: version) }
             if awaitsMail(outcome, command, connection, now: now) { return }
             if let admission = command.then, case .done = outcome {
+                core.noteRecorded(command, now: now)
                 carryOut(admission, connection, now: now)
                 return drive(connection, now: now)
             }
@@ -92,20 +93,30 @@ extension GatewayServer {
         _ found: Fetched?, of item: FetchItem, to exchange: ExchangeID, now: Instant
     ) {
         if let place = WitnessPost.place(exchange) {
-            let proof = found?.outcome == .found ? found?.bytes : nil
-            return witnesses.send(proof, to: place, now: now)
+            return take(proof: found, forWitness: place, now: now)
         }
         guard let connection = connection(exchange) else { return }
-        if case .period(let period) = connection.exchange, found?.outcome == .found {
-            return goOn(with: period, found?.bytes ?? [], connection, now: now)
+        if item.endsWithNote, holdForCosignatures(found, of: item, to: exchange, now: now) {
+            return
         }
-        let fetched = item.endsWithNote ? found.map(cosigned) : found
+        deliver(found, of: item, connection, now: now)
+    }
+
+    func deliver(
+        _ found: Fetched?, of item: FetchItem, _ connection: ClientConnection, now: Instant
+    ) {
+        if case .period(let period) = connection.exchange, found?.outcome == .found {
+            let bytes: [UInt8] = found?.bytes ?? []
+            return goOn(with: period, connection, now: now) { period throws(Refusal) in
+                try period.take(bytes)
+            }
+        }
         if case .proof(let waiting) = connection.exchange {
-            return take(fetched, for: waiting, connection, now: now)
+            return take(found, for: waiting, connection, now: now)
         }
         guard judgeCredentialAgain(connection, now: now) else { return }
         respond(
-            core.answer(fetched, to: item, requestID: connection.requestID), on: connection,
+            core.answer(found, to: item, requestID: connection.requestID), on: connection,
             now: now)
         drive(connection, now: now)
     }
@@ -152,7 +163,7 @@ extension GatewayServer {
                 continueBulk(connection, now: now)
             }
         case .none, .directory, .thread, .read, .command, .cluster, .index, .replay, .period,
-            .position,
+            .position, .quotes,
             .proof:
             log.write(.error, "a receipt for a request that is no append")
         }
@@ -188,7 +199,7 @@ extension GatewayServer {
             GatewayCore.appendLine(refusal, to: &line)
             if bulk.finish(item, line, isSettled: false) { continueBulk(connection, now: now) }
         case .none, .directory, .thread, .read, .command, .cluster, .index, .replay, .period,
-            .position,
+            .position, .quotes,
             .proof:
             log.write(.error, "a failed append for a request that is none")
         }
@@ -205,7 +216,7 @@ extension GatewayServer {
             drive(connection, now: now)
         case .index(let search): continueIndex(search, head, rows, connection, now: now)
         case .none, .directory, .thread, .event, .command, .cluster, .bulk, .replay, .period,
-            .position,
+            .position, .quotes,
             .proof:
             log.write(.error, "rows for a request that is no read")
         }
@@ -218,7 +229,12 @@ extension GatewayServer {
             continueIndex(search, slice, connection, now: now)
         case .replay: continueReplay(slice, connection, now: now)
         case .position(let check): finish(check, slice.head, connection, now: now)
-        case .none, .directory, .thread, .event, .read, .command, .cluster, .bulk, .period, .proof:
+        case .quotes(let search): finish(search, slice, connection, now: now)
+        case .period(let period):
+            goOn(with: period, connection, now: now) { period throws(Refusal) in
+                try period.take(slice)
+            }
+        case .none, .directory, .thread, .event, .read, .command, .cluster, .bulk, .proof:
             log.write(.error, "a slice for a request that reads none")
         }
     }
@@ -244,8 +260,9 @@ extension GatewayServer {
             drive(connection, now: now)
         case .index: failIndex(connection, refusal, now: now)
         case .replay: failReplay(connection, refusal, now: now)
-        case .position: failPositionCheck(refusal, connection, now: now)
-        case .none, .directory, .thread, .event, .command, .cluster, .bulk, .period, .proof:
+        case .position, .quotes: failNativeRead(refusal, connection, now: now)
+        case .period: breakOff(connection, refusal, hasBegun: false, now: now)
+        case .none, .directory, .thread, .event, .command, .cluster, .bulk, .proof:
             log.write(.error, "a failed read for a request that is none")
         }
     }

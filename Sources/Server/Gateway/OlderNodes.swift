@@ -17,8 +17,10 @@ extension GatewayServer {
             beginIndex(search, connection, now: now)
         case .replay(let replay):
             breakOff(connection, refusal, hasBegun: replay.hasBegun, now: now)
-        case .none, .directory, .thread, .event, .read, .command, .cluster, .bulk, .period,
-            .position, .proof:
+        case .period: breakOff(connection, refusal, hasBegun: false, now: now)
+        case .quotes: failNativeRead(refusal, connection, now: now)
+        case .none, .directory, .thread, .event, .read, .command, .cluster, .bulk, .position,
+            .proof:
             log.write(.error, "an older node for a request that reads no slice")
         }
     }

@@ -1,6 +1,7 @@
 import Bytes
 import Gateway
 import HTTPWire
+import Ledger
 import Linux
 import PeerWire
 import Records
@@ -66,8 +67,8 @@ extension GatewayServer {
             guard judge(bulk, connection, now: now) else { return }
             bulk.hasBegun = true
             // Older gateways ignore the parameter, so clients look for this confirmation.
-            var headers: [(StaticString, String)] = []
-            if let order = bulk.reading.dateOrder { headers = [("Daybook-Date-Order", order.slug)] }
+            var headers = Answer.noStore
+            if let order = bulk.reading.dateOrder { headers += [("Daybook-Date-Order", order.slug)] }
             beginStream(connection, headers, now: now)
         }
         if bulk.isFull {
@@ -166,18 +167,26 @@ extension GatewayServer {
 
     /// Asks what an export has to know next.
     func ask(for period: PeriodAdmission, _ connection: ClientConnection, now: Instant) {
+        let rules: LogRules? = cluster.nodes.compactMap { $0.status?.rules.version }.max()
+        let refusal: Refusal? = if let rules { period.refusal(under: rules) } else { nil }
+        if let refusal { return breakOff(connection, refusal, hasBegun: false, now: now) }
         begin(.period(period), connection)
-        cluster.fetch(
-            .tree(period.question), from: nil, exchange: connection.exchangeID, now: now)
+        if let read = period.nextRead {
+            cluster.query(.linearizable, .slice(read), exchange: connection.exchangeID, now: now)
+        } else {
+            cluster.fetch(
+                .tree(period.question), from: nil, exchange: connection.exchangeID, now: now)
+        }
     }
 
+    /// `take` hands a node's response to the export.
     func goOn(
-        with period: PeriodAdmission, _ answer: [UInt8], _ connection: ClientConnection,
-        now: Instant
+        with period: PeriodAdmission, _ connection: ClientConnection, now: Instant,
+        take: (inout PeriodAdmission) throws(Refusal) -> ReplayAdmission?
     ) {
         var period = period
         do throws(Refusal) {
-            guard let replay = try period.take(answer) else {
+            guard let replay = try take(&period) else {
                 return ask(for: period, connection, now: now)
             }
             beginReplay(replay, connection, now: now)
@@ -200,7 +209,7 @@ extension GatewayServer {
         guard connection.http.head.method != .head else {
             // The length is unknown, so the head is that of a stream (RFC 9110 section 8.6).
             begin(.none, connection)
-            beginStream(connection, as: admission.form.contentType, now: now)
+            beginStream(connection, as: admission.form.contentType, Answer.noStore, now: now)
             endStream(connection, now: now)
             return queue(connection)
         }
@@ -269,10 +278,16 @@ extension GatewayServer {
                 replay.sentAt = now
             }
         }
-        rows = core.named(rows, for: replay.access.credential)
+        if !replay.form.isCompleteExport { rows = core.named(rows, for: replay.access.credential) }
         metrics.replayedBytes += UInt64(rows.count)
         if replay.hasBegun {
             rows = replay.form.written(rows, cluster: clusterName)
+            if let sequence = replay.form.unprovenEvent {
+                log.write(
+                    .warning, "broke off a complete export: an event was removed while it ran",
+                    [("sequence", "\(sequence)")])
+                return breakOff(connection, Refusal(.notReady), hasBegun: true, now: now)
+            }
             send(rows, &replay, connection, now: now)
         }
         // So that the acknowledgement of this page needs no `PositionCheck`.

@@ -59,10 +59,16 @@ extension CommandTable {
             words: ["export"], summary: "write events into a file for a spreadsheet or a program",
             details:
                 "FILE has its name once it is whole, and its last line says what it holds. Where a "
-                + "spreadsheet has\nno more rows, FILE-2 goes on. Each export is on record.",
+                + "spreadsheet has\nno more rows, FILE-2 goes on. Each export is on record.\n\n"
+                + "A tar proves that its events are unchanged. Only with --complete does it also "
+                + "prove that none\nis missing; --wait is 300 by default then.",
             flags: Flag.connection + [
                 .value("recorded-since", "TIME", "recorded at or after this time"),
-                .value("recorded-until", "TIME", "recorded before this time"), .filter,
+                .value("recorded-until", "TIME", "recorded before this time"),
+                .value("from", "SEQ", "begin at this sequence"),
+                .value("until", "SEQ", "end before this sequence"),
+                .toggle("complete", "a tar of the whole period that proves that nothing is missing"),
+                .filter,
                 .value("search", "TERM", "events that have this text, as in a search"),
                 .value("attribute", "NAME", "look for it in this alone, as search does"),
                 .value("revisions", "WHICH", "all (default), or the newest of each event"),
@@ -74,6 +80,7 @@ extension CommandTable {
             ],
             examples: [
                 "daybook export --recorded-since 2026-11-01 --recorded-until 2026-12-01 -o november.csv",
+                "daybook export --complete --recorded-since 2026-11-01 --recorded-until 2026-12-01 -o november.tar",
                 "daybook export --filter host_name:fms01 --revisions newest -o fms01.csv",
                 "daybook export --resource administration --format json -o administration.json",
             ], run: ExportCommand.run),

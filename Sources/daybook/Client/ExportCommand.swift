@@ -3,17 +3,27 @@ import Linux
 
 /// `daybook export`: events in files for spreadsheets and other programs.
 enum ExportCommand {
+    /// A complete export may have to wait for a compaction and then for a checkpoint.
+    private static let completeWaitSeconds: UInt64 = 300
+
     static func run(_ arguments: Arguments) throws -> ExitCode {
         var query = try ReplayQuery(arguments)
         query.isExport = true
         let path = arguments.value("out")
-        let wait = try arguments.number("wait", in: 0...86_400) ?? Patience.standardSeconds
-        if arguments.value("format").map({ $0 == "tar" }) ?? path?.hasSuffix(".tar") ?? false {
-            guard let path else { throw UsageError("--out is missing: a tar is no text") }
+        query.isComplete = arguments.isSet("complete")
+        if query.isComplete { try validateComplete(arguments) }
+        let wait =
+            try arguments.number("wait", in: 0...86_400)
+            ?? (query.isComplete ? completeWaitSeconds : Patience.standardSeconds)
+        let isTar: Bool =
+            arguments.value("format").map { $0 == "tar" } ?? path?.hasSuffix(".tar") ?? false
+        if isTar || query.isComplete {
+            guard let path else { throw UsageError("tar exports require --out") }
             query.format = "tar"
             var download = ProofDownload(
                 client: try HTTPClient(arguments), target: query.target, path: path,
                 patience: Patience(seconds: wait, now: Clock.monotonicNanoseconds()))
+            download.isComplete = query.isComplete
             try download.carryOut()
             return .done
         }
@@ -25,6 +35,19 @@ enum ExportCommand {
             patience: Patience(seconds: wait, now: Clock.monotonicNanoseconds()))
         try run.carryOut()
         return .done
+    }
+
+    private static func validateComplete(_ arguments: Arguments) throws(UsageError) {
+        for flag in ["filter", "search", "attribute", "resource", "revisions"] {
+            guard let value = arguments.value(flag) else { continue }
+            if value == "all", flag == "resource" || flag == "revisions" { continue }
+            throw UsageError("--complete exports all events of a period, so it takes no --\(flag)")
+        }
+        let path: String = arguments.value("out")?.lowercased() ?? ""
+        let isText: Bool = EventExport.Format.allCases.contains { path.hasSuffix(".\($0.rawValue)") }
+        guard arguments.value("format").map({ $0 == "tar" }) ?? !isText else {
+            throw UsageError("--complete writes a tar: use --out FILE.tar")
+        }
     }
 
     /// As asked, or as the file's name ends.

@@ -10,6 +10,8 @@ struct ProofDownload {
 
     /// For how long the gateway is asked to wait until the period is signed: each attempt goes on record.
     private static let signingSeconds: UInt64 = 90
+    /// How long a complete export may take to begin: the gateway first looks for its removal records.
+    private static let searchSeconds: UInt64 = 900
 
     let client: HTTPClient
     let target: String
@@ -17,21 +19,31 @@ struct ProofDownload {
     var patience: Patience
     /// Of the attempt that got furthest. The same bytes once more are no progress.
     var mostByteCount = 0
+    var isComplete: Bool = false
 
     mutating func carryOut() throws {
+        var attempts: UInt64 = 0
+        var lastReason: String = ""
         while true {
             do {
                 let byteCount = try fetch()
                 StandardStream.error.write("\(path): \(byteCount) bytes\n")
                 return
             } catch let interruption as Interruption {
+                // Each attempt goes on record, and that of a complete export reads much.
+                attempts += 1
+                let seconds: UInt64 = max(
+                    interruption.retryAfterSeconds ?? 0, isComplete ? attempts : 0)
                 let pause = patience.pause(
-                    now: Clock.monotonicNanoseconds(),
-                    retryAfterSeconds: interruption.retryAfterSeconds)
+                    now: Clock.monotonicNanoseconds(), retryAfterSeconds: seconds)
                 guard let pause else {
                     throw CommandFailure(
                         .notReady,
                         Printable.text("no progress for too long (\(interruption.reason))"))
+                }
+                if isComplete, interruption.reason != lastReason {
+                    lastReason = interruption.reason
+                    StandardStream.error.write("will try again: \(Printable.text(lastReason))\n")
                 }
                 client.pause(nanoseconds: pause)
             }
@@ -40,15 +52,22 @@ struct ProofDownload {
 
     private mutating func fetch() throws -> Int {
         do {
+            let seconds: UInt64 = Self.signingSeconds + (isComplete ? Self.searchSeconds : 0)
             let head = try client.send(
                 HTTPRequest(target: target, headers: [("Prefer", "wait=\(Self.signingSeconds)")]),
-                idleNanoseconds: Self.signingSeconds * 1_000_000_000 + HTTPClient.idleNanoseconds)
+                idleNanoseconds: seconds * 1_000_000_000 + HTTPClient.idleNanoseconds)
             guard head.status == 200 else {
                 let body = try client.collectBody(limit: HTTPClient.answerLimit)
                 let refusal = ServiceRefusal(head, body)
                 guard refusal.isTransient else { throw refusal.failure }
                 throw Interruption(
                     reason: refusal.description, retryAfterSeconds: refusal.retryAfterSeconds)
+            }
+            guard !isComplete || head.value("daybook-complete") != nil else {
+                client.drop()
+                throw CommandFailure(
+                    .refused,
+                    "the gateway runs an older release, which makes no complete exports: upgrade it")
             }
             var file = try OutputFile(finishing: path)
             var byteCount = 0
