@@ -80,7 +80,7 @@ extension CommandAnswer {
         case .directory(.useSessions), .directory(.mail(.reports)), .directory(.useSubscriptions):
             return nil
         case .directory: self = .changed
-        case .compact, .addHold, .removeHold, .erase, .look:
+        case .compact, .addHold, .removeHold, .erase, .eraseRecords, .look:
             preconditionFailure("no change of the directory: \(change)")
         }
     }

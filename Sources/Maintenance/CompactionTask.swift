@@ -209,6 +209,7 @@ extension Maintainer {
     ) throws(ReadFailure) -> Bool {
         guard place < manifest.segments.count else { return false }
         let segment = manifest.segments[place]
+        let erasesQuotes: Bool = marks.contains(where: RecordErasure.isMark)
         do {
             let places = try ArchiveReader(disk: disk).places(of: place, in: manifest)
             var index = segment.firstIndex
@@ -219,6 +220,7 @@ extension Maintainer {
                     let command = try LogReader(disk: disk).command(at: entry)
                 else { continue }
                 if let user = command.describedUser, !knownUsers.contains(user) { return true }
+                if erasesQuotes, command.withoutQuotedText != nil { return true }
                 switch command.change {
                 case .addHold(let id, _), .removeHold(let id):
                     if !id.uniqueID.isEmpty, marks.contains(id.mark) { return true }

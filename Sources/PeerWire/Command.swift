@@ -52,6 +52,7 @@ package struct CommandRequest: Equatable, Sendable {
             // A sequence has 19 digits at most, and a comma.
             let listBytes = ",\"sequences\":[]".utf8.count + 20 * Self.erasedSequenceLimit
             return recordCanGrow(by: markBytes + listBytes)
+        case .eraseRecords(let order): return recordCanGrow(by: markBytes + order.addedBytes)
         case .compact(let order): return order.policy != .erasures
         case .directory(.createSubscription(let row)):
             // A query counts its conditions in one byte.

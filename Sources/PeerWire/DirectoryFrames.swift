@@ -31,7 +31,7 @@ extension AppliedChange {
         switch change {
         case .createToken, .revokeToken, .directory:
             self.init(version: version, time: time, change: change)
-        case .compact, .addHold, .removeHold, .erase, .look:
+        case .compact, .addHold, .removeHold, .erase, .eraseRecords, .look:
             throw ByteDefect(offset: payload.lowerBound)
         }
     }

@@ -89,6 +89,8 @@ package struct DirectoryCommand: Equatable, Sendable {
         case removeHold(NamedID)
         /// On the way to the leader only, who proposes an ERASE entry for it.
         case erase(uniqueID: [UInt8], reason: String)
+        /// The same for administrative records, from `LogRules.v4` on.
+        case eraseRecords(RecordErasure)
         /// Somebody looks at events: nothing changes, and the record of it stays. From `LogRules.v3` on. The
         /// unique_id that was asked for stands in it on the way to the leader only.
         case look(at: [UInt8])
@@ -186,6 +188,7 @@ extension DirectoryCommand.Change {
         case 6:
             let uniqueID = try NamedID(&cursor, bytes).uniqueID
             self = .erase(uniqueID: uniqueID, reason: try cursor.text(bytes))
+        case 40: self = .eraseRecords(try RecordErasure(&cursor, bytes))
         case 25:
             let uniqueID = try cursor.counted(bytes)
             guard uniqueID.count <= Limits.shortStringBytes else {
@@ -231,6 +234,9 @@ extension DirectoryCommand.Change {
             bytes.append(6)
             NamedID(uniqueID: uniqueID).append(to: &bytes)
             bytes.append(counted: reason)
+        case .eraseRecords(let order):
+            bytes.append(40)
+            order.append(to: &bytes)
         case .look(let uniqueID):
             bytes.append(25)
             bytes.append(counted: uniqueID)

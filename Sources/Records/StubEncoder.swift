@@ -52,12 +52,11 @@ package struct StubEncoder {
         output.append(bytes.extracting(user))
     }
 
-    /// Appends what an erasure leaves of `record`, an audit event in `bytes`.
+    /// Appends what an erasure leaves of `record`, which is in `bytes`.
     package mutating func append(
         erasing record: RecordView, in bytes: Span<UInt8>, sequence: Sequence,
         recordedAt: Timestamp, closedMark: Digest, to output: inout [UInt8]
     ) {
-        precondition(record.resource == .auditEvent, "an erasure of \(record.resource)")
         appendHead(
             .erased, byteCount: Self.erasedByteCount, record, bytes, sequence, recordedAt,
             to: &output)

@@ -16,6 +16,7 @@ private struct Post {
     var directory = Directory()
     var desks: [SinkDesk]
     var now = Instant(nanoseconds: 100_000_000_000)
+    var hearsCluster = true
     /// What is under way, by desk.
     var attempts: [(desk: Int, attempt: SinkDesk.Attempt)] = []
     var questions: [(desk: Int, question: SinkDesk.Question)] = []
@@ -46,6 +47,7 @@ private struct Post {
         for _ in 1...max(Int(seconds * 4), 1) {
             now = now.advanced(byNanoseconds: 250_000_000)
             for number in numbers {
+                if hearsCluster { desks[number].heardAt = now }
                 desks[number].advance(directory, at: Moment(now: now, wall: wall))
                 attempts += desks[number].attempts.map { (number, $0) }
                 questions += desks[number].questions.map { (number, $0) }
@@ -220,6 +222,37 @@ private struct Post {
         post.make(.pauseSink(Post.row.id, false))
         post.pass(seconds: 3)
         #expect(post.told.isEmpty && post.sent == [10, 11])
+    }
+
+    @Test func `rows that were read or requested before an erasure are read again`() {
+        var post = Post()
+        post.pass()
+        post.answer(10...11)
+        post.pass()
+        post.finish(.later("HTTP 503"))
+        post.desks[0].erasedThrough = LogIndex(7)
+        post.pass(seconds: 2)
+        #expect(post.attempts.isEmpty && post.questions.last?.question.from == Sequence(10))
+        post.desks[0].erasedThrough = LogIndex(8)
+        post.answer(10...11)
+        post.pass()
+        #expect(post.attempts.isEmpty && post.questions.last?.question.from == Sequence(10))
+        post.answer(10...11)
+        post.pass()
+        #expect(post.sent == [10, 11] && post.attempts.last?.attempt.erasedThrough == LogIndex(8))
+    }
+
+    @Test func `a gateway that would not hear of an erasure begins no request`() {
+        var post = Post()
+        post.pass()
+        post.hearsCluster = false
+        post.pass(seconds: 4)
+        post.answer(10...11)
+        post.pass()
+        #expect(post.attempts.isEmpty)
+        post.hearsCluster = true
+        post.pass()
+        #expect(post.sent == [10, 11])
     }
 
     @Test func `a read that crashed a node pauses the sink, and is not asked again`() throws {

@@ -138,7 +138,7 @@ def date_order(suite, cluster, gateway):
         holds("fms-wien" in status and "update planoorder --date-order dmy" in status, status)
         notices = daybook(cluster, "notification", "list", "--unread")
         equal(notices.count("fms-wien"), 1, f"notifications: {notices}")
-        until(lambda: "fms-wien" in gateway.said(), 60, "a line in the log")
+        until(lambda: "update planoorder --date-order dmy" in gateway.said(), 60, "a line in the log")
         equal(gateway.said().count("a setting is probably wrong"), 1, "lines in the log")
     with suite.check("it goes when the setting is mended"):
         daybook(cluster, "application", "update", "planoorder", "--date-order", "dmy")

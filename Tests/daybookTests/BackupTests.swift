@@ -50,7 +50,7 @@ struct BackupTests {
             "{\"unique_id\":\"a\",\"revision\":2}", "{\"sequence\":4,\"erased\":true}", "{",
         ] { matched.take(Array(row.utf8)) }
         #expect(matched.ids == ["a", "b"])
-        #expect(matched.text.contains("2 unique_ids with 3 revisions that match"))
+        #expect(matched.text(ErasedQuotes()).contains("2 unique_ids with 3 revisions that match"))
     }
 
     @Test func `saved connections are read as they were written, and other lines are named`() throws

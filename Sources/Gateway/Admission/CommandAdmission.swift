@@ -14,6 +14,7 @@ package struct CommandAdmission: Sendable {
         case application(String)
         case notification(UInt64)
         case rules
+        case quotes(QuotePage)
     }
 
     package let command: DirectoryCommand

@@ -32,6 +32,7 @@ extension Admission {
                 && Self.isAccepted(.slice(period.replay.slice))
         case .read(let read): return Self.isAccepted(read.subject)
         case .checkPosition: return Self.isAccepted(.slice(PositionCheck.question))
+        case .searchQuotes(let search): return Self.isAccepted(.slice(search.question))
         case .replay(let replay): return Self.isAccepted(.slice(replay.slice))
         case .index(let search): return search.isOver || Self.isAccepted(search.question)
         case .append, .bulk:

@@ -29,6 +29,8 @@ package enum Admission: Sendable {
     case awaitUse(TokenID)
     /// Ask the leader where the log ends; then the request is refused, or admitted again.
     case checkPosition(PositionCheck)
+    /// Read administrative records; `GatewayCore.finish` says what follows.
+    indirect case searchQuotes(QuoteSearch)
     /// Answer what the directory says of the settings.
     case settings
     /// Hand a trial to this sink, and answer what came of it.
@@ -120,6 +122,15 @@ package struct Answer: Sendable {
         self.body = body
         self.headers = headers
     }
+
+    package static let noStore: [(StaticString, String)] = [("Cache-Control", "no-store")]
+
+    /// Caches may keep only what says so: they would keep events after their erasure.
+    package var headersWithCaching: [(StaticString, String)] {
+        if headers.isEmpty { return Self.noStore }
+        return headers.contains { $0.0.description == "Cache-Control" }
+            ? headers : headers + Self.noStore
+    }
 }
 
 // Invariant: whatever the route, the earlier of two faults gives the answer, in the order of
@@ -161,6 +172,9 @@ package struct GatewayCore {
     package var logEnd = Sequence.zero
     /// Of the request that is judged.
     var moment = Moment(now: .zero, wall: .absent)
+    /// The log's rules, as far as nodes have told.
+    package var logRules = LogRules.v1
+    var recordedBackups = RecordedBackups()
     var checkedTokens = CheckedTokens()
     /// Who acted last for an application that the parameters named.
     var lastActing: Credential?

@@ -2,7 +2,7 @@ import Bytes
 import JSON
 import Ledger
 import PeerWire
-import Records
+package import Records
 
 // Who looked at events, and what they asked for: administrative events that are in the log before the answer begins.
 
@@ -20,13 +20,14 @@ extension GatewayCore {
             then: admission)
     }
 
-    /// The same for a search, a read or a replay, where the cluster wants them on record.
+    /// The same for a search, a read, a replay or a backup, where the cluster wants them on record.
     func recorded(
         _ admission: Admission, _ route: Route, _ credential: Credential,
         _ entropy: () -> [UInt8], details: () -> [UInt8]?
     ) -> Admission {
         guard recordsReads else { return admission }
         var uniqueID: [UInt8] = []
+        var fixedDetails: [UInt8]?
         switch admission {
         case .read(let read): uniqueID = read.uniqueID
         case .index(let search): uniqueID = search.filter.uniqueID ?? []
@@ -34,6 +35,16 @@ extension GatewayCore {
             // Its making is on record.
             if case .subscription = replay.access.use { return admission }
             uniqueID = replay.slice.filter.uniqueID ?? []
+            if replay.form.isErasureListing { fixedDetails = ErasureListing.details }
+        case .searchQuotes:
+            let request: Identifier = Entropy(entropy()).request
+            return .command(
+                look(
+                    "administration/replay", at: [], ErasureListing.details, credential, request,
+                    then: admission))
+        case .cluster(.seal, _): break
+        case .fetch(.chunk, _), .fetch(.stateTable, _):
+            if recordedBackups.covers(credential.id, now: moment.now) { return admission }
         default: return admission
         }
         guard uniqueID.count <= Limits.shortStringBytes, let permission = route.permission else {
@@ -42,8 +53,13 @@ extension GatewayCore {
         return .command(
             look(
                 "\(permission.resource)/\(permission.action)", at: uniqueID,
-                details() ?? Array("{}".utf8), credential, Entropy(entropy()).request,
-                on: route.surface, then: admission))
+                fixedDetails ?? details() ?? Array("{}".utf8), credential,
+                Entropy(entropy()).request, on: route.surface, then: admission))
+    }
+
+    /// The command is in the log, and what follows it is carried out next.
+    package mutating func noteRecorded(_ command: CommandAdmission, now: Instant) {
+        recordedBackups.add(command, now: now)
     }
 
     /// What a search or read asked for, as a JSON object without its token and unique_id.

@@ -79,6 +79,9 @@ extension GatewayCore {
             return .cluster(.members, author: credential.id)
         case .addMember, .moveMember, .promoteMember, .removeMember:
             return try admitMemberChange(route, credential, body, bytes)
+        case .eraseRecords:
+            try set.read(bytes, body: body, query: nil)
+            return try admitQuoteSearch(route, bytes, credential, Entropy(entropy()).request)
         case .compact, .indexHolds, .addHold, .removeHold, .eraseNative:
             let request = requestIdentity(head, bytes, credential, Entropy(entropy()))
             return try admitRetention(route, query, head, body, bytes, credential, request)
@@ -129,7 +132,7 @@ extension GatewayCore {
         _ credential: Credential, _ query: NativeQuery, _ head: HTTPHead, _ bytes: Span<UInt8>
     ) throws(Refusal) -> Admission {
         var faults: [ParameterFault] = []
-        let form = form(query, head, bytes, &faults)
+        var form = form(query, head, bytes, &faults)
         let resumed = resumed(head, bytes, &faults)
         let from = resumed ?? sequence(query, "from", &faults) ?? .zero
         let until = sequence(query, "until", &faults)
@@ -138,6 +141,14 @@ extension GatewayCore {
         let newest = sequence(query, "newest", &faults).map { UInt32(clamping: $0.value) }
         let (follow, stale) = (flag(query, "follow", &faults), flag(query, "stale", &faults))
         let after = after(query, isStale: stale, &faults)
+        switch query.word("purpose") {
+        case nil: break
+        case "erasure" where filter.resources == .auditEvents:
+            // For anybody else it is an ordinary replay, which is recorded with its conditions.
+            form.isErasureListing =
+                (try? authorize(credential.authority, ("audit_events_fmp", "erase"))) != nil
+        default: faults.append(ParameterFault("purpose", .unrecognized, "erasure, of audit events"))
+        }
         let access = try access(credential, to: .replay(filter.resources))
         filter.reach = access.reach
         guard faults.isEmpty else { throw Refusal.judging(faults) }

@@ -88,7 +88,7 @@ extension GatewayCore {
             writtenBy: String(decoding: credential.writtenBy, as: UTF8.self)) ?? []
     }
 
-    private static func details(_ reason: String) -> [UInt8] {
+    static func details(_ reason: String) -> [UInt8] {
         var details: [UInt8] = []
         var object = JSONObjectWriter(to: &details)
         object.member("reason", reason, to: &details)

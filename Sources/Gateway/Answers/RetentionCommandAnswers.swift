@@ -13,6 +13,9 @@ extension GatewayCore {
         guard command.surface == .native else {
             return compatibleAnswer(outcome, command, requestID: requestID)
         }
+        if case .done(.erased(let count)) = outcome, case .quotes(let page) = command.reveal {
+            return Self.json(page.json(erased: count, logIndex: erasedThrough))
+        }
         switch outcome {
         case .done(let answer):
             var body: [UInt8] = []

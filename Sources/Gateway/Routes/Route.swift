@@ -9,7 +9,7 @@ package enum RouteAction: Sendable {
     case checkpoint, logKey, inclusionProof, tile
     case cluster, transfer, seal, clusterFiles, live, ready, metrics, openAPI
     case indexMembers, addMember, moveMember, promoteMember, removeMember, finishUpgrade
-    case eraseEvent, compact, indexHolds, addHold, removeHold, eraseNative
+    case eraseEvent, compact, indexHolds, addHold, removeHold, eraseNative, eraseRecords
     case indexEvents, countEvents, volume
     case createSession, readSession, deleteSession, indexSessions, registerClient
     case createUser, readUser, indexUsers, updateUser, deleteUser, changePassword
@@ -284,6 +284,9 @@ package enum RouteTable {
         native(
             .eraseNative, [.post], "/v1/erasures", form: .parameters,
             permission: ("audit_events_fmp", "erase"), parameters: RouteParameters.erasure),
+        native(
+            .eraseRecords, [.post], "/v1/erasures/records", form: .parameters,
+            permission: ("audit_events_fmp", "erase"), parameters: RouteParameters.recordErasure),
         native(.checkpoint, [.get, .head], "/tlog/checkpoint"),
         native(.logKey, [.get, .head], "/tlog/vkey"),
         native(.inclusionProof, [.get, .head], "/tlog/proof", query: NativeParameters.proof),

@@ -104,6 +104,10 @@ enum RouteParameters {
     static let erasure: [RouteParameter] = [
         .required(.uniqueID, .text(255)), .required(.reason, .text(1_000)),
     ]
+    static let recordErasure: [RouteParameter] = [
+        .required(.searchTerm, .text(255)), .optional(.reason, .text(1_000)),
+        .optional(.dryRun, .flag), .optional(.from, .integer),
+    ]
     /// Of native routes, whose bodies take no others.
     static let node: [RouteParameter] = [.required(.node, .integer)]
     static let member: [RouteParameter] = node + [.required(.address, .text(255))]

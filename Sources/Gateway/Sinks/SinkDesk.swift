@@ -8,6 +8,8 @@ package import Records
 //   may take: so one gateway at a time delivers, in order
 // - everything in front of a line's position was taken by the receiver, or developers were told that it never will be
 // - of one sink there is one attempt at a time
+// - an attempt has only rows that were requested after the newest known erasure, and begins only while this gateway
+//   would hear of another one
 
 /// What this gateway does about sinks: which it delivers to, what it reads for them, what it reports.
 ///
@@ -31,6 +33,8 @@ package struct SinkDesk: Sendable {
     private static let courtesyNanoseconds: UInt64 = 300_000_000
     /// Between two looks at all sinks while nothing happens.
     private static let lookNanoseconds: UInt64 = 50_000_000
+    /// Without news from the cluster for so long, no attempt begins: an event may have been erased.
+    private static let silenceNanoseconds: UInt64 = 3_000_000_000
     /// Bytes of rows that are read at a time.
     static let readBytes: UInt32 = 512 * 1_024
 
@@ -41,6 +45,8 @@ package struct SinkDesk: Sendable {
         package let form: Sink
         package let number: UInt64
         package let rows: [UInt8]
+        /// The newest erasure that the rows reflect.
+        package let erasedThrough: LogIndex
         /// Where they end among those that were read, how many they are, and the last one's sequence.
         fileprivate let end: Int
         fileprivate let count: Int
@@ -62,6 +68,9 @@ package struct SinkDesk: Sendable {
     package var names: Set<String> = [] {
         didSet { if names != oldValue { isDue = true } }
     }
+    /// The newest erasure that this gateway knows of, and when that was last known to be true.
+    package var erasedThrough: LogIndex = .zero
+    package var heardAt: Instant = .zero
     private var isClosed = false
     private var lines: [SubscriptionID: Line] = [:]
     private var lastNumber: UInt64 = 0
@@ -128,7 +137,9 @@ package struct SinkDesk: Sendable {
             line.attempt == nil, now >= line.pausesUntil
         else { return }
         lastNumber += 1
+        if line.erasedThrough < erasedThrough { line.discardRows() }
         if line.offset < line.rows.count {
+            guard now <= heardAt.advanced(byNanoseconds: Self.silenceNanoseconds) else { return }
             let attempt = line.attempt(row, sink, number: lastNumber)
             line.attempt = attempt
             attempts.append(attempt)
@@ -136,6 +147,7 @@ package struct SinkDesk: Sendable {
             // The low half of others' names is the place of a connection.
             let exchange = ExchangeID(lastNumber << 32 | UInt64(UInt32.max))
             line.question = exchange
+            line.erasedThrough = erasedThrough
             questions.append(
                 Question(
                     exchange: exchange, row: row, known: line.known, from: line.next,
@@ -228,6 +240,13 @@ package struct SinkDesk: Sendable {
         lines[id]?.halt = reason
     }
 
+    /// An erasure overtook the attempt before its request was sent. That is no failure.
+    package mutating func withdraw(_ attempt: Attempt) {
+        guard lines[attempt.sink]?.attempt?.number == attempt.number else { return }
+        isDue = true
+        lines[attempt.sink]?.attempt = nil
+    }
+
     package mutating func finished(_ attempt: Attempt, _ outcome: SinkOutcome, now: Instant) {
         guard lines[attempt.sink]?.attempt?.number == attempt.number else { return }
         isDue = true
@@ -255,6 +274,8 @@ extension SinkDesk {
         /// What was read, and how much of it was taken.
         var rows: [UInt8] = []
         var offset = 0
+        /// The newest erasure that was known when the rows were requested.
+        var erasedThrough: LogIndex = .zero
         var question: ExchangeID?
         var attempt: Attempt?
 
@@ -307,6 +328,9 @@ extension SinkDesk {
             if rows.isEmpty { position = next }
         }
 
+        /// Forgets the rows that were not delivered, so that they are read again.
+        mutating func discardRows() { (rows, offset, next) = ([], 0, position) }
+
         /// As many of the next events as go into one request.
         func attempt(_ row: SubscriptionRow, _ sink: Sink, number: UInt64) -> Attempt {
             var (count, end, start) = (0, offset, offset)
@@ -319,7 +343,8 @@ extension SinkDesk {
             let last = RowSequence(bytes.extracting(start..<end - 1)).value
             return Attempt(
                 sink: row.id, name: row.name, form: sink, number: number,
-                rows: Array(rows[offset..<end]), end: end, count: count, last: Sequence(last))
+                rows: Array(rows[offset..<end]), erasedThrough: erasedThrough, end: end,
+                count: count, last: Sequence(last))
         }
 
         /// Everything in front of `end` is done with.

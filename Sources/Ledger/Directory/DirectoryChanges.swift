@@ -12,7 +12,7 @@ extension Directory {
             case .createToken(let row): create(row, at: time)
             case .revokeToken(let id): revoke(id, at: time)
             case .directory(let change): apply(change, at: time)
-            case .compact, .addHold, .removeHold, .erase, .look:
+            case .compact, .addHold, .removeHold, .erase, .eraseRecords, .look:
                 preconditionFailure("no change of the directory: \(change)")
             }
         if fits { version += 1 }
@@ -68,6 +68,9 @@ extension Directory {
             Self.set(name, isWithdrawn: !isDeployed, in: &withdrawnRoutes)
         case .mail(let change):
             if case .reports(let reports) = change { note(reports, at: time) }
+            if case .eraseHosts(let ids) = change {
+                doubts.removeAll { ids.contains($0.notification) }
+            }
             return mail.apply(change, at: time)
         case .knowOwners: knowOwners()
         case .recordReads(let isOn): recordsReads = isOn

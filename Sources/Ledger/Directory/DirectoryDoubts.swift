@@ -4,8 +4,8 @@ package import Records
 // Invariants:
 // - one doubt for an application, setting and host, and no more than `DirectoryLimits.doubts` for a
 //   setting
-// - a doubt stands until its setting is changed, be it to what it was, or its application is
-//   deleted
+// - a doubt stands until its setting is changed, be it to what it was, its application is
+//   deleted, or its host's name is erased
 
 /// What developers were told of a setting that is probably wrong.
 package struct ToldDoubt: Equatable, Sendable {

@@ -75,7 +75,7 @@ extension Directory {
             let there = self.authority(of: author, application: row.application)
             guard there?.permits("tokens", "revoke") ?? false else { throw .beyondAuthor }
         case .look: guard knowsOwners else { throw .permission }
-        case .compact, .addHold, .removeHold, .erase: break
+        case .compact, .addHold, .removeHold, .erase, .eraseRecords: break
         }
     }
 
@@ -230,7 +230,7 @@ extension DirectoryCommand.Change {
         case .compact: ("compactions", "create")
         case .addHold: ("holds", "create")
         case .removeHold: ("holds", "delete")
-        case .erase: ("audit_events_fmp", "erase")
+        case .erase, .eraseRecords: ("audit_events_fmp", "erase")
         // The gateway has judged what is looked at.
         case .look: nil
         case .directory(let change): change.permission(of: author)

@@ -70,6 +70,12 @@ package struct Notification: Equatable, Identifiable, Sendable {
         case sinkPaused = 8
         /// A sink's receiver will never take some events.
         case sinkRefused = 9
+        /// A node's files were altered, and it has repaired them from its peers.
+        case filesRepaired = 10
+        /// A node's files were altered, and it cannot repair them.
+        case filesAltered = 11
+        /// A witness has signed a checkpoint that the log does not continue.
+        case witnessConflict = 20
 
         package var slug: String {
             switch self {
@@ -82,6 +88,9 @@ package struct Notification: Equatable, Identifiable, Sendable {
             case .sinkFailing: "sink-failing"
             case .sinkPaused: "sink-paused"
             case .sinkRefused: "sink-refused"
+            case .filesRepaired: "files-repaired"
+            case .filesAltered: "files-altered"
+            case .witnessConflict: "witness-conflict"
             }
         }
     }
@@ -95,7 +104,7 @@ package struct Notification: Equatable, Identifiable, Sendable {
     package internal(set) var recipient = ""
     /// Of a welcome.
     package internal(set) var user: UserID?
-    /// Of an alert. Where it is about a sink, the sink's name.
+    /// Of an alert. Where it is about a sink, the sink's name; likewise for a witness.
     package internal(set) var rule = ""
     package internal(set) var sequence: Sequence?
     package internal(set) var attempts: UInt32 = 0
@@ -148,8 +157,18 @@ package struct MailBook: Equatable, Sendable {
             .refused(let id, let attempt, _):
             return owed(id).map { $0.attempts < attempt } ?? false
         case .overdue(let id), .slow(let id): return owed(id).map { !$0.isReported } ?? false
+        case .witnessConflict(let witness, let size):
+            // One for each conflict, and one unread at most, whatever sizes a witness names.
+            return !notifications.contains {
+                $0.state == .witnessConflict && $0.rule.hasSameBytes(as: witness)
+                    && ($0.readAt == nil || $0.reason == Self.conflictReason(size))
+            }
         case .doubt, .sink: return false
         }
+    }
+
+    private static func conflictReason(_ size: UInt64) -> String {
+        "the witness has a checkpoint of \(size) events"
     }
 
     // MARK: Changes
@@ -167,11 +186,17 @@ package struct MailBook: Equatable, Sendable {
         case .reports(let reports):
             for report in reports where isNews(report, at: time) { note(report, at: time) }
             giveUp(at: time)
+        case .integrity(let isRepaired, let sequence, let reason):
+            notify(isRepaired ? .filesRepaired : .filesAltered, at: time, reason: reason) {
+                $0.sequence = sequence
+            }
         case .owe(let orders): for order in orders { owe(order, at: time) }
         case .erase(let uniqueID):
             owed.removeAll { $0.eventID == uniqueID }
         case .eraseExactly(let uniqueID):
             owed.removeAll { $0.eventID?.hasSameBytes(as: uniqueID) ?? false }
+        case .eraseHosts(let ids):
+            notifications.removeAll { $0.state == .wrongSetting && ids.contains($0.id) }
         case .heldBack(let rule, let until):
             notify(.heldBack, at: time, reason: "no more mail before \(RFC3339.text(until))") {
                 $0.rule = rule
@@ -228,6 +253,10 @@ package struct MailBook: Equatable, Sendable {
         case .slow(let id):
             guard let place = owed.firstIndex(where: { $0.id == id }) else { return }
             tell(of: place, "Mandrill has not answered yet", at: time)
+        case .witnessConflict(let witness, let size):
+            notify(.witnessConflict, at: time, reason: Self.conflictReason(size)) {
+                $0.rule = witness
+            }
         // The directory knows applications and sinks.
         case .doubt, .sink: break
         }

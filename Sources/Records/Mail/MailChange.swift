@@ -123,6 +123,9 @@ package enum MailReport: Equatable, Sendable {
     /// An attempt takes longer than whoever waits for it can wait.
     case slow(UInt64)
     case sink(SinkReport)
+    /// The witness has signed a checkpoint of this size, which the log does not continue. From
+    /// `LogRules.v4` on.
+    case witnessConflict(witness: String, size: UInt64)
 
     /// The report as rules before `LogRules.v3` know it; nil where they know none.
     package var older: MailReport? {
@@ -131,6 +134,7 @@ package enum MailReport: Equatable, Sendable {
             .refused(let mail, let attempt, let reason):
             .failed(mail, attempt: attempt, reason: reason)
         case .slow(let mail): .overdue(mail)
+        case .witnessConflict: nil
         case .doubt, .sink: nil
         case .claim, .delivered, .failed, .overdue, .release: self
         }
@@ -163,6 +167,10 @@ package enum MailReport: Equatable, Sendable {
         case 6: self = .doubt(try SettingDoubt(&cursor, bytes))
         case 9: self = .slow(try cursor.integer(bytes))
         case 10: self = .sink(try SinkReport(&cursor, bytes))
+        case 20:
+            let witness: String = try cursor.text(bytes)
+            guard witness.utf8.count <= Self.reasonBytes else { throw ByteDefect(offset: place) }
+            self = .witnessConflict(witness: witness, size: try cursor.integer(bytes))
         default: throw ByteDefect(offset: place)
         }
     }
@@ -196,6 +204,10 @@ package enum MailReport: Equatable, Sendable {
         case .sink(let report):
             bytes.append(10)
             report.append(to: &bytes)
+        case .witnessConflict(let witness, let size):
+            bytes.append(20)
+            bytes.append(counted: witness)
+            bytes.append(littleEndian: size)
         }
     }
 
@@ -210,7 +222,7 @@ package enum MailReport: Equatable, Sendable {
     }
 }
 
-/// A change of what mail is owed. The first three stand in the log; the others follow from its
+/// A change of what mail is owed. The first four stand in the log; the others follow from its
 /// entries, and are on the way to gateways alone.
 package enum MailChange: Equatable, Sendable {
     /// The rules from now on, as text.
@@ -219,20 +231,24 @@ package enum MailChange: Equatable, Sendable {
     case read(UInt64)
     /// Bookkeeping. None at all: time has passed.
     case reports([MailReport])
+    /// A node's files were altered; see `IntegrityReport`. From `LogRules.v4` on.
+    case integrity(isRepaired: Bool, sequence: Sequence, reason: String)
     case owe([MailOrder])
     /// The event of this unique_id was erased. Applies to every Unicode spelling of the id, as
     /// rules before `LogRules.v4` demand.
     case erase(uniqueID: String)
     /// The event with exactly these bytes as its unique_id was erased.
     case eraseExactly(uniqueID: String)
+    /// These notifications of wrong settings name a host whose name was erased.
+    case eraseHosts(notifications: [UInt64])
     /// So much mail came of one rule that no more is owed of it before this time.
     case heldBack(rule: String, until: Timestamp)
 
     /// Whether nobody may ask for it: the log's entries bring it about.
     package var isDerived: Bool {
         switch self {
-        case .owe, .erase, .eraseExactly, .heldBack: true
-        case .rules, .read, .reports: false
+        case .owe, .erase, .eraseExactly, .eraseHosts, .heldBack: true
+        case .rules, .read, .reports, .integrity: false
         }
     }
 
@@ -254,6 +270,12 @@ package enum MailChange: Equatable, Sendable {
             self = .heldBack(
                 rule: rule, until: Timestamp(microseconds: try cursor.integer(bytes)))
         case 7: self = .eraseExactly(uniqueID: try cursor.text(bytes))
+        case 8: self = .eraseHosts(notifications: try RecordErasure.numbers(&cursor, bytes))
+        case 20:
+            let isRepaired: Bool = try cursor.integer(bytes, as: UInt8.self) != 0
+            let sequence = Sequence(try cursor.integer(bytes))
+            self = .integrity(
+                isRepaired: isRepaired, sequence: sequence, reason: try cursor.text(bytes))
         default: throw ByteDefect(offset: place)
         }
     }
@@ -283,6 +305,14 @@ package enum MailChange: Equatable, Sendable {
         case .eraseExactly(let uniqueID):
             bytes.append(7)
             bytes.append(counted: uniqueID)
+        case .eraseHosts(let notifications):
+            bytes.append(8)
+            RecordErasure.append(notifications, to: &bytes)
+        case .integrity(let isRepaired, let sequence, let reason):
+            bytes.append(20)
+            bytes.append(isRepaired ? 1 : 0)
+            bytes.append(littleEndian: sequence.value)
+            bytes.append(counted: reason)
         }
     }
 }

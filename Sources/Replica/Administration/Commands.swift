@@ -72,11 +72,13 @@ extension ReplicatedLog {
         case .directory(let change):
             switch change {
             case .useSessions, .mail(.reports), .mail(.owe), .mail(.erase), .mail(.heldBack),
-                .knowOwners, .useSubscriptions:
+                .mail(.eraseHosts), .knowOwners, .useSubscriptions:
                 return .refused
             case .createSession(_, .some) where ledger.rules.version < .v4: return .refused
             default: return nil
             }
+        case .eraseRecords(let order):
+            return RecordErasureEntry.isAllowed(order, request, ledger) ? nil : .refused
         case .compact: return ledger.retention.run == nil ? nil : .running
         case .addHold(let id, _):
             if ledger.isClosed(id.uniqueID) { return .closed }
@@ -133,6 +135,11 @@ extension ReplicatedLog {
             DirectoryCommand(
                 request: command.request, author: command.author, change: .look(at: [])
             ).append(to: &payload)
+        case .eraseRecords(let order):
+            kind = .erase
+            let entry: RecordErasureEntry = RecordErasureEntry(order, request, ledger)
+            body = entry.record
+            ControlPayload.erase(entry.erasure).append(to: &payload)
         case .erase(let id, let reason):
             kind = .erase
             let mark = ledger.mark(of: id)
@@ -143,10 +150,32 @@ extension ReplicatedLog {
                     uniqueID: id, reason: reason)
             ).append(to: &payload)
         }
+        if let author = ledger.directory.authority(of: command.author, application: ""),
+            author.kind == .session, author.administersCluster
+        {
+            body = RecordFiling.refile(body, target: targetApplication(of: command.change))
+        }
         RecordEncoder.decide(revision: Revision(1), salts: salts, at: 0, in: &body)
         let index = propose(kind, records: 1, body: body + payload, &turn)
         openCommand = (index, command.change)
         return index
+    }
+
+    /// The application of the event or token that a change is about; empty if none is known.
+    private func targetApplication(of change: DirectoryCommand.Change) -> String {
+        var id: [UInt8] = []
+        switch change {
+        case .createToken(let row): return row.application
+        case .revokeToken(let token): return ledger.directory.token(token)?.application ?? ""
+        case .addHold(let named, _), .removeHold(let named): id = named.uniqueID
+        case .erase(let uniqueID, _): id = uniqueID
+        default: return ""
+        }
+        let key = ledger.index.key(id.span, 0..<id.count)
+        guard let owner = (try? ledger.index.newest(of: key, withOverlay: true))?.owner,
+            owner != .unread
+        else { return "" }
+        return ledger.application(of: owner)?.slug ?? ""
     }
 
     /// The newest 1,000 events of a unique_id, in ascending order. The record of its erasure names them, and

@@ -214,6 +214,7 @@ extension GatewayServer {
                 on: connection, now: now)
         case .trySink(let row): test(row, connection)
         case .checkPosition(let check): begin(check, connection, now: now)
+        case .searchQuotes(let search): begin(search, connection, now: now)
         case .awaitUse(let id): preconditionFailure("the request of \(id) waits")
         case .cluster(let action, let author):
             begin(.cluster, connection)
@@ -247,7 +248,7 @@ extension GatewayServer {
         metrics.answered(status: answer.status)
         connection.access?.status = answer.status
         connection.http.date = date.text
-        var headers = answer.headers
+        var headers = answer.headersWithCaching
         if answer.isPackable, answer.body.count >= GatewayLimits.packedAnswerBytes {
             connection.packer = packer(for: connection)
             headers += codingHeaders(connection.packer)

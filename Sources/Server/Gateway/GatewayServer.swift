@@ -12,7 +12,7 @@ package final class GatewayServer {
     enum Message: Sendable {
         case hashed(PasswordThreads.Result)
         case mailed(MailThreads.Result)
-        case delivered(SinkDesk.Attempt, SinkOutcome)
+        case delivered(SinkDesk.Attempt, SinkOutcome?)
         case tested(ExchangeID, SinkOutcome)
         case stop
         /// For connections to come; those that are there go on.
@@ -138,6 +138,8 @@ package final class GatewayServer {
         witnesses = try WitnessPost(
             place == 0 ? configuration.witnesses : [], version: configuration.version
         ) { inbox.put(.witnessed($0, $1)) }
+        let statuses: [WitnessStatus] = witnesses.trackers.map(\.status)
+        if place == 0 { loops.cosignatures.withLock { $0.witnesses = statuses } }
         handshake = Handshake(
             role: .gateway, clusterID: configuration.clusterID, node: nil,
             incarnation: Identifier(high: 0, low: 0))
@@ -267,9 +269,9 @@ package final class GatewayServer {
             log.write(
                 .warning, "a setting is probably wrong",
                 [
-                    ("application", told.doubt.application), ("host", told.doubt.host),
-                    ("setting", told.doubt.setting.slug), ("why", told.doubt.message),
-                    ("run", told.doubt.command),
+                    // Without the host's name: no erasure reaches this log.
+                    ("application", told.doubt.application), ("setting", told.doubt.setting.slug),
+                    ("notification", "\(told.notification)"), ("run", told.doubt.command),
                 ])
         }
         loggedDoubt = newest

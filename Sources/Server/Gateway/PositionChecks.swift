@@ -17,17 +17,17 @@ extension GatewayServer {
         _ check: PositionCheck, _ head: RowsHead, _ connection: ClientConnection, now: Instant
     ) {
         guard head.outcome == .found else {
-            return failPositionCheck(Refusal(.notReady), connection, now: now)
+            return failNativeRead(Refusal(.notReady), connection, now: now)
         }
         core.logEnd = max(core.logEnd, head.end)
         if let refusal = check.refusal(logEnd: core.logEnd) {
-            return failPositionCheck(refusal, connection, now: now)
+            return failNativeRead(refusal, connection, now: now)
         }
         admit(connection, isOversized: false, now: now)
         drive(connection, now: now)
     }
 
-    func failPositionCheck(_ refusal: Refusal, _ connection: ClientConnection, now: Instant) {
+    func failNativeRead(_ refusal: Refusal, _ connection: ClientConnection, now: Instant) {
         respond(
             core.refuse(refusal, on: .native, requestID: connection.requestID), on: connection,
             now: now)

@@ -20,6 +20,7 @@ extension ClientConnection.Exchange {
     fileprivate var admitted: Admitted? {
         switch self {
         case .none, .directory, .thread, .event, .command, .cluster, .period, .position, .proof: nil
+        case .quotes(let search): Admitted(access: search.access)
         case .read(let read):
             Admitted(access: read.access, surface: read.surface, isStale: read.stale)
         case .index(let scan): Admitted(access: scan.access, surface: scan.surface)

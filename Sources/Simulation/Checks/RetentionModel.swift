@@ -123,7 +123,7 @@ package struct RetentionModel {
     mutating func apply(_ command: DirectoryCommand, at header: EntryHeader) {
         switch command.change {
         case .directory(let change): follow(change, at: header)
-        case .createToken, .revokeToken, .look: break
+        case .createToken, .revokeToken, .eraseRecords, .look: break
         case .compact(let order):
             noteBound(of: order, isScheduled: command.author == TokenID(0), at: header)
             begin(order, at: header)
@@ -145,7 +145,7 @@ package struct RetentionModel {
     ) {
         switch payload {
         case .compact(let compaction): begin(compaction, at: header)
-        case .compactDone(let index, let outputs):
+        case .compactDone(let index, let outputs, _):
             guard let open, open.index == index, !open.isDone,
                 outputs.count == open.compaction.inputs.count
             else { return }
@@ -157,7 +157,7 @@ package struct RetentionModel {
             guard let open, open.index == index, !open.isDone else { return }
             self.open = nil
             abandonedCount += 1
-            guard reason != .superseded, !open.isErasure else { return }
+            guard reason != .superseded, open.compaction.isStepOfRun else { return }
             (run, highestBound) = (nil, boundWithoutRun)
         case .collect(let index):
             guard let open, open.index == index, open.isDone else { return }
@@ -216,7 +216,7 @@ package struct RetentionModel {
             index: header.index, compaction: compaction, held: held, term: header.term,
             keepsWriters: rules >= .v3)
         guard next.isErasure == isErasing else { return }
-        if !next.isErasure {
+        if compaction.isStepOfRun {
             guard let run, run.policy.rawValue == compaction.policy, run.cut == compaction.cut,
                 run.timeBound == compaction.timeBound,
                 compaction.inputs.count <= run.segmentCount - run.doneCount
@@ -227,7 +227,8 @@ package struct RetentionModel {
 
     /// Takes what the policy says out of the segments that the step goes over.
     private mutating func take(_ open: Open, _ rows: [LogAudit.Row]) {
-        guard !open.isErasure, let run else { return }
+        if open.compaction.isBaseline { reached.append(.earlierRemovalsRecorded) }
+        guard open.compaction.isStepOfRun, let run else { return }
         let compaction = open.compaction
         let begin = run.doneCount == 0 ? 0 : Int(ends[run.doneCount - 1].value)
         let end = Int(ends[run.doneCount + compaction.inputs.count - 1].value)
@@ -278,6 +279,7 @@ package struct RetentionModel {
             }
             return
         }
+        guard open.compaction.isStepOfRun else { return }
         run?.doneCount += open.compaction.inputs.count
         if let run, run.doneCount == run.segmentCount { self.run = nil }
     }

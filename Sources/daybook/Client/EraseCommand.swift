@@ -1,7 +1,9 @@
 import Bytes
+import Gateway
 import HTTPWire
 import JSON
 import Linux
+import Records
 
 /// `daybook erase`: takes unique_ids with all their revisions out of the store, for good.
 enum EraseCommand {
@@ -65,10 +67,13 @@ enum EraseCommand {
     }
 
     private static func saveReceipt(
-        of ids: [String], _ files: CheckedNodes?, _ client: HTTPClient, _ arguments: Arguments
+        of ids: [String], records: [UInt64] = [], _ files: CheckedNodes?, _ client: HTTPClient,
+        _ arguments: Arguments
     ) throws {
-        guard let path = arguments.value("receipt"), !ids.isEmpty else { return }
-        try ErasureReceipt.save(of: ids, to: path, client)
+        guard let path = arguments.value("receipt"), !ids.isEmpty || !records.isEmpty else {
+            return
+        }
+        try ErasureReceipt.save(of: ids, records: records, to: path, client)
         if let files { ErasureReceipt.save(files, beside: path) }
     }
 
@@ -121,14 +126,18 @@ enum EraseCommand {
         }
         let client = try HTTPClient(arguments)
         let matched = MatchedEvents()
+        var query: ReplayQuery = try ReplayQuery(arguments)
+        query.conditions.append(("purpose", "erasure"))
+        warnIfReasonHasText(arguments)
         var replay = ReplayRun(
-            client: client, query: try ReplayQuery(arguments), output: MatchedRows(matched),
+            client: client, query: query, output: MatchedRows(matched),
             patience: Patience(
                 seconds: Patience.standardSeconds, now: Clock.monotonicNanoseconds()))
         try replay.carryOut()
         if isTrial {
+            let quotes: ErasedQuotes = try quotes(erasingFor: nil, client, arguments)
             StandardStream.output.write(
-                arguments.isSet("json") ? matched.json : Array(matched.text.utf8))
+                arguments.isSet("json") ? matched.json(quotes) : Array(matched.text(quotes).utf8))
             return .done
         }
         guard matched.ids.count <= most ?? 0 else {
@@ -138,6 +147,41 @@ enum EraseCommand {
                     + "--at-most \(most ?? 0): nothing was erased")
         }
         return try erase(matched.ids, reason, client, arguments)
+    }
+
+    /// The texts of events by which the command selects: its search, or else its filters' values.
+    private static func texts(_ arguments: Arguments) -> [String] {
+        if let term = arguments.value("search"), !term.isEmpty { return [term] }
+        return arguments.all("filter").compactMap { filter in
+            guard let (condition, value) = EventCondition.named(in: filter), condition.quotesEvents,
+                !filter.hasPrefix("not_"), value != ""
+            else { return nil }
+            return value
+        }
+    }
+
+    private static func warnIfReasonHasText(_ arguments: Arguments) {
+        let reason: [UInt8] = Array((arguments.value("reason") ?? "").utf8)
+        let isQuoted: Bool = texts(arguments).contains {
+            TextCondition(term: $0, in: .all).isFound(in: reason)
+        }
+        guard isQuoted else { return }
+        StandardStream.error.write(
+            "warning: --reason contains the text to be erased, and a reason stays in the log for good\n"
+        )
+    }
+
+    /// Searches the cluster's own records. Only `--search` with a reason erases them.
+    private static func quotes(
+        erasingFor reason: String?, _ client: HTTPClient, _ arguments: Arguments
+    ) throws -> ErasedQuotes {
+        let isSearch: Bool = !(arguments.value("search") ?? "").isEmpty
+        var quotes: ErasedQuotes = ErasedQuotes()
+        for text in texts(arguments) {
+            try quotes.search(for: text, reason: isSearch ? reason : nil, client)
+        }
+        if !isSearch { quotes.keep(because: "only --search erases these") }
+        return quotes
     }
 
     /// One after the other. One compaction then takes the bytes of all of them out of the files.
@@ -170,29 +214,49 @@ enum EraseCommand {
             progress.say("erasing: \(erased) of \(ids.count) unique_ids")
         }
         progress.clear()
+        // Who looked for an event that has to stay is part of its history.
+        var quotes: ErasedQuotes = try quotes(
+            erasingFor: refused.isEmpty ? reason : nil, client, arguments)
+        if !refused.isEmpty { quotes.keep(because: "they are kept while a matching event is") }
+        index = max(index, quotes.logIndex)
         // Also if nothing matched: what an earlier command hid may still be in files.
-        let files: CheckedNodes? = try settle(through: erased > 0 ? index : nil, client, arguments)
-        let end: String =
-            erased > 0
-            ? ending(files) : files.map { ending($0, bytes: "bytes of earlier erasures") } ?? "\n"
-        if arguments.isSet("json") {
-            var output: [UInt8] = []
-            var object = JSONObjectWriter(to: &output)
-            object.member("erased", UInt64(erased), to: &output)
-            object.member("events", events, to: &output)
-            object.member("refused", refused, to: &output)
-            files?.append(&object, to: &output)
-            object.close(to: &output)
-            StandardStream.output.write(output + [0x0A])
-        } else {
-            StandardStream.output.write(
-                "erased \(Counted.text(erased, "unique_id")): "
-                    + "\(Counted.text(events, "event is", "events are")) hidden\(end)")
-        }
+        let files: CheckedNodes? = try settle(
+            through: erased > 0 || index > 0 ? index : nil, client, arguments)
+        report((erased, events, refused), quotes, files, isJSON: arguments.isSet("json"))
         let kept = Set(refused.map { Array($0.utf8) })
         try saveReceipt(
-            of: ids.filter { !kept.contains(Array($0.utf8)) }, files, client, arguments)
+            of: ids.filter { !kept.contains(Array($0.utf8)) }, records: quotes.erasedSequences,
+            files, client, arguments)
         return refused.isEmpty ? .done : .refused
+    }
+
+    private static func report(
+        _ result: (ids: Int, events: UInt64, refused: [String]), _ quotes: ErasedQuotes,
+        _ files: CheckedNodes?, isJSON: Bool
+    ) {
+        if isJSON {
+            var output: [UInt8] = []
+            var object = JSONObjectWriter(to: &output)
+            object.member("erased", UInt64(result.ids), to: &output)
+            object.member("events", result.events, to: &output)
+            object.member("refused", result.refused, to: &output)
+            files?.append(&object, to: &output)
+            quotes.append(&object, to: &output)
+            object.close(to: &output)
+            StandardStream.output.write(output + [0x0A])
+            return
+        }
+        let bytes: String = result.ids > 0 ? "the bytes" : "bytes of earlier erasures"
+        var end: String = result.ids > 0 || files != nil ? ending(files, bytes: bytes) : "\n"
+        if let files, quotes.isIncomplete {
+            end =
+                ", and out of the files of the nodes that answer, but the text may remain elsewhere\n"
+                + files.warnings(mayHave: bytes)
+        }
+        StandardStream.output.write(
+            quotes.result + "erased \(Counted.text(result.ids, "unique_id")): "
+                + "\(Counted.text(result.events, "event is", "events are")) hidden\(end)"
+                + quotes.warnings)
     }
 }
 
@@ -218,20 +282,22 @@ final class MatchedEvents {
         if known.insert(Array(id.utf8)).inserted { ids.append(id) }
     }
 
-    var text: String {
-        ids.map { Printable.text($0) + "\n" }.joined()
+    func text(_ quotes: ErasedQuotes) -> String {
+        let advice: String = ". To erase them: --at-most \(max(ids.count, 1)) --reason TEXT\n"
+        return ids.map { Printable.text($0) + "\n" }.joined() + quotes.preview + quotes.warnings
             + "\(Counted.text(ids.count, "unique_id")) with "
             + "\(Counted.text(revisions, "revision that matches", "revisions that match")); nothing was "
             + "changed"
-            + (ids.isEmpty ? "\n" : ". To erase them: --at-most \(ids.count) --reason TEXT\n")
+            + (ids.isEmpty && quotes.isEmpty ? "\n" : advice)
     }
 
-    var json: [UInt8] {
+    func json(_ quotes: ErasedQuotes) -> [UInt8] {
         var output: [UInt8] = []
         var object = JSONObjectWriter(to: &output)
         object.member("dry_run", true, to: &output)
         object.member("unique_ids", ids, to: &output)
         object.member("revisions", UInt64(revisions), to: &output)
+        quotes.append(&object, to: &output)
         object.close(to: &output)
         return output + [0x0A]
     }

@@ -11,8 +11,6 @@ struct RecordedErasure {
     let sequence: UInt64
     /// The events that it erased; release 0.1 named none.
     let erased: [UInt64]
-    /// For people.
-    let line: String
 
     /// nil for any other row.
     init?(_ row: ArraySlice<UInt8>) {
@@ -23,20 +21,19 @@ struct RecordedErasure {
         else { return nil }
         self.sequence = sequence
         erased = answer.elements("sequences", details).compactMap { UInt64(answer.raw($0)) }
-        let events = erased.map { " \($0)" }.joined(separator: ",")
-        line = Printable.text(
-            "erased: \(erased.count == 1 ? "event" : "events")\(events) "
-                + "at \(answer.text("recorded_at", root)) by \(answer.text("written_by", root)): "
-                + answer.text("reason", details))
     }
 }
 
 /// `daybook erase --receipt`: an export that proves the records of erasures.
 enum ErasureReceipt {
-    /// Of unique_ids in the order in which they were erased, now or earlier.
-    static func save(of ids: [String], to path: String, _ client: HTTPClient) throws {
-        guard let first = ids.first, let last = ids.last else { return }
-        let search = ErasureSearch(for: try [first, last].map { try newestEvent(of: $0, client) })
+    /// Of unique_ids in the order in which they were erased, now or earlier, and of the
+    /// administrative records that were erased after them.
+    static func save(
+        of ids: [String], records: [UInt64], to path: String, _ client: HTTPClient
+    ) throws {
+        let ends: [String] = Array(ids.prefix(1) + ids.suffix(1))
+        let search = ErasureSearch(
+            for: Set(try ends.map { try newestEvent(of: $0, client) } + records))
         var query = ReplayQuery()
         query.resource = "administration"
         query.from = search.events.min()
@@ -88,10 +85,10 @@ enum ErasureReceipt {
 
 /// Finds the erasures of some events among administrative ones.
 private final class ErasureSearch: RowOutput {
-    let events: [UInt64]
+    let events: Set<UInt64>
     private(set) var found: [UInt64] = []
 
-    init(for events: [UInt64]) { self.events = events }
+    init(for events: Set<UInt64>) { self.events = events }
 
     func expect(until: UInt64) {}
 

@@ -45,7 +45,9 @@ extension CommandTable {
                 "They are hidden at once, and their bytes leave the files of all nodes soon after. The "
                 + "unique_ids\nare closed: nothing more is recorded for them. Events under a legal "
                 + "hold stay.\nWithout UNIQUE_ID the conditions select events by any of their "
-                + "revisions: first see them\nwith --dry-run, then name their number by --at-most.",
+                + "revisions: first see them\nwith --dry-run, then name their number by --at-most.\n"
+                + "--search also erases the records of exports, reads and subscriptions that quote "
+                + "the text,\nand names whatever else keeps it.",
             flags: Flag.connection + [
                 reason,
                 .value("search", "TERM", "events that have this text, as in a search"),

@@ -300,6 +300,8 @@ enum AccessCases {
         AccessCase(route: "DELETE /v1/holds/", path: AccessEvents.ofToken),
         erasure("POST /v1/erasures", "an event of planox2", AccessEvents.ofToken),
         erasure("POST /v1/erasures", "an event of planoorder", AccessEvents.ofOtherToken),
+        AccessCase(
+            route: "POST /v1/erasures/records", body: "{\"search.term\":\"a\",\"reason\":\"r\"}"),
         AccessCase(route: "GET /health/live"), AccessCase(route: "GET /health/ready"),
         AccessCase(route: "GET /metrics"), AccessCase(route: "GET /openapi.json"),
     ]

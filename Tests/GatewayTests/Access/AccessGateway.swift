@@ -88,7 +88,7 @@ struct AccessGateway {
             case .clusterStatus(let showsAddresses, let tellsAccess, _):
                 return Self.success + (showsAddresses ? ", with addresses" : "")
                     + (tellsAccess ? " and who reaches what" : "")
-            case .cluster, .fetch, .live, .ready, .metrics: return Self.success
+            case .cluster, .fetch, .searchQuotes, .live, .ready, .metrics: return Self.success
             }
         }
     }

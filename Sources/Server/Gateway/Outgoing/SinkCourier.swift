@@ -35,7 +35,11 @@ struct SinkCourier: ~Copyable {
         self.version = version
     }
 
-    mutating func deliver(_ rows: [UInt8], to sink: Sink, named name: String) -> SinkOutcome {
+    /// `isCurrent` is asked right before each request. If it says no, nothing is sent, and the
+    /// result is nil.
+    mutating func deliver(
+        _ rows: [UInt8], to sink: Sink, named name: String, while isCurrent: () -> Bool
+    ) -> SinkOutcome? {
         do {
             let address = try ServiceAddress(sink.address, sink.kind.schemes)
             let file = "\(delivery.secrets)/\(name)"
@@ -51,8 +55,8 @@ struct SinkCourier: ~Copyable {
             let wall = Timestamp(microseconds: Clock.wallMicroseconds())
             guard var form = form?.form else { return .later("no form") }
             let request = form.request(rows, secret, at: wall)
-            if sink.kind == .syslog { return try log(request.body, to: address) }
-            return try post(request, to: address, form)
+            if sink.kind == .syslog { return try log(request.body, to: address, isCurrent) }
+            return try post(request, to: address, form, isCurrent)
         } catch {
             connection = nil
             return .later(OutgoingConnection.Failure.reason(error))
@@ -72,19 +76,26 @@ struct SinkCourier: ~Copyable {
     }
 
     private mutating func post(
-        _ request: SinkRequest, to address: ServiceAddress, _ form: SinkForm
-    ) throws -> SinkOutcome {
+        _ request: SinkRequest, to address: ServiceAddress, _ form: SinkForm,
+        _ isCurrent: () -> Bool
+    ) throws -> SinkOutcome? {
         let lines =
             [
                 "POST \(form.target(address)) HTTP/1.1", "Host: \(address.named)",
                 "User-Agent: daybook/\(version)", "Content-Length: \(request.body.count)",
             ] + request.headers
         let bytes = Array((lines.joined(separator: "\r\n") + "\r\n\r\n").utf8) + request.body
+        guard isCurrent() else { return nil }
         if let kept = connection.take() {
             // Its receiver may have closed it meanwhile. Then nothing was lost, and ids tell what comes twice.
             if let outcome = try? exchange(bytes, on: kept, form) { return outcome }
         }
-        return try exchange(bytes, on: try opened(address), form)
+        let fresh: OutgoingConnection = try opened(address)
+        guard isCurrent() else {
+            connection = consume fresh
+            return nil
+        }
+        return try exchange(bytes, on: fresh, form)
     }
 
     private mutating func exchange(
@@ -104,8 +115,11 @@ struct SinkCourier: ~Copyable {
 
     /// Syslog has no answers. But who receives it ends a connection only after reading it to its end (RFC 5425 section
     /// 4.4), so each attempt has one of its own, and its end is the answer.
-    private func log(_ messages: [UInt8], to address: ServiceAddress) throws -> SinkOutcome {
+    private func log(
+        _ messages: [UInt8], to address: ServiceAddress, _ isCurrent: () -> Bool
+    ) throws -> SinkOutcome? {
         var connection = try opened(address)
+        guard isCurrent() else { return nil }
         try connection.send(messages)
         connection.deadline = Clock.monotonicNanoseconds() + SinkDesk.answerNanoseconds
         try connection.finish()

@@ -14,15 +14,17 @@ struct SinkPost {
     private let delivery: SinkDelivery?
     private let cluster: Identifier
     private let version: String
-    private let report: @Sendable (SinkDesk.Attempt, SinkOutcome) -> Void
+    private let report: @Sendable (SinkDesk.Attempt, SinkOutcome?) -> Void
     /// A thread for each sink that this gateway has delivered to.
     private var threads: [SubscriptionID: Mailbox<SinkDesk.Attempt?>] = [:]
     private var nextSecrets = Instant.zero
+    /// The desk's newest erasure, for the threads.
+    private let erasedThrough: Locked<LogIndex> = Locked(.zero)
 
-    /// `report` is called on the threads.
+    /// `report` is called on the threads, with nil if an erasure overtook the attempt.
     init(
         _ delivery: SinkDelivery?, gateway: Identifier, cluster: Identifier, version: String,
-        report: @escaping @Sendable (SinkDesk.Attempt, SinkOutcome) -> Void
+        report: @escaping @Sendable (SinkDesk.Attempt, SinkOutcome?) -> Void
     ) {
         self.delivery = delivery
         self.cluster = cluster
@@ -38,6 +40,14 @@ struct SinkPost {
         guard let delivery, now >= nextSecrets else { return }
         nextSecrets = now.advanced(byNanoseconds: Self.secretsNanoseconds)
         desk.names = Set((try? SmallFile.names(in: delivery.secrets)) ?? [])
+    }
+
+    /// Tells the desk and the threads of the newest erasure, as it was known at `time`.
+    mutating func note(erasedThrough index: LogIndex, heardAt time: Instant) {
+        desk.heardAt = time
+        guard index > desk.erasedThrough else { return }
+        desk.erasedThrough = index
+        erasedThrough.withLock { $0 = index }
     }
 
     /// Begins the attempts that were decided on.
@@ -58,7 +68,7 @@ struct SinkPost {
         _ delivery: SinkDelivery
     ) throws(SystemError) -> Mailbox<SinkDesk.Attempt?> {
         let box = try Mailbox<SinkDesk.Attempt?>(isBlocking: true)
-        let (cluster, version, report) = (cluster, version, report)
+        let (cluster, version, report, erasedThrough) = (cluster, version, report, erasedThrough)
         let thread = try Thread.start(name: "sink") {
             var courier = SinkCourier(delivery, cluster: cluster, version: version)
             var attempts: [SinkDesk.Attempt?] = []
@@ -68,7 +78,8 @@ struct SinkPost {
                 for attempt in attempts {
                     guard let attempt else { return }
                     let outcome = courier.deliver(
-                        attempt.rows, to: attempt.form, named: attempt.name)
+                        attempt.rows, to: attempt.form, named: attempt.name,
+                        while: { erasedThrough.withLock { $0 <= attempt.erasedThrough } })
                     report(attempt, outcome)
                 }
             }
@@ -90,7 +101,9 @@ struct SinkPost {
                 let event =
                     "{\"action\":\"sinks/test\",\"subject\":\"\(row.name)\",\"details\":{},"
                     + "\"sequence\":0,\"revision\":0,\"recorded_at\":\"\(time)\"}\n"
-                report(courier.deliver(Array(event.utf8), to: sink, named: row.name))
+                let outcome: SinkOutcome? = courier.deliver(
+                    Array(event.utf8), to: sink, named: row.name, while: { true })
+                if let outcome { report(outcome) }
             }
             _ = consume thread
         } catch {
@@ -115,6 +128,7 @@ extension GatewayServer {
     func advanceSinks(now: Instant) {
         guard sinks.isOn, let directory = core.directory else { return }
         sinks.keep(directory.sinkIDs)
+        sinks.note(erasedThrough: cluster.erasedThrough, heardAt: core.heardAt)
         guard !directory.sinkIDs.isEmpty else { return }
         sinks.findSecrets(now: now)
         sinks.desk.advance(directory, at: moment(now))
@@ -132,7 +146,8 @@ extension GatewayServer {
     }
 
     /// An attempt is over.
-    func note(_ attempt: SinkDesk.Attempt, _ outcome: SinkOutcome, now: Instant) {
+    func note(_ attempt: SinkDesk.Attempt, _ outcome: SinkOutcome?, now: Instant) {
+        guard let outcome else { return sinks.desk.withdraw(attempt) }
         sinks.metrics.count(outcome, of: attempt.name)
         sinks.desk.finished(attempt, outcome, now: now)
         switch outcome {

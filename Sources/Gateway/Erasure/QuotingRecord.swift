@@ -1,0 +1,131 @@
+import Bytes
+import JSON
+import Records
+
+/// An administrative record that contains a text.
+struct QuotingRecord: Sendable {
+    /// Records of looking at events. All others are the trail of who changed what, and stay.
+    private static let erasableActions: Set<String> = [
+        "events/export", "events/replay", "audit_events_fmp/index", "audit_events_fmp/counts",
+        "subscriptions/create", "sinks/create",
+    ]
+
+    let sequence: Sequence
+    let action: String
+    let subject: String
+    let recordedAt: String
+    /// Whether the text is in a search term, or in a value that events were compared with.
+    let isErasable: Bool
+    /// A JSON object without the text: who did what, and when.
+    let summary: String
+
+    /// Reads a row of a replay; nil if neither its subject nor a value of its details has the text.
+    init?(_ row: [UInt8], containing text: TextCondition) {
+        var document: JSONDocument = JSONDocument()
+        guard (try? document.parse(row.span)) != nil,
+            let details = document.member("details", of: document.root, in: row.span)
+        else { return nil }
+        let json: Row = Row(bytes: row, document: document)
+        let has: (String) -> Bool = { text.isFound(in: Array($0.utf8)) }
+        action = json.string("action", of: document.root)
+        subject = json.string("subject", of: document.root)
+        recordedAt = json.string("recorded_at", of: document.root)
+        sequence = Sequence(RowSequence(row.span).value)
+        // Marks and the records of removals consist of digests, which quote nothing.
+        let isNamed: Bool = subject.utf8.count != 2 * Digest.byteCount && has(subject)
+        guard action != "audit_events_fmp/remove",
+            isNamed || json.strings(in: details).contains(where: has)
+        else { return nil }
+        isErasable =
+            Self.erasableActions.contains(action)
+            && json.quotations(in: details).contains(where: has)
+        let address: String = json.string("address", of: details)
+        summary = Self.summary(
+            sequence,
+            [
+                ("action", action), ("recorded_at", recordedAt),
+                ("written_by", json.string("written_by", of: document.root)),
+                ("application", json.string("application", of: document.root)),
+                ("subject", isNamed ? "" : subject), ("address", has(address) ? "" : address),
+            ])
+    }
+
+    private static func summary(_ sequence: Sequence, _ members: [(StaticString, String)]) -> String
+    {
+        var output: [UInt8] = []
+        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        object.member("sequence", sequence.value, to: &output)
+        for (name, value) in members where !value.isEmpty {
+            object.member(name, value, to: &output)
+        }
+        object.close(to: &output)
+        return String(decoding: output, as: UTF8.self)
+    }
+
+    /// The texts of events among a search's `filters`. Times and applications are none.
+    static func quotations(inFilters filters: [String]) -> [String] {
+        filters.compactMap { filter in
+            guard let (condition, value) = EventCondition.named(in: filter) else { return nil }
+            return condition.quotesEvents ? value : nil
+        }
+    }
+
+    private struct Row {
+        let bytes: [UInt8]
+        let document: JSONDocument
+
+        /// Empty if there is none.
+        func string(_ name: StaticString, of object: Int) -> String {
+            member(name, of: object).flatMap { document.string($0, from: bytes.span) } ?? ""
+        }
+
+        private func member(_ name: StaticString, of object: Int) -> Int? {
+            guard document.kind(object) == .object else { return nil }
+            return document.member(name, of: object, in: bytes.span)
+        }
+
+        /// All strings in a value, without the names of members.
+        func strings(in node: Int) -> [String] {
+            let isObject: Bool = document.kind(node) == .object
+            guard isObject || document.kind(node) == .array else {
+                return document.string(node, from: bytes.span).map { [$0] } ?? []
+            }
+            var found: [String] = []
+            var child: Int? = document.firstChild(of: node)
+            while let current = child {
+                found += strings(in: isObject ? document.value(of: current) : current)
+                child =
+                    isObject
+                    ? document.nextName(after: current, in: node)
+                    : document.next(after: current, in: node)
+            }
+            return found
+        }
+
+        /// The search term and the compared values of a request. A parameter may be repeated.
+        func quotations(in details: Int) -> [String] {
+            guard document.kind(details) == .object else { return [] }
+            var found: [String] = []
+            var child: Int? = document.firstChild(of: details)
+            while let current = child {
+                let name: String = document.string(current, from: bytes.span) ?? ""
+                let values: [String] = strings(in: document.value(of: current))
+                switch name {
+                case "search.term": found += values
+                case "filters": found += QuotingRecord.quotations(inFilters: values)
+                default:
+                    found += QuotingRecord.quotations(inFilters: values.map { "\(name):\($0)" })
+                }
+                child = document.nextName(after: current, in: details)
+            }
+            return found
+        }
+    }
+}
+
+extension EventCondition {
+    /// Whether its value is a text that a sender wrote into events.
+    package var quotesEvents: Bool {
+        if case .value(let attribute, _) = meaning { attribute != .application } else { false }
+    }
+}

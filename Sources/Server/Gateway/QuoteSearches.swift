@@ -1,0 +1,28 @@
+import Gateway
+import Linux
+import PeerWire
+import Records
+
+// Requests that search the cluster's own records for a text, and erase them.
+
+extension GatewayServer {
+    func begin(_ search: QuoteSearch, _ connection: ClientConnection, now: Instant) {
+        begin(.quotes(search), connection)
+        cluster.query(
+            .linearizable, .slice(search.question), exchange: connection.exchangeID, now: now)
+    }
+
+    func finish(
+        _ search: QuoteSearch, _ slice: Slice, _ connection: ClientConnection, now: Instant
+    ) {
+        guard judgeAgain(connection, now: now) else { return }
+        guard slice.head.outcome == .found else {
+            let damage: String = String(decoding: slice.rows, as: UTF8.self)
+            let refusal: Refusal = Refusal(
+                .applicationCrash, "What is stored there is damaged: \(damage)")
+            return failNativeRead(refusal, connection, now: now)
+        }
+        carryOut(core.finish(search, with: slice), connection, now: now)
+        drive(connection, now: now)
+    }
+}

@@ -1,0 +1,240 @@
+#!/usr/bin/env python3
+"""Erasure leaves no copy: not in the cluster's own records, and not in the buffer of a sink.
+
+Needs the packages of tools/requirements.txt.
+"""
+
+import json
+import subprocess
+import sys
+import tempfile
+import threading
+from pathlib import Path
+from typing import Any
+
+from support.files import holds_text
+from support.harness import BINARY, Cluster, Daybook, Suite, is_ready, until
+from support.operations import append, daybook
+from support.ports import allocate
+from support.receivers import SECRET, Receiver
+from support.wire import Answer, ask, bearer, equal, event, holds, post
+
+PORT = allocate(12)
+SENDER, HOOK = PORT + 9, PORT + 10
+TERM = "erika@example.com"
+HOST = "laptop-of-erika"
+
+
+def call(cluster: Cluster, method: str, path: str, body: object = None, token: str = "") -> Answer:
+    headers = [*bearer(token or cluster.admin_token), ("Content-Type", "application/json")]
+    return ask(PORT, method, path, b"" if body is None else json.dumps(body).encode(), headers)
+
+
+def succeed(cluster: Cluster, method: str, path: str, body: object = None, token: str = "") -> Answer:
+    response = call(cluster, method, path, body, token)
+    equal(response.status, 200, f"the status of {path}: {response.body!r}")
+    return response
+
+
+def records(cluster: Cluster) -> list[dict[str, Any]]:
+    return list(succeed(cluster, "GET", "/v1/events?resource=administration").lines)
+
+
+def quoting(cluster: Cluster, text: str) -> list[dict[str, Any]]:
+    return [row for row in records(cluster) if text in json.dumps(row).lower()]
+
+
+def erase(cluster: Cluster, text: str, *flags: str) -> str:
+    words = ("erase", "--search", text, "--at-most", "5", "--reason", "request 12", "--wait")
+    return str(daybook(cluster, *words, *flags))
+
+
+def check_gone(cluster: Cluster, text: str, scratch: Path) -> None:
+    for node in (1, 2, 3):
+        holds(not holds_text(cluster.data(node), text), f"node {node} has no file with {text}")
+    for member in (1, 2, 3, "gateway"):
+        holds(text not in cluster.log(member), f"the log of {member} does not have {text}")
+    backup = tempfile.mkdtemp(dir=scratch)
+    daybook(cluster, "backup", backup)
+    holds(not holds_text(backup, text), f"a new backup does not have {text}")
+    verdict = subprocess.run([BINARY, "verify", backup], capture_output=True, text=True, check=False)
+    equal(verdict.returncode, 0, f"the backup verifies: {verdict.stdout}{verdict.stderr}")
+
+
+def quote_everywhere(cluster: Cluster) -> None:
+    """Seven records with the term, and earlier alert rules."""
+    append(cluster, [event("order-1", notes=[TERM]), event("order-2")])
+    succeed(cluster, "GET", f"/v1/export?search.term={TERM}")
+    succeed(cluster, "GET", f"/v1/events?search.term=mail+to+{TERM.upper()}", token=cluster.token)
+    succeed(cluster, "GET", f"/v1/events?file_name={TERM}")
+    succeed(cluster, "POST", "/api/v1/audit_events_fmp/index", {"search": {"term": TERM}})
+    counted = {"filters": [f"script_name:{TERM}"], "by": "host_name"}
+    succeed(cluster, "POST", "/api/v1/audit_events_fmp/counts", counted)
+    succeed(cluster, "POST", "/v1/subscriptions", {"name": "watch", "search.term": TERM})
+    succeed(cluster, "DELETE", "/v1/subscriptions/watch")
+    create_sink(cluster, "old", {"search.term": TERM})
+    succeed(cluster, "DELETE", "/v1/sinks/old")
+    set_alert(cluster, TERM)
+    set_alert(cluster, "other")
+
+
+def create_sink(cluster: Cluster, name: str, more: dict[str, str]) -> None:
+    address = f"http://127.0.0.1:{HOOK}/{name}"
+    succeed(cluster, "POST", "/v1/sinks", {"name": name, "kind": "webhook", "address": address, **more})
+
+
+def set_alert(cluster: Cluster, text: str) -> None:
+    rules = f'from = daybook@example.com\nalert = notes contains "{text}" -> ops@example.com\n'
+    succeed(cluster, "POST", "/api/v1/alerts/update", {"rules": rules})
+
+
+def own_records(suite: Suite, cluster: Cluster, scratch: Path) -> None:
+    with suite.check("after erase --search --wait no file of a node, and no new backup, has the term"):
+        quote_everywhere(cluster)
+        before = quoting(cluster, TERM)
+        equal(len(before), 7, "records with the term")
+        preview = json.loads(daybook(cluster, "erase", "--search", TERM, "--dry-run", "--json"))
+        said = erase(cluster, TERM)
+        check_gone(cluster, TERM, scratch)
+        holds("no file of a node that answers has the bytes" in said, said)
+        equal([row["sequence"] for row in preview["records"]], [row["sequence"] for row in before], "dry run")
+    with suite.check("the erasure's record names the erased records, and who made them when"):
+        details = [row for row in records(cluster) if "records" in row["details"]][-1]["details"]
+        equal(details["sequences"], [row["sequence"] for row in before], "the sequences")
+        for name in ("action", "written_by", "recorded_at"):
+            equal([row[name] for row in details["records"]], [row[name] for row in before], name)
+        stubs = {row["sequence"]: row for row in succeed(cluster, "GET", "/v1/events?resource=all").lines}
+        for row in before:
+            stub = stubs[row["sequence"]]
+            equal((stub.get("erased"), stub["leaf_hash"]), (True, row["leaf_hash"]), "the stub")
+    with suite.check("a live subscription, sink or alert rule is named, and goes once it is deleted"):
+        text = "franz@example.com"
+        succeed(cluster, "POST", "/v1/subscriptions", {"name": "live", "search.term": text})
+        create_sink(cluster, "feed", {"search.term": text})
+        set_alert(cluster, text)
+        for said in (daybook(cluster, "erase", "--search", text, "--dry-run"), erase(cluster, text)):
+            for name in ("the subscription live", "the sink feed", "the alert rules"):
+                holds(f"the text stays in {name}" in said, said)
+            holds("no file" not in said, said)
+        for node in (1, 2, 3):
+            cluster.restart(node)
+        cluster.leader()
+        rows = succeed(cluster, "GET", "/v1/subscriptions").json["subscriptions"]
+        equal([row["search.term"] for row in rows], [text], "the live term, after a restart")
+        succeed(cluster, "DELETE", "/v1/subscriptions/live")
+        succeed(cluster, "DELETE", "/v1/sinks/feed")
+        set_alert(cluster, "other")
+        holds("no file" in erase(cluster, text), "the repeated command")
+        check_gone(cluster, text, scratch)
+
+
+def host_names(suite: Suite, cluster: Cluster, scratch: Path) -> None:
+    with suite.check("the name of a host leaves the notifications of wrong settings"):
+        late = event("order-3", host_name=HOST, start_time="24/11/2026 15:11:25", token=cluster.token)
+        equal(post(PORT, "/api/v1/audit_events_fmp/create", late).status, 200, "the post")
+        until(lambda: HOST in daybook(cluster, "notification", "list"), 60, "the notification")
+        said = daybook(cluster, "erase", "--filter", f"host_name:{HOST}", "--dry-run")
+        erase(cluster, HOST)
+        check_gone(cluster, HOST, scratch)
+        holds(HOST not in daybook(cluster, "notification", "list") + daybook(cluster, "status"), "status")
+        holds("1 notification: only --search erases these" in said, said)
+
+
+def limits(suite: Suite, cluster: Cluster) -> None:
+    with suite.check("a term that merely matches the trail of changes erases none of it"):
+        succeed(cluster, "POST", "/api/v1/tokens/create", {"name": "csv robot", "kind": "admin"})
+        succeed(cluster, "GET", "/v1/export?format=csv")
+        before = records(cluster)
+        for text in ("csv", "request 12"):
+            report = json.loads(erase(cluster, text, "--json"))
+            equal(report["records_erased"], 0, f"records erased for {text}")
+            holds(report["remaining"], f"what keeps {text} is named")
+        equal(records(cluster)[: len(before)], before, "the records")
+    with suite.check("a reason that has the text gets a warning"):
+        words = ["erase", "--search", "nobody", "--dry-run", "--reason", "Nobody asked"]
+        where = ["--to", f"http://127.0.0.1:{PORT}", "--token-file", f"{cluster.directory}/admin-token"]
+        done = subprocess.run([BINARY, *words, *where], capture_output=True, text=True, check=True)
+        holds("--reason contains the text" in done.stderr, done.stderr)
+    with suite.check("records about a held event stay"):
+        append(cluster, [event("held-1", notes=["gustav"])])
+        daybook(cluster, "hold", "add", "held-1", "--reason", "case 4711")
+        succeed(cluster, "GET", "/v1/export?search.term=gustav")
+        daybook(cluster, "erase", "--search", "gustav", "--at-most", "1", "--reason", "r", code=1)
+        equal(len(quoting(cluster, "gustav")), 1, "records of searches that find the event")
+        succeed(cluster, "GET", "/v1/export?unique_id=held-1&search.term=hilde")
+        holds("under a legal hold" in erase(cluster, "hilde"), "the hold is named")
+        equal(len(quoting(cluster, "hilde")), 1, "records of reads of the event")
+    with suite.check("purpose=erasure hides no ordinary search, and applications erase no records"):
+        target = "/v1/events?purpose=erasure&search.term=gustav"
+        rows = succeed(cluster, "GET", target).lines
+        equal([row["unique_id"] for row in rows], ["held-1"], "the listing")
+        equal(set(rows[0]), {"unique_id", "sequence", "revision", "recorded_at", "leaf_hash"}, "its members")
+        holds({"purpose": "erasure"} in [row["details"] for row in records(cluster)[-2:]], "its record")
+        succeed(cluster, "GET", target, token=cluster.token)
+        equal(len(quoting(cluster, "gustav")), 2, "records, after a reader's search")
+        order = {"search.term": "gustav", "reason": "r"}
+        equal(call(cluster, "POST", "/v1/erasures/records", order, cluster.token).status, 403, "the status")
+    with suite.check("more records than fit into one entry are all erased"):
+        for _ in range(300):
+            succeed(cluster, "GET", "/v1/events?search.term=ingrid&until=0")
+        equal(json.loads(erase(cluster, "ingrid", "--json"))["records_erased"], 300, "erased records")
+        equal(quoting(cluster, "ingrid"), [], "records with the term")
+
+
+def buffered(suite: Suite, cluster: Cluster, hook: Receiver) -> None:
+    """The erasures go through another gateway than the one that delivers."""
+
+    def check(name: str, resume: Any) -> None:
+        daybook(cluster, "erase", name, "--reason", "request 12", "--wait")
+        hook.answer = lambda _: 200
+        resume()
+        append(cluster, [event(f"after-{name}")])
+        until(lambda: any(f"after-{name}" in body for body in hook.taken), 60, "the next event")
+        equal([body for body in hook.taken if f"notes of {name}" in body], [], "requests with the event")
+
+    create_sink(cluster, "hook", {})
+    with suite.check("a paused sink does not send an event that was erased meanwhile"):
+        hook.answer = lambda _: 401
+        append(cluster, [event("paused", notes=["notes of paused"])])
+        until(lambda: "paused" in daybook(cluster, "sink", "list"), 60, "the sink pauses")
+        check("paused", lambda: daybook(cluster, "sink", "resume", "hook"))
+    with suite.check("nor does a sink that retries"):
+        posts, hook.answer = hook.posts, lambda _: 503
+        append(cluster, [event("retried", notes=["notes of retried"])])
+        until(lambda: hook.posts > posts, 60, "the first attempt")
+        check("retried", lambda: None)
+    with suite.check("nor one whose receiver is still busy with an earlier event"):
+        arrived, released = threading.Event(), threading.Event()
+
+        def slowly(_: list[str]) -> int:
+            arrived.set()
+            released.wait(120)
+            return 200
+
+        hook.answer = slowly
+        append(cluster, [event("first"), event("queued", notes=["notes of queued"])])
+        holds(arrived.wait(60), "the first event arrives")
+        check("queued", released.set)
+
+
+def main() -> int:
+    suite = Suite()
+    with Cluster(PORT, suite=suite) as cluster, tempfile.TemporaryDirectory() as directory:
+        scratch = Path(directory)
+        daybook(cluster, "settings", "record_reads=true")
+        own_records(suite, cluster, scratch)
+        host_names(suite, cluster, scratch)
+        limits(suite, cluster)
+        (scratch / "hook").write_text(f"127.0.0.1\n{SECRET}\n")
+        hook = Receiver(HOOK, lambda _, body: [body.decode()])
+        hook.start()
+        where = ("--genesis", f"{cluster.directory}/genesis", "--listen", f"127.0.0.1:{SENDER}")
+        with Daybook("gateway", *where, "--sink-secrets", directory, "--sink-allow", "127.0.0.1"):
+            until(lambda: is_ready(SENDER), 60, "the second gateway")
+            buffered(suite, cluster, hook)
+        hook.stop()
+    return suite.finish()
+
+
+if __name__ == "__main__":
+    sys.exit(main())
