@@ -64,6 +64,7 @@ struct Sample: Sendable {
         status.retention = RetentionStatus(
             schedule: schedule,
             oldestEvent: .event(Sequence(8), recordedAt: Timestamp(microseconds: 9)))
+        status.retention?.segmentsToRecord = 10
         status.connectivity = Connectivity(
             uptimeMilliseconds: 16,
             peers: [.init(id: NodeID(1), silentMilliseconds: 17, stalledMilliseconds: 18)])
@@ -161,6 +162,9 @@ struct Sample: Sendable {
             compaction: LogIndex(5),
             stage: .made([Digest([UInt8](repeating: 7, count: 32)), .zero])),
         CompactionReport(compaction: LogIndex(6), stage: .made([])),
+        CompactionReport(
+            compaction: LogIndex(6),
+            stage: .made([.zero], removals: [RemovalBitmaps(Sequence(3)..<Sequence(9)).range])),
         CompactionReport(compaction: LogIndex(7), stage: .withheld),
         CompactionReport(compaction: LogIndex(8), stage: .failed),
         CompactionReport(compaction: LogIndex(9), stage: .swapped),

@@ -40,13 +40,59 @@ struct CompactionMajorityTests {
         node.replica.archive.compacting.parts.first?.outputs.map(\.digest) ?? []
     }
 
+    private func removals(_ node: ScriptedNode) -> [RemovalRange] {
+        node.replica.archive.compacting.parts.first?.removals ?? []
+    }
+
+    /// The report of a peer that made the same as this node.
+    private func made(_ node: ScriptedNode) -> CompactionReport.Stage {
+        .made(outputs(node), removals: removals(node))
+    }
+
+    @Test func `only stubs that a majority reports are recorded`() throws {
+        var (node, open) = try begin()
+        let before = node.replica.ledger.nextSequence
+        let own = try #require(removals(node).first)
+        var forged = RemovalBitmaps(own.sequences)
+        for sequence: UInt64 in [0, 1] { forged.insert(Resource.stub, at: Sequence(sequence)) }
+        // nil: the peer has not applied the UPGRADE yet.
+        let others: [[RemovalRange]?] = [[forged.range], [], nil]
+        for other in others {
+            node.report(
+                from: 2, .init(compaction: open.index, stage: .made(outputs(node), removals: other))
+            )
+            try settle(&node)
+            #expect(node.replica.ledger.retention.open?.isDone == false)
+        }
+        node.report(from: 3, .init(compaction: open.index, stage: made(node)))
+        try settle(&node)
+        #expect(node.replica.ledger.nextSequence == before.advanced(by: 1))
+        let entry = node.replica.log.entry(holding: before, &node.current)
+        let records = try entry?.removalRecords()
+        #expect(records?.map(\.ranges) == [[own]] && records?.first?.cause == "latest")
+    }
+
+    @Test func `a step that a proposed hold overtakes records nothing`() throws {
+        var (node, open) = try begin()
+        let before = node.replica.ledger.nextSequence
+        node.command(2, .addHold(NamedID(uniqueID: Array("held".utf8)), reason: "case"))
+        node.turn()
+        #expect(node.replica.log.openCommand != nil && !removals(node).isEmpty)
+        node.report(from: 2, .init(compaction: open.index, stage: made(node)))
+        node.turn()
+        try settle(&node)
+        #expect(node.replica.ledger.retention.holds.count == 1)
+        #expect(node.replica.ledger.retention.compactedThrough == .zero)
+        #expect(node.replica.ledger.nextSequence == before.advanced(by: 1), "the hold's own event")
+    }
+
     @Test func `one node's digests decide nothing; a second one's the same do`() throws {
         var (node, open) = try begin()
         #expect(!outputs(node).isEmpty && !open.isDone)
-        node.report(from: 2, .init(compaction: open.index.next, stage: .made(outputs(node))))
+        node.report(from: 2, .init(compaction: open.index.next, stage: made(node)))
         try settle(&node)
         #expect(node.replica.ledger.retention.open?.isDone == false)
-        node.report(from: 2, .init(compaction: open.index, stage: .made(outputs(node))))
+        node.report(from: 2, .init(compaction: open.index, stage: made(node)))
         try settle(&node)
         #expect(node.replica.ledger.retention.open?.outputs == outputs(node))
         // Swapped here; the inputs stay until a majority has.
@@ -79,7 +125,7 @@ struct CompactionMajorityTests {
     @Test func `three that made different things abandon it, and the inputs stay`() throws {
         var (node, open) = try begin()
         let other = Digest([UInt8](repeating: 1, count: 32))
-        node.report(from: 2, .init(compaction: open.index, stage: .made([other])))
+        node.report(from: 2, .init(compaction: open.index, stage: .made([other], removals: [])))
         try settle(&node)
         #expect(node.replica.ledger.retention.open != nil)
         node.report(from: 3, .init(compaction: open.index, stage: .withheld))
@@ -97,7 +143,8 @@ struct CompactionMajorityTests {
         var (node, open) = try begin()
         let other = Digest([UInt8](repeating: 1, count: 32))
         for peer: UInt32 in [2, 3] {
-            node.report(from: peer, .init(compaction: open.index, stage: .made([other])))
+            node.report(
+                from: peer, .init(compaction: open.index, stage: .made([other], removals: [])))
         }
         try settle(&node)
         #expect(node.replica.ledger.retention.open?.outputs == [other])
@@ -160,7 +207,8 @@ struct CompactionMajorityTests {
         var (node, open) = try begin()
         let other = Digest([UInt8](repeating: 1, count: 32))
         for peer: UInt32 in [2, 3] {
-            node.report(from: peer, .init(compaction: open.index, stage: .made([other])))
+            node.report(
+                from: peer, .init(compaction: open.index, stage: .made([other], removals: [])))
         }
         try settle(&node)
         try giveManifest(&node, output: other, open)
@@ -186,7 +234,8 @@ struct CompactionMajorityTests {
         var (node, open) = try begin()
         let other = Digest([UInt8](repeating: 1, count: 32))
         for peer: UInt32 in [2, 3] {
-            node.report(from: peer, .init(compaction: open.index, stage: .made([other])))
+            node.report(
+                from: peer, .init(compaction: open.index, stage: .made([other], removals: [])))
         }
         try settle(&node)
         var asked: [NodeID] = []
@@ -209,7 +258,7 @@ struct CompactionMajorityTests {
 
     @Test func `who has the outputs stays until enough of the others have them`() throws {
         var (node, open) = try begin()
-        node.report(from: 3, .init(compaction: open.index, stage: .made(outputs(node))))
+        node.report(from: 3, .init(compaction: open.index, stage: made(node)))
         try settle(&node)
         node.report(from: 3, .init(compaction: open.index, stage: .swapped))
         try settle(&node)
@@ -261,6 +310,6 @@ struct CompactionMajorityTests {
                     Frame.headerByteCount..<frame.bytes.count, frame.bytes.span) : nil
         }
         #expect(
-            reports == [CompactionReport(compaction: open.index, stage: .made(outputs(node)))])
+            reports == [CompactionReport(compaction: open.index, stage: made(node))])
     }
 }

@@ -98,9 +98,10 @@ struct CompactionTests {
         #expect(history[2].contains("\"revision\":3") && !history[2].contains("compacted"))
         // Replay leaves out what is gone, and nothing else.
         let after = try replay(&node)
-        #expect(after.count == 3)
+        try #require(after.count == 4)
         #expect(after.prefix(2).elementsEqual([before[1], before[3]]))
         #expect(after[2].contains("\"action\":\"a\""))
+        #expect(after[3].contains("\"action\":\"audit_events_fmp/remove\""))
     }
 
     @Test func `duplicates of what is gone are recognised, with their first answers`() throws {

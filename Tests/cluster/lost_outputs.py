@@ -16,6 +16,7 @@ from support.files import holds_text
 from support.harness import Daybook, Suite, require, until
 from support.nodes import SEGMENT_BYTES, Nodes
 from support.ports import allocate
+from support.removal_records import causes
 from support.wire import CREATE, equal, event, holds, post, replay
 
 # What the lost compactions removed: notes of erased events, a unique_id that was held, and a user.
@@ -137,6 +138,13 @@ def main() -> int:
             kept = [row["unique_id"] for row in replay(cluster.base, cluster.token) if not row.get("erased")]
             filled = [f"{name}-{number}" for name in ("before", "between", "after") for number in range(7)]
             equal(sorted(kept), sorted([*filled, "restart-4", "restart-5", "later"]), "the events")
+        with suite.check("the stubs are recorded again"):
+            for node in (4, 5):
+                until(lambda: causes(cluster.data(node)), 60, f"node {node} has stubs")  # noqa: B023
+                holds(None not in causes(cluster.data(node)), f"node {node} has stubs without a record")
+            holds(
+                "outputs-lost" in run(cluster, "replay", "--resource", "administration"), "no record says why"
+            )
     return int(suite.finish())
 
 
