@@ -58,9 +58,9 @@ let fuzzer: [Target] =
         program(
             "fuzz", path: "tools/fuzzer",
             imports: [
-                "Bytes", "Consensus", "Crypto", "Gateway", "HTTPWire", "JSON", "Ledger",
-                "Maintenance", "PeerWire", "Reading", "Records", "Replica", "RevisionTables",
-                "SegmentLog", "Simulation",
+                "Bytes", "Consensus", "Crypto", "ExportVerification", "Gateway", "HTTPWire", "JSON",
+                "Ledger", "Maintenance", "PeerWire", "Reading", "Records", "Replica",
+                "RevisionTables", "SegmentLog", "Simulation", "Transparency",
             ])
     ]
 
@@ -132,6 +132,9 @@ let package = Package(
                 "PeerWire",
                 "Records", "Transparency",
             ]),
+        module(
+            "ExportVerification",
+            imports: ["Bytes", "Crypto", "Gateway", "JSON", "Records", "Transparency"]),
 
         // Drivers.
         module("Linux", imports: ["Bytes", "CLinux", "COpenSSL", "SegmentLog"]),
@@ -156,7 +159,8 @@ let package = Package(
         program(
             "daybook",
             imports: [
-                "Bytes", "CCommit", "Consensus", "Crypto", "EventFiles", "RevisionTables",
+                "Bytes", "CCommit", "Consensus", "Crypto", "EventFiles", "ExportVerification",
+                "RevisionTables",
                 "Gateway", "HTTPWire", "JSON", "Linux", "Maintenance", "Records", "Replica",
                 "Restoration", "SegmentInspection", "SegmentLog", "Server", "Transparency",
                 "TreeFiles",
@@ -223,6 +227,9 @@ let package = Package(
                 "Records", "Transparency",
             ],
             resources: [.copy("Data")]),
+        tests(
+            of: "ExportVerification",
+            imports: ["Bytes", "Crypto", "Gateway", "Records", "Transparency"]),
         tests(of: "Linux", imports: ["Bytes", "Crypto", "SegmentLog"]),
         tests(of: "ModelCheck", imports: ["Consensus", "Records"]),
         tests(

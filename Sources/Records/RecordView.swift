@@ -9,8 +9,8 @@ package struct RecordView: Equatable, Sendable {
     /// owner wrote this revision; 0: the directory did not have that application. nil: the owner's
     /// side wrote it, and the event is that of `application`.
     package let foreignOwner: UInt16?
-    package let startedAt: Timestamp
-    package let stoppedAt: Timestamp
+    package internal(set) var startedAt: Timestamp
+    package internal(set) var stoppedAt: Timestamp
     /// SHA-256 of the content; zero in administrative records.
     package let digest: Range<Int>
     package let salt: Range<Int>

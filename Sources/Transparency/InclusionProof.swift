@@ -54,27 +54,13 @@ package struct InclusionProof: Equatable, Sendable {
             leafEntry: entry, leaf: leaf, path: path, note: String(text[gap.upperBound...]))
     }
 
-    package enum Defect: Error, Equatable, Sendable {
-        case checkpoint(Checkpoint.Defect)
-        /// The hashes do not lead from the event to the checkpoint.
-        case path
-    }
-
-    /// The checkpoint that it leads to, which `key` signed.
-    package func verified(by key: LogKey) throws(Defect) -> Checkpoint {
-        let checkpoint: Checkpoint
-        do { checkpoint = try Checkpoint(note: note, signedBy: key) } catch {
-            throw .checkpoint(error)
-        }
+    /// Whether its hashes lead from the event to this root.
+    package func leads(to root: TreeRoot) -> Bool {
         let hash = SHA256()
         hash.begin()
         hash.update([0] + leafEntry)
         var treeHash = TreeHash()
-        guard
-            TreeProof.isIncluded(
-                hash.finishDigest(), at: leaf, size: checkpoint.root.size,
-                root: checkpoint.root.hash, path: path, &treeHash)
-        else { throw .path }
-        return checkpoint
+        return TreeProof.isIncluded(
+            hash.finishDigest(), at: leaf, size: root.size, root: root.hash, path: path, &treeHash)
     }
 }

@@ -69,10 +69,11 @@ struct CheckpointTests {
             note: note)
         let read = try #require(InclusionProof(proof.text))
         #expect(read == proof)
-        #expect(try read.verified(by: signer.key).root.size == 3)
+        let root = try Checkpoint(note: note, signedBy: signer.key).root
+        #expect(root.size == 3 && read.leads(to: root))
         let other = InclusionProof(
             leafEntry: Array("c".utf8), leaf: 1, path: proof.path, note: note)
-        #expect(throws: InclusionProof.Defect.path) { try other.verified(by: signer.key) }
+        #expect(!other.leads(to: root))
         #expect(InclusionProof(proof.text.replacing("index 1", with: "index 01")) == nil)
         #expect(InclusionProof("c2sp.org/tlog-proof@v1\n") == nil)
     }

@@ -136,17 +136,17 @@ def stored_files(directory):
 def check_exports(suite, store):
     lines = store.export["events-00001.ndjson"]
     with suite.check("an export without its last line feed is refused"):
-        store.verify_export(store.export).expect(0, "none is missing")
+        store.verify_export(store.export).expect(0, "events proven from sequence 0")
         store.verify_export(store.export | {"events-00001.ndjson": lines[:-1]}).expect(1, "cut off")
 
     with suite.check("an export with a number in place of a time is refused"):
         edited = re.sub(rb'"recorded_at":"[^"]*"', b'"recorded_at":5', lines)
         store.verify_export(store.export | {"events-00001.ndjson": edited}).expect(1, "proves nothing")
 
-    with suite.check("a proof of no events claims no range"):
+    with suite.check("a proof of no events is refused"):
         note = store.export["proof.txt"].split(b"\n\n", 1)[1]
         proof = b"daybook/run-proof@v1\nfirst 0\ncount 0\n" + note.split(b"\n")[2] + b"\n\n" + note
-        store.verify_export({"proof.txt": proof, "manifest.json": b"{}"}).expect(0, "covers no sequence")
+        store.verify_export(store.export | {"proof.txt": proof}).expect(1, "covers no event")
 
     with suite.check("a signed checkpoint of 2^64-1 events is refused"):
         note = store.sign(2**64 - 1)
@@ -154,7 +154,7 @@ def check_exports(suite, store):
         store.box.run("verify", store.backup, "--key", store.key, "--checkpoint", checkpoint).expect(
             1, "CHANGED"
         )
-        proof = b"daybook/run-proof@v1\nfirst 0\ncount 1\n\n" + note
+        proof = b"daybook/run-proof@v1\nfirst 0\ncount %d\n\n" % lines.count(b"\n") + note
         store.verify_export(store.export | {"proof.txt": proof}).expect(1, "not those that were signed")
 
     with suite.check("mutated exports"):

@@ -4,6 +4,7 @@ import Bytes
 package enum TarFile {
     package static let blockBytes = 512
     private static let magic = Array("ustar\u{0}00".utf8)
+    private static let gnuMagic: [UInt8] = Array("ustar  \u{0}".utf8)
     /// Where the parts of a header are, and how long.
     private static let (name, size, checksum) = (0..<100, 124..<136, 148..<156)
 
@@ -45,6 +46,21 @@ package enum TarFile {
             said == sum(header.copy(0..<blockBytes))
         else { return nil }
         return (text(name, header), byteCount)
+    }
+
+    /// Whether every `tar` program takes a header that `read` accepts for a regular file with that
+    /// name and size: no link, extension or prefix, and nothing after the name or a number.
+    package static func isPlainFile(_ header: [UInt8]) -> Bool {
+        let isNumber = { (field: Range<Int>) -> Bool in
+            header[field].drop { (0x30...0x37).contains($0) }.allSatisfy { $0 == 0 || $0 == 0x20 }
+        }
+        let isEmpty = { (bytes: ArraySlice<UInt8>) -> Bool in bytes.allSatisfy { $0 == 0 } }
+        return [magic, gnuMagic].contains(Array(header[257..<265]))
+            && [0, UInt8(ascii: "0")].contains(header[156])
+            && isEmpty(header[name].drop { $0 > 0x20 })
+            && isEmpty(header[157..<257]) && isEmpty(header[345...])
+            && [100..<108, 108..<116, 116..<124, size, 136..<148, checksum, 329..<337, 337..<345]
+                .allSatisfy(isNumber)
     }
 
     private static func text(_ range: Range<Int>, _ header: Span<UInt8>) -> String {

@@ -50,7 +50,7 @@ extension CommandTable {
             ], run: RestoreCommand.run),
         Command(
             words: ["verify"], operands: "PATH", operandCount: 1,
-            summary: "say whether a backup, a node's directory or an event's proof is right",
+            summary: "say whether a backup, a node's directory, an export or a proof is right",
             details:
                 "Reads the files alone and changes nothing. Ends with 1 when something is wrong.\nA proof is "
                 + "what a gateway answers to /tlog/proof?sequence=N. With --key a directory's events are\n"
@@ -59,11 +59,12 @@ extension CommandTable {
                 .json, .value("key", "KEY", "what /tlog/vkey says"),
                 .value("checkpoint", "FILE", "what was signed; by default that of the backup"),
                 .value("tree", "DIR", "a backup with the tree that was signed; PATH by default"),
-            ],
+            ] + VerifyFlags.all,
             examples: [
                 "daybook verify /backup/daybook", "daybook verify /var/lib/daybook/1",
                 "daybook verify /var/lib/daybook/1 --tree /backup/daybook --key \"$(cat log.vkey)\"",
                 "daybook verify event.tlog-proof --key \"$(cat log.vkey)\"",
+                "daybook verify november.tar --key \"$(cat log.vkey)\" --strict",
             ],
             run: VerifyCommand.run),
     ]

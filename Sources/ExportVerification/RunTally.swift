@@ -1,0 +1,67 @@
+// Invariants:
+// - lines are added in the order of their sequences, and recording times never fall
+// - only the first and the last line of the run may be `outside`
+// - its size does not depend on the number of lines
+
+import Records
+import Transparency
+
+/// What the lines of a run add up to.
+struct RunTally {
+    let run: Range<UInt64>
+    /// The sequence of the next line.
+    private(set) var next: UInt64
+    private(set) var eventCount: UInt64 = 0
+    private(set) var leftOut: [EvidenceRow.Reason: UInt64] = [:]
+    /// Of those, the ones whose label a signed record confirms.
+    private(set) var provenLeftOut: [EvidenceRow.Reason: UInt64] = [:]
+    /// Of those, the ones that the log found removed, as after an upgrade or a restore.
+    private(set) var baselineCount: UInt64 = 0
+    private(set) var unsignedTimeCount: UInt64 = 0
+    private(set) var writerNameCount: UInt64 = 0
+    /// The recording times of the first and the last line.
+    private(set) var times: ClosedRange<Timestamp>?
+    /// The same without the lines that are `outside`.
+    private(set) var insideTimes: ClosedRange<Timestamp>?
+    private(set) var beginsOutside: Bool = false
+    private(set) var endsOutside: Bool = false
+
+    init(run: Range<UInt64>) {
+        self.run = run
+        next = run.lowerBound
+    }
+
+    mutating func add(_ line: EvidenceReader.Line, _ removals: ProvenRemovals) throws(ProofError) {
+        let sequence: UInt64 = next
+        let time: Timestamp = line.recordedAt
+        guard run.contains(sequence) else { throw ProofError("it has more than its proof says") }
+        guard line.sequence.value == sequence else {
+            throw ProofError("event \(sequence) is missing")
+        }
+        guard times?.upperBound ?? time <= time else {
+            throw ProofError("event \(sequence) was recorded before the event that precedes it")
+        }
+        next += 1
+        times = (times?.lowerBound ?? time)...time
+        if let reason = line.reason { leftOut[reason, default: 0] += 1 }
+        guard line.reason != .outside else { return try addOutside(sequence) }
+        insideTimes = (insideTimes?.lowerBound ?? time)...time
+        guard let reason = line.reason else {
+            eventCount += 1
+            if line.hasUnsignedTimes { unsignedTimeCount += 1 }
+            if line.hasWriterName { writerNameCount += 1 }
+            return
+        }
+        guard removals.confirm(reason, of: sequence) else { return }
+        provenLeftOut[reason, default: 0] += 1
+        if removals.isBaseline(sequence) { baselineCount += 1 }
+    }
+
+    private mutating func addOutside(_ sequence: UInt64) throws(ProofError) {
+        if sequence == run.lowerBound { beginsOutside = true }
+        if next == run.upperBound { endsOutside = true }
+        guard sequence == run.lowerBound || next == run.upperBound else {
+            throw ProofError("event \(sequence) is called outside of the period, but is within it")
+        }
+    }
+}

@@ -1,0 +1,105 @@
+import Gateway
+package import Transparency
+
+/// Appends at most `limit` bytes of a file to `bytes`; false at the end of the file.
+package typealias ByteSource = (_ bytes: inout [UInt8], _ limit: Int) throws(ProofError) -> Bool
+
+/// Reads the members of a tar in an order that the caller dictates. It accepts only what every `tar`
+/// program unpacks alike: plain files, and zeros between and after them.
+package struct TarReader {
+    /// Bytes of one member; a longer one is refused. A gateway writes about 4 MiB of lines into one.
+    package static let memberBytes: Int = 64 * 1_024 * 1_024
+    /// Zeros after the last member, with which `tar` fills its last record; more are refused.
+    private static let trailerBytes: Int = 1_024 * 1_024
+    private static let advice: String =
+        "If it was unpacked and packed again, verify the original file"
+
+    private let source: ByteSource
+    /// The next member; nil at the end of the archive.
+    private var header: (name: String, byteCount: Int)?
+
+    package init(_ source: @escaping ByteSource) throws(ProofError) {
+        self.source = source
+        let block: [UInt8] = try read(upTo: TarFile.blockBytes)
+        guard !block.isEmpty else { throw ProofError("it is empty") }
+        guard Self.begins(block) else {
+            throw ProofError(
+                "it is no export, proof or backup. If it is compressed or encrypted, undo that first"
+            )
+        }
+        header = try Self.parse(block)
+    }
+
+    /// Whether a file that begins with these bytes is a tar.
+    package static func begins(_ bytes: [UInt8]) -> Bool {
+        let block: [UInt8] = Array(bytes.prefix(TarFile.blockBytes))
+        return TarFile.read(block.span) != nil
+    }
+
+    /// The name of the next member, if there is one.
+    package var nextName: String? { header?.name }
+
+    /// The contents of the next member, which must have this name.
+    package mutating func take(
+        _ name: String, limit: Int = TarReader.memberBytes
+    ) throws(ProofError) -> [UInt8] {
+        guard let header else { throw ProofError("it has no \(name)") }
+        guard header.name == name else {
+            throw ProofError(
+                "it has \(Self.quoted(header.name)) where an export has \(name). \(Self.advice)")
+        }
+        guard header.byteCount <= limit else { throw ProofError("\(name) is too long") }
+        let contents: [UInt8] = try read(header.byteCount)
+        guard try read(TarFile.padding(behind: header.byteCount)).allSatisfy({ $0 == 0 }) else {
+            throw ProofError("it has hidden bytes after \(name)")
+        }
+        self.header = try Self.parse(try read(TarFile.blockBytes))
+        return contents
+    }
+
+    /// Checks that nothing follows the members that were taken.
+    package func finish() throws(ProofError) {
+        if let header {
+            throw ProofError("it has \(Self.quoted(header.name)) after the end of the export")
+        }
+        let rest: [UInt8] = try read(upTo: Self.trailerBytes + 1)
+        guard rest.count <= Self.trailerBytes, rest.allSatisfy({ $0 == 0 }) else {
+            throw ProofError("it has hidden bytes after its end")
+        }
+        guard rest.count >= TarFile.blockBytes else { throw ProofError("it ends too early") }
+    }
+
+    private static func parse(
+        _ block: [UInt8]
+    ) throws(ProofError) -> (name: String, byteCount: Int)? {
+        if block.allSatisfy({ $0 == 0 }) { return nil }
+        guard let header = TarFile.read(block.span) else {
+            throw ProofError("it has a damaged tar header")
+        }
+        guard TarFile.isPlainFile(block) else {
+            throw ProofError("its member \(quoted(header.name)) is not a plain file. \(advice)")
+        }
+        return header
+    }
+
+    /// A name from the file, so that it cannot pass for a sentence or control a terminal.
+    private static func quoted(_ name: String) -> String {
+        let shown: [UInt8] = name.utf8.prefix(40).map { (byte: UInt8) -> UInt8 in
+            let isLetter: Bool = (0x61...0x7A).contains(byte | 0x20)
+            return isLetter || "0123456789./@-".utf8.contains(byte) ? byte : UInt8(ascii: "?")
+        }
+        return "\"\(String(decoding: shown, as: UTF8.self))\""
+    }
+
+    private func read(_ count: Int) throws(ProofError) -> [UInt8] {
+        let bytes: [UInt8] = try read(upTo: count)
+        guard bytes.count == count else { throw ProofError("it ends too early") }
+        return bytes
+    }
+
+    private func read(upTo count: Int) throws(ProofError) -> [UInt8] {
+        var bytes: [UInt8] = []
+        while bytes.count < count, try source(&bytes, min(count - bytes.count, 1 << 20)) {}
+        return bytes
+    }
+}

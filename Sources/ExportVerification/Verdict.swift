@@ -1,0 +1,99 @@
+import Bytes
+import Records
+import Transparency
+
+/// What an export proves and does not prove, in the words of docs/guides/proofs.md.
+package struct Verdict {
+    let signed: TrustedKeys.Verified
+    let tally: RunTally
+    package let period: ProvenPeriod
+    let isReadmeKnown: Bool
+
+    /// Whether it passes `--strict`.
+    package var isAllProven: Bool { unprovenParts.isEmpty }
+
+    package var lines: [String] {
+        let size: String = Counted.text(signed.checkpoint.root.size, "event")
+        var lines: [String] = [headline, "log: \(signed.checkpoint.origin), signed with \(size)"]
+        lines += signed.witnessLines + periodLines
+        for reason in EvidenceRow.Reason.allCases {
+            guard let count = tally.provenLeftOut[reason] else { continue }
+            lines.append("left out (\(reason.rawValue)): \(count)")
+        }
+        if tally.baselineCount > 0 {
+            lines.append(
+                "of these, recorded only at an upgrade, restore or repair: \(tally.baselineCount)")
+        }
+        lines += unprovenParts.map { "not proven: \($0)" } + signed.uncheckedLines
+        return lines + ["not proven: who made the file, when, and with which request"]
+    }
+
+    private var headline: String {
+        let events: String = Counted.text(tally.eventCount, "event")
+        let missing: UInt64 = unprovenLabels.reduce(0) { $0 + $1.count }
+        var limits: [String] = missing > 0 ? ["\(missing) left out without proof"] : []
+        if !period.isBeginningProven { limits.append("the beginning is not proven") }
+        if !period.isEndProven { limits.append("the end is not proven") }
+        guard !period.sequences.isEmpty else {
+            return (["\(events), and it covers no sequence"] + limits).joined(separator: "; ")
+        }
+        let span: String =
+            "from sequence \(period.sequences.lowerBound) to \(period.sequences.upperBound - 1)"
+        guard !limits.isEmpty else { return "\(events), and none is missing \(span)" }
+        return (["\(events) proven \(span)"] + limits).joined(separator: "; ")
+    }
+
+    private var periodLines: [String] {
+        var lines: [String] = []
+        if let times = tally.insideTimes {
+            lines.append(
+                "recorded: \(RFC3339.text(times.lowerBound)) to \(RFC3339.text(times.upperBound))")
+        }
+        if let time = period.before { lines.append("the event before them: \(RFC3339.text(time))") }
+        if let time = period.after { lines.append("the event after them: \(RFC3339.text(time))") }
+        lines.append("covers: \(period.text)")
+        if period.endsWithCheckpoint {
+            lines.append("the checkpoint ends here: later events are not covered")
+        }
+        return lines
+    }
+
+    private var unprovenLabels: [(reason: EvidenceRow.Reason, count: UInt64)] {
+        EvidenceRow.Reason.allCases.filter { $0 != .outside }
+            .map { (reason: $0, count: (tally.leftOut[$0] ?? 0) - (tally.provenLeftOut[$0] ?? 0)) }
+            .filter { $0.count > 0 }
+    }
+
+    /// What the file only claims about events.
+    private var unprovenParts: [String] {
+        var parts: [String] = unprovenLabels.map { "left out (\($0.reason.rawValue)): \($0.count)" }
+        if !period.isBeginningProven {
+            parts.append(
+                "the beginning: events before sequence \(tally.run.lowerBound) may be missing")
+        }
+        if !period.isEndProven {
+            parts.append(
+                "the end: events after sequence \(tally.run.upperBound - 1) may be missing")
+        }
+        if tally.unsignedTimeCount > 0 {
+            parts.append(
+                "UTC times and durations of \(Counted.text(tally.unsignedTimeCount, "event")) "
+                    + "(the sender's time is not RFC 3339 with a zone)")
+        }
+        if tally.writerNameCount > 0 {
+            parts.append("the writers' names of \(Counted.text(tally.writerNameCount, "event"))")
+        }
+        if !isReadmeKnown { parts.append("README.txt, whose text this verifier does not know") }
+        return parts
+    }
+}
+
+extension TrustedKeys.Verified {
+    var witnessLines: [String] { witnesses.map { "witness: \($0)" } }
+
+    /// These say nothing about events, so they do not fail `--strict`.
+    var uncheckedLines: [String] {
+        guard otherSignatureCount > 0 else { return [] }
+        return ["not proven: \(Counted.text(otherSignatureCount, "signature")) of other keys"]
+    }
+}
