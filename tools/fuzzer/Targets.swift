@@ -9,6 +9,9 @@ import Records
 /// What is fuzzed: each target takes any bytes, and traps when one of its invariants does not hold.
 enum Target: String, CaseIterable {
     case http, json, base64, time, frames, gateway, queries
+    case export, tar, proof, line, removal
+
+    @MainActor private static let proofs: ProofTrial = ProofTrial()
 
     func run(_ input: [UInt8], _ random: inout RandomSource) {
         switch self {
@@ -19,6 +22,9 @@ enum Target: String, CaseIterable {
         case .frames: FrameTarget.run(input, &random)
         case .gateway: MainActor.assumeIsolated { GatewayTarget.run(input) }
         case .queries: MainActor.assumeIsolated { QueryTarget.run(input) }
+        case .export, .tar, .proof, .line, .removal:
+            let holds: Bool = MainActor.assumeIsolated { Self.proofs.holds(rawValue, for: input) }
+            precondition(holds, "the verifier accepts a forged \(rawValue)")
         }
     }
 

@@ -1,0 +1,1 @@
+../../Tests/ExportVerificationTests/ProofTrial.swift
