@@ -15,6 +15,8 @@ package struct EventReach: Equatable, Sendable {
     /// The directory's number of it, by which a record names the event's owner where somebody else wrote it;
     /// 0 for none.
     package let number: UInt16
+    /// The users who administer the cluster; see `RecordFiling`. The node that reads fills this in.
+    package var clusterAdministrators: [UserID] = []
 
     package init(auditEvents: Reach, administration: Reach, of application: ApplicationRow?) {
         self.init(
@@ -38,8 +40,16 @@ package struct EventReach: Equatable, Sendable {
     package func accepts(_ record: RecordView, in bytes: Span<UInt8>) -> Bool {
         switch record.resource == .administration ? administration : auditEvents {
         case .all: true
-        case .own: isOwn(record.foreignOwner, bytes, record.application)
+        case .own:
+            isOwn(record.foreignOwner, bytes, record.application) && !isMisfiled(record, bytes)
         }
+    }
+
+    private func isMisfiled(_ record: RecordView, _ bytes: Span<UInt8>) -> Bool {
+        guard record.resource == .administration, let user = Writer.user(bytes, record.writtenBy)
+        else { return false }
+        return clusterAdministrators.contains(user)
+            && !RecordFiling.concernsItsApplication(record, in: bytes)
     }
 
     /// Whether the reader sees that there was an event which a compaction took away. Stubs of older rules do

@@ -1,5 +1,6 @@
 import Bytes
 import JSON
+import Ledger
 import PeerWire
 import Records
 
@@ -17,10 +18,12 @@ extension GatewayCore {
         var filter = searchFilter(request, times(of: credential.application))
         let access = try access(credential, to: .index)
         filter.reach = access.reach
-        let binding = SearchBinding(
+        var binding = SearchBinding(
             cluster: settings.clusterTag, search: CRC32C.checksum(filter.checksummed.span),
             sort: request.sortBy.flatMap(SearchOrder.init) ?? .sequence,
             isFalling: request.order == .desc)
+        binding.key = cursorKey(for: credential)
+        if let cursor = request.after { binding.validate(cursor) }
         let position = request.after.flatMap(binding.position)
         if request.after != nil, position == nil {
             fault(.pageAfter, .unrecognized, Self.cursorDetail)
@@ -42,6 +45,18 @@ extension GatewayCore {
             SearchRun(
                 filter, request, access, from: position, binding: binding, views: views(credential),
                 now: moment.now))
+    }
+
+    /// nil if the reader may see the history of all that it finds, or if gateways that know no signed
+    /// cursors may still serve. The key is the hash of the secret of the cluster's first token: every
+    /// gateway has it, also after that token is revoked, and no route shows it.
+    private func cursorKey(for credential: Credential) -> [UInt8]? {
+        let history = credential.authority.reach("audit_events_fmp", "history")
+        guard logRules >= .v4, history != .all,
+            history != credential.authority.reach("audit_events_fmp", "index")
+        else { return nil }
+        return directory?.tokens.min { ($0.createdAt, $0.id.value) < ($1.createdAt, $1.id.value) }?
+            .secretDigest
     }
 
     mutating func searchFilter(_ request: IndexRequest, _ times: TimeReading) -> EventFilter {

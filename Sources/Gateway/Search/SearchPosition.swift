@@ -1,4 +1,5 @@
 import Bytes
+import Crypto
 import Records
 
 /// The order of the rows of an index of events.
@@ -59,6 +60,32 @@ struct SearchBinding: Equatable, Sendable {
     let search: UInt32
     let sort: SearchOrder
     let isFalling: Bool
+    /// Signs the cursors of a reader who may not see old revisions: an earlier `end` would show them.
+    var key: [UInt8]?
+    /// Such a reader came with an unsigned cursor, from an earlier release or of its own making. The
+    /// search shows only revisions that are still the newest, and its cursors stay unsigned.
+    private(set) var hidesReplaced = false
+
+    init(cluster: UInt64, search: UInt32, sort: SearchOrder, isFalling: Bool) {
+        self.cluster = cluster
+        self.search = search
+        self.sort = sort
+        self.isFalling = isFalling
+    }
+
+    /// Stops trusting `cursor` unless it carries this binding's signature.
+    mutating func validate(_ cursor: [UInt8]) {
+        guard key != nil else { return }
+        let text = Array(cursor.prefix(cursor.lastIndex(of: UInt8(ascii: "/")) ?? 0))
+        guard !ConstantTime.equal(signed(text), cursor) else { return }
+        (key, hidesReplaced) = (nil, true)
+    }
+
+    private func signed(_ text: [UInt8]) -> [UInt8] {
+        guard let key else { return text }
+        let code = MessageCode(key: key).code(of: text.span, in: 0..<text.count)
+        return text + "/\(code.description.prefix(32))".utf8
+    }
 
     private func text(isOfSlices: Bool = false) -> String {
         [
@@ -78,20 +105,20 @@ struct SearchBinding: Equatable, Sendable {
         let words = numbers.map { $0.map { String($0) } ?? "-" }
         let text = text(isOfSlices: position.isOfSlices)
         return Base64.encode(
-            Array("\(text)/\(words.joined(separator: "/"))".utf8), alphabet: .urlSafe)
+            signed(Array("\(text)/\(words.joined(separator: "/"))".utf8)), alphabet: .urlSafe)
     }
 
     /// The position of a cursor; nil when it is none, or bound to something else.
     func position(_ cursor: [UInt8]) -> SearchPosition? {
         let words = String(decoding: cursor, as: UTF8.self).split(
             separator: "/", omittingEmptySubsequences: false)
-        guard words.count == 13 else { return nil }
+        guard words.count == 13 || words.count == 14 && words[13].utf8.count == 32 else { return nil }
         let isOfSlices = sort == .start && words[0] == "e2"
         guard words[..<5].joined(separator: "/") == text(isOfSlices: isOfSlices) else {
             return nil
         }
         var numbers: [UInt64?] = []
-        for word in words[5...] {
+        for word in words[5..<13] {
             if word == "-" {
                 numbers.append(nil)
             } else if let number = UInt64(word) {

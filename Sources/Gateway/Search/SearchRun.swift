@@ -124,12 +124,18 @@ package struct SearchRun: Sendable {
     package var question: Query.Subject {
         precondition(!isOver, "a question of a search that is over")
         switch way {
-        case .bySequence(let search): return .slice(search.next(filter))
-        case .byStart(let search): return .slice(search.next(filter))
+        case .bySequence(let search): return slice(search.next(filter))
+        case .byStart(let search): return slice(search.next(filter))
         case .older(let scan): return .page(scan.nextPage)
         case .report(.counts(let search, _)): return .slice(search.question(filter))
         case .report(.volume(let search)): return .slice(search.question)
         }
+    }
+
+    private func slice(_ request: SliceRequest) -> Query.Subject {
+        var request = request
+        if binding.hidesReplaced { request.filter.newestBefore = .greatest }
+        return .slice(request)
     }
 
     /// Takes the answer to the question. False when the cursor is of another log.

@@ -163,6 +163,7 @@ extension GatewayServer {
     /// the node's was then.
     private func note(_ status: NodeStatus, now: Instant) {
         core.logEnd = max(core.logEnd, status.nextSequence)
+        core.logRules = max(core.logRules, status.rules.version)
         cluster.erasedThrough = loops.newestErasure(knowing: cluster.erasedThrough)
         core.erasedThrough = cluster.erasedThrough
         // A node in this process stands still with it.
