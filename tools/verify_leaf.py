@@ -93,7 +93,8 @@ def quoted(text: str) -> str:
 
 def raw_members(text: str) -> Members:
     """Parses one object strictly. ValueError for anything else, and for a repeated name."""
-    decoder, members = json.JSONDecoder(), Members()
+    # Numbers in notes may have more digits than Python converts.
+    decoder, members = json.JSONDecoder(parse_int=str), Members()
 
     def skip(offset: int) -> int:
         space = WHITE_SPACE.match(text, offset)
@@ -101,7 +102,7 @@ def raw_members(text: str) -> Members:
 
     offset, separator = skip(0), "{"
     try:
-        if type(json.loads(text)) is not dict:
+        if type(decoder.decode(text)) is not dict:
             raise ValueError("it is no JSON object")
         while text[offset] == separator and text[skip(offset + 1)] != "}":
             name, offset = decoder.raw_decode(text, skip(offset + 1))
@@ -210,8 +211,8 @@ def verify_row(row: Members, salt: bytes) -> tuple[str, list[str]]:
     if claimed != found:
         raise ValueError(f"it makes the hash {found}, but says {claimed[:64]!a}")
     derived = derived_members(record, salt)
-    for name in derived:
-        if name in row and json.loads(row[name]) != json.loads(derived[name]):
+    for name, value in derived.items():
+        if row.get(name, value) != value:
             raise ValueError(f"its {name} is not what its record says")
     covered = {*record.fields, *derived, "sequence", "revision", "recorded_at", "leaf_hash"}
     return found, [name for name in row if name not in covered]

@@ -11,10 +11,10 @@ from verify_proof import ProofError
 from verify_removals import Removals
 
 HOUR = 3_600_000_000
-STRING = r'"(?:[^"\\]|\\.)*+"'
+STRING = r'"[^"\\]*(?:\\.[^"\\]*)*"'
 MANIFEST = re.compile(
     rf'\{{"made_at":({STRING}),"made_by":({STRING}),"version":({STRING}),'
-    rf'"request":\{{((?:{STRING}:{STRING}(?:,{STRING}:{STRING})*+)?)\}}'
+    rf'"request":\{{((?:{STRING}:{STRING}(?:,{STRING}:{STRING})*)?)\}}'
 )
 
 

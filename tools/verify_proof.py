@@ -263,6 +263,10 @@ def report(path: str, verify: Callable[[BinaryIO], tuple[Iterable[str], int]]) -
 
 def verify_proof(file: BinaryIO, log: Key, witnesses: list[Key]) -> list[str]:
     text = file.read(PROOF_BYTES + 1)
+    if not text.endswith(b"\n") or text.endswith(b"\n\n") or b"\r" in text or b" \n" in text:
+        raise ProofError(
+            "it is cut off, or its line ends or spaces were changed. Verify the file as the gateway sent it"
+        )
     head = rb"c2sp\.org/tlog-proof@v1\nextra ([A-Za-z0-9+/]{65}[AQgw]==)\nindex " + NUMBER + rb"\n"
     proof = re.match(head + HASHES + rb"\n", text)
     if not proof or len(text) > PROOF_BYTES:

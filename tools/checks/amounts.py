@@ -25,6 +25,10 @@ class Amounts:
     stream_seconds: int
     # Requests made up from /openapi.json.
     openapi_seconds: int
+    # Forged exports, receipts, proofs and rows.
+    forgeries: int
+    # Forged backups and nodes' directories.
+    store_mutants: int
 
 
 SAMPLE = Amounts(
@@ -37,6 +41,8 @@ SAMPLE = Amounts(
     is_timed=False,
     stream_seconds=15,
     openapi_seconds=15,
+    forgeries=600,
+    store_mutants=150,
 )
 LONG = Amounts(
     seeds=1_000,
@@ -48,6 +54,8 @@ LONG = Amounts(
     is_timed=True,
     stream_seconds=1_800,
     openapi_seconds=60,
+    forgeries=10_000,
+    store_mutants=2_000,
 )
 
 

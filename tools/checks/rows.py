@@ -49,6 +49,8 @@ def script_rows(amounts: Amounts) -> list[Row]:
     """One row for each script in Tests/cluster."""
     arguments = {
         "openapi": ["--seconds", str(amounts.openapi_seconds)],
+        "forged_stores": [str(amounts.store_mutants), str(ROUND * amounts.store_mutants)],
+        "forgeries": ["--mutants", str(amounts.forgeries), "--seed", str(ROUND)],
         "endurance": ["--seconds", str(amounts.stream_seconds)],
         "hostile": ["--timed"] if amounts.is_timed else ["--seconds", "1", "--part", str(ROUND)],
     }
