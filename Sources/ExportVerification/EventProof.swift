@@ -14,6 +14,11 @@ package enum EventProof {
 
     /// The lines of the verdict.
     package static func verify(_ bytes: [UInt8], keys: TrustedKeys) throws(ProofError) -> [String] {
+        guard !hasEditedWhiteSpace(bytes) else {
+            throw ProofError(
+                "it is cut off, or its line ends or spaces were changed. "
+                    + "Verify the file as the gateway sent it")
+        }
         // Only one spelling of each hash and number is accepted.
         guard bytes.count <= byteLimit,
             let proof = InclusionProof(String(decoding: bytes, as: UTF8.self)),
@@ -35,5 +40,11 @@ package enum EventProof {
             "SHA-256 of salt and record: \(Digest(entry.span, at: 17))",
         ]
         return lines + signed.witnessLines + signed.uncheckedLines
+    }
+
+    /// Whether it has what editors, mail programs and shells leave: the format allows none of it.
+    private static func hasEditedWhiteSpace(_ bytes: [UInt8]) -> Bool {
+        bytes.last != 0x0A || bytes.dropLast().last == 0x0A || bytes.contains(0x0D)
+            || zip(bytes, bytes.dropFirst()).contains { $0 == 0x20 && $1 == 0x0A }
     }
 }

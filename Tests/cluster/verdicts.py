@@ -73,8 +73,18 @@ def check_released(suite, box):
                 output[:-1].isascii() and output[:-1].isprintable() and "9120 e" not in output, ascii(output)
             )
 
-    with suite.check("empty, cut and huge files prove nothing"):
+    with suite.check("a proof that went through an editor or a shell gets advice"):
         proof = released("event.tlog-proof")
+        verify(proof).expect(0, "event 2000 is in the log")
+        for edited in (
+            proof.replace(b"\n", b"\r\n"),
+            proof.replace(b"\n", b" \n"),
+            proof + b"\n",
+            proof[:-1],
+        ):
+            verify(edited).expect(1, "line ends or spaces were changed")
+
+    with suite.check("empty, cut and huge files prove nothing"):
         for contents in (b"", b"x", bytes(4096), period[:100], period[:9000], period[:-4096], proof[:-9]):
             verify(contents).expect(1, "proves nothing")
         for start in (proof, period, tar_entry("README.txt", b"", {124: b"01000000000"})):
