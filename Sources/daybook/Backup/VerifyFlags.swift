@@ -6,13 +6,17 @@ import Transparency
 enum VerifyFlags {
     static let all: [Flag] = [
         .toggle("strict", "fail if anything about the events is not proven"),
-        // The gateway's DAYBOOK_WITNESS has URLs, too.
+        // These have variables of their own: `gateway` and `export` take other values by the same names.
         Flag(
             name: "witness", form: .repeated("KEY"),
             summary: "fail unless this witness has signed the checkpoint; may be repeated",
             isRequired: false, ownVariable: "DAYBOOK_VERIFY_WITNESS"),
-        .value("recorded-since", "TIME", "fail unless the export covers the time from here on"),
-        .value("recorded-until", "TIME", "fail unless the export covers the time before this"),
+        .value(
+            "recorded-since", "TIME", "fail unless the export covers the time from here on",
+            variable: "DAYBOOK_VERIFY_RECORDED_SINCE"),
+        .value(
+            "recorded-until", "TIME", "fail unless the export covers the time before this",
+            variable: "DAYBOOK_VERIFY_RECORDED_UNTIL"),
     ]
 
     /// The keys of `--key` and `--witness`.
