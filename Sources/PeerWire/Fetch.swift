@@ -26,7 +26,7 @@ package enum FetchItem: Equatable, Sendable {
     /// Whether the answer ends with a signed checkpoint.
     package var endsWithNote: Bool {
         switch self {
-        case .tree(.checkpoint), .tree(.inclusion): true
+        case .tree(.checkpoint), .tree(.inclusion), .tree(.run): true
         default: false
         }
     }

@@ -12,6 +12,12 @@ package struct NodeHealth: Equatable, Sendable {
     package let tree: TreeRoot?
     /// The greatest tree that the sender knows a majority of the voters to have.
     package let agreed: TreeRoot?
+    /// These two are sent only with `agreed`, from `PeerVersion.v6` on.
+    package var archive: ArchiveSummary?
+    /// What the sender wants its leader to record.
+    package var report: IntegrityReport?
+    /// As in `SigningStatus`. Sent only with a tree, from `PeerVersion.v6` on.
+    package var keyID: UInt32?
 
     package init(
         disk: DiskSpace, clock: Timestamp?, tree: TreeRoot? = nil, agreed: TreeRoot? = nil
@@ -35,7 +41,12 @@ package struct NodeHealth: Equatable, Sendable {
         }
         self.clock = clock
         tree = cursor.remaining > 0 ? try TreeRoot(&cursor, bytes) : nil
-        agreed = cursor.remaining > 0 ? try TreeRoot(&cursor, bytes) : nil
+        agreed = cursor.remaining >= TreeRoot.encodedSize ? try TreeRoot(&cursor, bytes) : nil
+        if agreed != nil, cursor.remaining > MemoryLayout<UInt32>.size {
+            if try cursor.flag(bytes) { archive = try ArchiveSummary(&cursor, bytes) }
+            if try cursor.flag(bytes) { report = try IntegrityReport(&cursor, bytes) }
+        }
+        if cursor.remaining > 0 { keyID = try cursor.integer(bytes, as: UInt32.self) }
         try cursor.finish()
     }
 
@@ -46,5 +57,12 @@ package struct NodeHealth: Equatable, Sendable {
         guard version >= .v5, let tree else { return }
         tree.append(to: &payload)
         agreed?.append(to: &payload)
+        if version >= .v6, agreed != nil, archive != nil || report != nil {
+            payload.append(archive == nil ? 0 : 1)
+            archive?.append(to: &payload)
+            payload.append(report == nil ? 0 : 1)
+            report?.append(to: &payload)
+        }
+        if version >= .v6, let keyID { payload.append(littleEndian: keyID) }
     }
 }

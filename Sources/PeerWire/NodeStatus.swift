@@ -93,6 +93,10 @@ package struct NodeStatus: Equatable, Sendable {
     package var staleMilliseconds: UInt32?
     /// The newest ERASE entry that is applied, zero without one; nil for older nodes.
     package var erasedThrough: LogIndex?
+    /// nil for older nodes.
+    package var signing: SigningStatus?
+    /// The first thing that is wrong with its files, while that is not repaired.
+    package var alteration: Alteration?
 
     package init(node: NodeID) {
         self.node = node
@@ -165,6 +169,8 @@ package struct NodeStatus: Equatable, Sendable {
             staleMilliseconds = try cursor.integer(bytes, as: UInt32.self)
         }
         if try cursor.flag(bytes) { erasedThrough = LogIndex(try cursor.integer(bytes)) }
+        if try cursor.flag(bytes) { signing = try SigningStatus(&cursor, bytes) }
+        if try cursor.flag(bytes) { alteration = try Alteration(&cursor, bytes) }
         try cursor.finish()
     }
 
@@ -210,6 +216,10 @@ package struct NodeStatus: Equatable, Sendable {
         if let staleMilliseconds { payload.append(littleEndian: staleMilliseconds) }
         payload.append(erasedThrough == nil ? 0 : 1)
         if let erasedThrough { payload.append(littleEndian: erasedThrough.value) }
+        payload.append(signing == nil ? 0 : 1)
+        signing?.append(to: &payload)
+        payload.append(alteration == nil ? 0 : 1)
+        alteration?.append(to: &payload)
     }
 }
 

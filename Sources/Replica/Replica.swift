@@ -7,6 +7,7 @@ package import PeerWire
 package import Reading
 package import Records
 package import SegmentLog
+import TreeFiles
 
 /// One whole node with its hands tied: frames and completions in, frames and disk tasks out.
 ///
@@ -19,6 +20,8 @@ package struct Replica {
     var archive: Archive
     var administration = Administration()
     var tree = TreeWatch()
+    var integrity: IntegrityWatch
+    var signing: SigningWatch
 
     // Events and bookkeeping that came to a leader.
     /// In the order in which they came.
@@ -64,6 +67,11 @@ package struct Replica {
         probes = ProbeSchedule(nonce: seed)
         archive = Archive(settings, after: log.catalogue.lastIndex, seed: seed, now: now)
         peerWatch = PeerWatch(now: now)
+        integrity = IntegrityWatch(
+            repairs: UnrecordedRepairs.reports(
+                in: try? source.contents(of: UnrecordedRepairs.file, range: nil)),
+            applied: log.ledger.applied)
+        signing = SigningWatch(settings.signer)
     }
 
     /// When the next turn is due if nothing arrives before.
@@ -98,6 +106,10 @@ package struct Replica {
                 if administration.looked(report, &turn) { archive.compacting.sweepIsDue = true }
             }
         case .tree(let report): tree.grew(report, log, &turn)
+        case .audited(let result): integrity.take(result, isUrgent: true, &tree, &log, &turn)
+        case .scrubbed(_, _, _, _, let result):
+            archive.maintained(report, &log, &turn)
+            integrity.take(result, isUrgent: false, &tree, &log, &turn)
         default: archive.maintained(report, &log, &turn)
         }
     }
@@ -130,6 +142,8 @@ package struct Replica {
                 }
                 log.disks.note(health.disk, of: peer, now: turn.now)
                 tree.note(health, of: peer)
+                integrity.note(health, of: peer, now: turn.now)
+                signing.note(health, of: peer, &turn)
             case .probe: receive(try Probe(payload, bytes), from: peer, disk: disk, &turn)
             case .fitnessReport:
                 log.placement.note(try FitnessReport(payload, bytes), of: peer, now: turn.now)
@@ -177,13 +191,27 @@ package struct Replica {
     }
 
     /// A question of a gateway for a piece of a file, for somebody who makes a backup.
-    package func fetch(_ fetch: Fetch, from client: ClientID, _ turn: inout Turn) {
+    package mutating func fetch(_ fetch: Fetch, from client: ClientID, _ turn: inout Turn) {
+        if fetch.item == .tree(.checkpointSize) {
+            signing.requestSize(id: fetch.id, from: client, &log, &turn)
+            return heed(&turn)
+        }
         log.answer(fetch, to: .client(client), tree: tree.report?.root, &turn)
     }
 
     /// An answer to a question for a piece of a file met something that has to be seen to.
     package mutating func noteFetch(_ finding: FetchJob.Finding, _ turn: inout Turn) {
-        if case .damagedTree = finding { tree.renew() }
+        switch finding {
+        case .unproven(let events) where events.lowerBound < catalogue.archive.nextSequence.value:
+            integrity.suspect(events, log, &turn)
+        case .unproven, .damagedTree: tree.rebuild(&turn)
+        case .damaged(let name):
+            // Before its repair, which would leave no trace of an edit.
+            guard let index = catalogue.archive.place(holding: name.firstIndex) else { break }
+            let segment: SegmentDescriptor = catalogue.archive.segments[index]
+            integrity.suspect(segment.firstSequence.value..<segment.nextSequence.value, log, &turn)
+        default: break
+        }
         log.noteFetch(finding, &turn)
         heed(&turn)
     }
@@ -213,9 +241,12 @@ package struct Replica {
         heed(&turn)
         answerSubmits(&turn)
         administrate(&turn)
+        integrity.recorder.propose(&log, &turn)
         reviewPlacement(&turn)
         heed(&turn)
         answerQueries(&turn)
+        signing.advance(log, &turn)
+        tree.hasSigner = signing.hasSigner(log)
         oldestEvent.advance(log, &turn)
         archive.compact(log, &turn)
         administration.compactions.note(archive.report(log), of: log.identity.nodeID)
@@ -265,10 +296,13 @@ package struct Replica {
             case .confirmed(let read):
                 reads.confirm(read.ticket, at: read.index)
                 administration.confirm(read.ticket)
+                signing.confirm(read.ticket)
                 for place in submits.indices where submits[place].ticket == read.ticket {
                     submits[place].ticket = nil
                 }
-            case .notConfirmed(let ticket): failQueries(ticket, &turn)
+            case .notConfirmed(let ticket):
+                failQueries(ticket, &turn)
+                signing.fail(ticket, &turn)
             case .needsInstall(let hint):
                 if archive.takeOver(hint, log) { turn.notices.append(.needsInstall(hint)) }
             case .notHandedOver(let node): administration.notHandedOver(to: node, log, &turn)

@@ -87,6 +87,9 @@ package enum ReplicaNotice: Equatable, Sendable {
     case diskLow(Bool, free: UInt64)
     /// The tree over that many events has another root than this peer says, or than the log (nil).
     case treeDiffers(from: NodeID?, size: UInt64)
+    case integrity(IntegrityNotice)
+    /// This peer signs checkpoints with another key.
+    case logKeyDiffers(from: NodeID)
 }
 
 /// One turn of a node: the time that its inputs came at, and what the driver must do after it. In this

@@ -40,7 +40,7 @@ def check_export(world, read):
     world.sync()
     if form == "tar" and response.status in (404, 503):
         expect(
-            response.status == 404 and world.checkpoint_size > 0 and not world.has_lost_node(),
+            response.status == 404 and world.checkpoint_size > 0,
             False,
             "a tar finds no checkpoint",
         )
@@ -74,7 +74,7 @@ def check_export(world, read):
     entries = model.log[given.get("from", 0) : until]
     if only_newest:
         newest = {entry.sequence for entry in model.newest(until)}
-        entries = [entry for entry in entries if entry.sequence in newest or not entry.content]
+        entries = [entry for entry in entries if entry.sequence in newest or "action" in entry.visible_row()]
     required, optional = select(entries, read.reader, query, resource)
     optional += [sequence for sequence in required if sequence >= end_before]
     required = [sequence for sequence in required if sequence < end_before]

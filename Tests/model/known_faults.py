@@ -38,34 +38,16 @@ KNOWN_FAULTS = (
         lambda facts: facts["log_ahead"],
     ),
     KnownFault(
-        "sink-sends-buffered-erased-event",
-        "A sink keeps the events that it has read, and sends them after their erasure.",
-        ("a sink sent an event after its erasure",),
-        lambda facts: facts["could_be_buffered"],
-    ),
-    KnownFault(
         "only-last-skip-is-named",
         "Of several events that a receiver refused, the notification names only the last.",
         ("a skipped event is not reported",),
         lambda facts: facts["other_skip_reported"],
     ),
     KnownFault(
-        "search-term-survives-erasure",
-        "Terms and filters of exports, sinks and subscriptions stay in the log after an erasure.",
-        ("erased content is still in a file",),
-        lambda facts: facts["quoted_by_request"],
-    ),
-    KnownFault(
         "counts-ignore-unknown-attribute",
         "Counts accept an unknown name in `search.attributes`, which a search refuses.",
         ("counts accept an unknown attribute",),
         lambda facts: True,
-    ),
-    KnownFault(
-        "checkpoint-shrinks-after-restart",
-        "After a node stops or starts, /tlog/checkpoint can return an older checkpoint for a moment.",
-        ("the checkpoint shrinks",),
-        lambda facts: facts["node_lost"],
     ),
 )
 

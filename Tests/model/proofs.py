@@ -47,11 +47,8 @@ def checkpoint_size(world):
 def check_checkpoint(world):
     size, largest = checkpoint_size(world), world.checkpoint_size
     if size < largest:
-        detail = f"from {largest} to {size}"
-        world.report(Violation("provable", "the checkpoint shrinks", detail, node_lost=world.has_lost_node()))
-        stays = Violation("provable", "the checkpoint stays smaller than it was", detail)
-        world.wait(lambda: checkpoint_size(world) >= largest, stays)
-    world.checkpoint_size = max(size, largest)
+        raise Violation("provable", "the checkpoint shrinks", f"from {largest} to {size}")
+    world.checkpoint_size = size
 
 
 def when_signed(world, reader, path):

@@ -199,6 +199,16 @@ groups:
             count until it is replaced.
           runbook_url: docs/guides/runbooks.md#a-disk-was-set-back
 
+      - alert: DaybookFilesAltered
+        expr: max without (instance) (daybook_node_altered) == 1
+        labels: {severity: critical}
+        annotations:
+          summary: Node {{ $labels.node }} has altered files that are not repaired.
+          description: >-
+            Its archive contradicts the signed tree, its removal records or a peer. Readers may get
+            edited events from it.
+          runbook_url: docs/guides/runbooks.md#altered-files
+
       - alert: DaybookEventsDiffered
         expr: max without (instance) (daybook_node_differed) == 1
         labels: {severity: critical}
@@ -208,6 +218,16 @@ groups:
             It has replaced its log, and no event is lost. Its checksums were right, so somebody
             may have changed its files.
           runbook_url: docs/guides/runbooks.md#a-node-had-other-events
+
+      - alert: DaybookWitnessConflict
+        expr: max without (instance) (daybook_witness_conflict) == 1
+        labels: {severity: critical}
+        annotations:
+          summary: Witness {{ $labels.witness }} has a checkpoint that the log does not continue.
+          description: >-
+            The log was set back or changed, or its key signed another log. Signed events may be
+            missing.
+          runbook_url: docs/guides/runbooks.md#the-log-conflicts-with-a-witness
 
       - alert: DaybookDamage
         expr: max without (instance) (daybook_damaged_segments) > 0
@@ -275,6 +295,37 @@ groups:
           description: >-
             No event is lost and the order is right, but `recorded_at` may be wrong by that much.
           runbook_url: docs/guides/runbooks.md#a-wrong-clock
+
+      - alert: DaybookWitnessFails
+        expr: daybook_witness_failures > 0 unless daybook_witness_conflict == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Witness {{ $labels.witness }} signs nothing for gateway {{ $labels.instance }}.
+          description: Nothing is lost. New checkpoints and proofs lack its cosignature.
+          runbook_url: docs/guides/runbooks.md#a-witness-does-not-sign
+
+      # On all nodes: one that lags or is cut off has its own alert. Also fires without any key.
+      - alert: DaybookSigningStalled
+        expr: min without (instance, node) (daybook_node_signing_stalled) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: New events are not signed.
+          description: Nothing is lost. These events have no proofs, and cannot be exported with one.
+          runbook_url: docs/guides/runbooks.md#checkpoints-are-not-signed
+
+      # Longer than the restarts of a key rotation. A missing key has the id 0.
+      - alert: DaybookSigningKeysDiffer
+        expr: |
+          max without (instance, node) (daybook_node_log_key_id)
+            != min without (instance, node) (daybook_node_log_key_id)
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: A node lacks the log's signing key, or has another one.
+          description: Nothing is lost. Proofs may stop or fail when the leader changes.
+          runbook_url: docs/guides/runbooks.md#checkpoints-are-not-signed
 
       # They are renewed by a command; whoever looks once a month has the time for it.
       - alert: DaybookCertificateRunsOut

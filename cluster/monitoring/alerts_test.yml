@@ -271,6 +271,18 @@ tests:
               description: Nothing is lost. From then on, new connections to it are refused.
               runbook_url: docs/guides/runbooks.md#expired-certificates
 
+  - name: a node has altered files
+    interval: 15s
+    input_series:
+      - {series: 'up{job="daybook", instance="a"}', values: '1x8'}
+      - {series: 'daybook_node_altered{instance="a", node="2"}', values: '0x3 1x4'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 45s}
+      - expr: count by (alertname, node) (ALERTS{alertstate="firing"})
+        eval_time: 1m
+        exp_samples:
+          - {labels: '{alertname="DaybookFilesAltered", node="2"}', value: 1}
+
   - name: a node has replaced its log
     interval: 15s
     input_series:
@@ -297,3 +309,52 @@ tests:
         eval_time: 1m15s
         exp_samples:
           - {labels: '{alertname="DaybookBackupLate"}', value: 2}
+
+  - name: one witness is unreachable, and another is ahead of the log
+    interval: 1m
+    input_series:
+      - {series: 'up{job="daybook", instance="a"}', values: '1x70'}
+      - {series: 'daybook_witness_failures{instance="a", witness="w1"}', values: '1+1x20'}
+      - {series: 'daybook_witness_failures{instance="a", witness="w2"}', values: '0 1+1x20'}
+      - {series: 'daybook_witness_conflict{instance="a", witness="w2"}', values: '0 1x20'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 45s}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 1m
+        exp_samples:
+          - {labels: '{alertname="DaybookWitnessConflict"}', value: 1}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 14m45s
+        exp_samples:
+          - {labels: '{alertname="DaybookWitnessConflict"}', value: 1}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 16m
+        exp_samples:
+          - {labels: '{alertname="DaybookWitnessConflict"}', value: 1}
+          - {labels: '{alertname="DaybookWitnessFails"}', value: 1}
+
+  - name: signing stalls on one node, then on all
+    interval: 1m
+    input_series:
+      - {series: 'up{job="daybook", instance="a"}', values: '1x70'}
+      - {series: 'daybook_node_signing_stalled{instance="a", node="1"}', values: '1x20'}
+      - {series: 'daybook_node_signing_stalled{instance="a", node="2"}', values: '0x9 1x10'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 14m45s}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="DaybookSigningStalled"}', value: 1}
+
+  - name: one node has no signing key
+    interval: 1m
+    input_series:
+      - {series: 'up{job="daybook", instance="a"}', values: '1x70'}
+      - {series: 'daybook_node_log_key_id{instance="a", node="1"}', values: '77x70'}
+      - {series: 'daybook_node_log_key_id{instance="a", node="2"}', values: '0x70'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 59m45s}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 60m
+        exp_samples:
+          - {labels: '{alertname="DaybookSigningKeysDiffer"}', value: 1}

@@ -29,6 +29,7 @@ METRICS_FILES = (
     "Sources/Gateway/Answers/CertificateRows.swift",
     "Sources/Gateway/MailDelivery/MailMetrics.swift",
     "Sources/Gateway/Sinks/SinkMetrics.swift",
+    "Sources/Gateway/Witnesses/WitnessEncoder.swift",
     "Sources/Gateway/Answers/TopologyEncoder.swift",
 )
 MONITORING = "cluster/monitoring/"

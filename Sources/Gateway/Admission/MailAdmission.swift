@@ -96,7 +96,9 @@ enum MailRow {
             object.member("user_id", user.description, to: &output)
         }
         if !notification.rule.isEmpty {
-            let name: StaticString = notification.isOfSink ? "sink" : "alert"
+            let name: StaticString =
+                notification.state == .witnessConflict
+                ? "witness" : notification.isOfSink ? "sink" : "alert"
             object.member(name, notification.rule, to: &output)
         }
         if let sequence = notification.sequence {
@@ -163,6 +165,9 @@ extension Notification {
         case .wrongSetting: "The events of a host do not fit a setting of their application."
         case .sinkFailing: "A sink has taken nothing for 10 minutes; it is tried on."
         case .sinkPaused: "A sink is paused: nothing is delivered to it until it is resumed."
+        case .witnessConflict: "A witness signed a checkpoint that this log does not continue."
+        case .filesRepaired: "A node's files were altered. It has repaired them from its peers."
+        case .filesAltered: "A node's files were altered, and it has not been able to repair them."
         case .sinkRefused: "A sink refused events for good: they were passed over."
         }
     }

@@ -70,7 +70,8 @@ extension Answer {
         let (type, age): (StaticString, String) =
             switch item {
             case .tile, .leafEntries: ("application/octet-stream", "max-age=31536000, immutable")
-            case .checkpointSize, .checkpoint, .key, .inclusion, .moment, .run, .inclusionPath, .consistency:
+            case .checkpointSize, .checkpoint, .key, .inclusion, .moment, .run, .inclusionPath,
+                .consistency:
                 ("text/plain; charset=utf-8", "max-age=5")
             }
         self.init(

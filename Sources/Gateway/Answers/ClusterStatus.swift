@@ -11,6 +11,7 @@ package enum ClusterStatus {
         _ nodes: [ClusterClient.Node], addresses: [NodeID: String]?, clusterID: Identifier,
         version: String, mail: MailBook? = nil, access: Directory? = nil, doubts: [ToldDoubt] = [],
         certificates: [CertificateRow] = [], sendsMail: Bool? = nil,
+        witnesses: [WitnessStatus] = [],
         at time: Timestamp = .absent, to output: inout [UInt8]
     ) {
         let statuses = nodes.compactMap(\.status)
@@ -60,6 +61,10 @@ package enum ClusterStatus {
         if !certificates.isEmpty {
             object.name("certificates", to: &output)
             certificates.append(showsFiles: addresses != nil, at: time, to: &output)
+        }
+        if !witnesses.isEmpty {
+            object.name("witnesses", to: &output)
+            WitnessEncoder.append(witnesses, showsErrors: addresses != nil, to: &output)
         }
         object.name("nodes", to: &output)
         var array = JSONArrayWriter(to: &output)
@@ -155,9 +160,21 @@ package enum ClusterStatus {
         if let sequence = status?.differedFrom {
             object.member("differed_from", sequence.value, to: &output)
         }
+        if let alteration = status?.alteration {
+            object.member("altered_from", alteration.sequence.value, to: &output)
+            object.member("alteration", alteration.message, to: &output)
+        }
         if let status, status.treeSize > 0 {
             object.member("tree_events", status.treeSize, to: &output)
             object.member("signed_events", status.checkpointSize, to: &output)
+        }
+        if let signing = status?.signing {
+            object.member("has_log_key", signing.keyID != nil, to: &output)
+            if let id = signing.keyID {
+                object.member("log_key_id", SigningStatus.text(ofKey: id), to: &output)
+            }
+            object.member("unsigned_seconds", UInt64(signing.unsignedSeconds), to: &output)
+            object.member("signing_stalled", signing.isStalled, to: &output)
         }
         if let retention = status?.retention {
             object.name("retention", to: &output)

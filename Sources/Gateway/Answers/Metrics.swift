@@ -138,18 +138,6 @@ package struct GatewayMetrics: Sendable {
         NodeMetrics.append(nodes.compactMap(\.status), to: &text)
     }
 
-    /// Appends how many events of the log each witness has signed.
-    package static func append(witnesses: [(name: String, size: UInt64)], to output: inout [UInt8])
-    {
-        guard !witnesses.isEmpty else { return }
-        var text = Exposition()
-        text.metric(
-            "daybook_witness_signed_events", "gauge",
-            "Events in the checkpoint that it signed last.")
-        for witness in witnesses { text.sample("{witness=\"\(witness.name)\"}", witness.size) }
-        output.append(contentsOf: text.text.utf8)
-    }
-
     /// What the leader says of the members; nothing while none is heard.
     private func members(
         _ nodes: [ClusterClient.Node], _ leader: NodeID?, _ text: inout Exposition

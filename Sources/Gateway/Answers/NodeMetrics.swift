@@ -7,6 +7,7 @@ enum NodeMetrics {
     static func append(_ nodes: [NodeStatus], to exposition: inout Exposition) {
         var text = NodeText(nodes: nodes, exposition: exposition)
         appendLog(to: &text)
+        appendSigning(to: &text)
         appendFiles(to: &text)
         appendCare(to: &text)
         appendTakeover(to: &text)
@@ -37,6 +38,26 @@ enum NodeMetrics {
         }
     }
 
+    /// Older nodes do not report it, and get no samples.
+    private static func appendSigning(to text: inout NodeText) {
+        func gauge(_ name: String, _ help: String, _ value: (SigningStatus) -> UInt32) {
+            text.exposition.metric(name, "gauge", help)
+            for status in text.nodes {
+                guard let signing = status.signing else { continue }
+                text.exposition.sample("{node=\"\(status.node)\"}", value(signing))
+            }
+        }
+        gauge("daybook_node_log_key_id", "The id of its signing key; 0 without one.") {
+            $0.keyID ?? 0
+        }
+        gauge("daybook_node_unsigned_seconds", "How long events have waited for a checkpoint.") {
+            $0.unsignedSeconds
+        }
+        gauge("daybook_node_signing_stalled", "1 while the next checkpoint is overdue.") {
+            $0.isStalled ? 1 : 0
+        }
+    }
+
     private static func appendFiles(to text: inout NodeText) {
         text.metric("daybook_node_segments", "Files of the log.") { UInt64($0.segments) }
         text.metric("daybook_node_archived_index", "The last entry of the archive.") {
@@ -59,6 +80,9 @@ enum NodeMetrics {
     private static func appendCare(to text: inout NodeText) {
         text.status("daybook_node_differed", "1 when it has replaced a log with other events.") {
             $0.differedFrom == nil ? 0 : 1
+        }
+        text.status("daybook_node_altered", "1 while its files are altered and not repaired.") {
+            $0.alteration == nil ? 0 : 1
         }
         text.metric(
             "daybook_scrub_bytes_total", "Bytes of the archive that were read and verified.",

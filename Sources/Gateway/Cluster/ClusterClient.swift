@@ -64,6 +64,8 @@ package struct ClusterClient {
     var quarantine = ReadQuarantine()
     var requests: [PendingRequest] = []
     var fetches: [PendingFetch] = []
+    /// Requests about the tree that no node is working on.
+    var waitingTreeFetches: [TreeFetch] = []
     private var waitingBytes = 0 {
         didSet { hasRoom = waitingBytes < waitingLimitBytes }
     }
@@ -94,7 +96,7 @@ package struct ClusterClient {
 
     package var isIdle: Bool {
         batches.isEmpty && open == nil && queries.isEmpty && commands.isEmpty && requests.isEmpty
-            && fetches.isEmpty
+            && fetches.isEmpty && waitingTreeFetches.isEmpty
     }
 
     /// The earliest time at which something that waits must be given up.
@@ -337,6 +339,7 @@ package struct ClusterClient {
         let leader = leader
         if let leader { sendToLeader(leader) }
         sendQueries(leader: leader, now: now)
+        advanceTreeFetches(leader: leader, now: now)
     }
 
     private mutating func sendToLeader(_ leader: NodeID) {

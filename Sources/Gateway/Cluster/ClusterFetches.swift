@@ -17,13 +17,19 @@ struct PendingFetch {
     /// What has come of a file that comes in parts.
     var gathered = GatheredFile()
     var isInParts = false
+    /// The request that this is a step of.
+    var tree: TreeFetch?
 }
 
 extension ClusterClient {
-    /// `node`: nil for the leader, or any other while none is known.
+    /// `node`: nil for the leader, or any other while none is known. For the tree, `TreeFetch` chooses.
     package mutating func fetch(
         _ item: FetchItem, from node: NodeID?, exchange: ExchangeID, now: Instant
     ) {
+        if node == nil, case .tree(let asked) = item {
+            let deadline: Instant = now.advanced(byNanoseconds: deadlineNanoseconds)
+            return advance(TreeFetch(exchange: exchange, item: asked, deadline: deadline), now: now)
+        }
         guard let node = node ?? leader ?? nodes.first(where: \.isOpen)?.id,
             nodes.contains(where: { $0.id == node && $0.isOpen })
         else {
@@ -34,6 +40,42 @@ extension ClusterClient {
             PendingFetch(
                 exchange: exchange, item: item, node: node,
                 deadline: now.advanced(byNanoseconds: deadlineNanoseconds), askedAt: now))
+    }
+
+    private mutating func advance(_ fetch: TreeFetch, now: Instant) {
+        var fetch: TreeFetch = fetch
+        switch fetch.next(nodes, leader: leader, now: now) {
+        case .wait: waitingTreeFetches.append(fetch)
+        case .finish(let response):
+            deliveries.append(.fetched(fetch.exchange, .tree(fetch.item), response))
+        case .ask(let node, let item):
+            ask(
+                PendingFetch(
+                    exchange: fetch.exchange, item: .tree(item), node: node,
+                    deadline: fetch.deadline, askedAt: now, tree: fetch))
+        }
+    }
+
+    /// Goes on with requests about the tree that wait, or whose leader has been replaced.
+    mutating func advanceTreeFetches(leader: NodeID?, now: Instant) {
+        if let leader {
+            failFetches { $0.item == .tree(.checkpointSize) && $0.node != leader }
+        }
+        guard !waitingTreeFetches.isEmpty else { return }
+        let waiting: [TreeFetch] = waitingTreeFetches
+        waitingTreeFetches = []
+        for fetch in waiting { advance(fetch, now: now) }
+    }
+
+    /// Delivers the response, unless it is only a step of a request about the tree.
+    private mutating func finish(_ fetch: PendingFetch, with response: Fetched?, now: Instant) {
+        guard var tree = fetch.tree, case .tree(let asked) = fetch.item else {
+            return deliveries.append(.fetched(fetch.exchange, fetch.item, response))
+        }
+        guard let result = tree.take(response, to: asked, now: now) else {
+            return waitingTreeFetches.append(tree)
+        }
+        deliveries.append(.fetched(fetch.exchange, .tree(tree.item), result))
     }
 
     /// Longest that a slow line keeps a fetch waiting: less than commands wait for a response.
@@ -89,7 +131,8 @@ extension ClusterClient {
             case .wrong: answer = Fetched(id: answer.id, outcome: .damaged)
             }
         }
-        deliveries.append(.fetched(fetch.exchange, fetch.item, answer))
+        finish(fetch, with: answer, now: now)
+        if fetch.tree != nil { advanceTreeFetches(leader: leader, now: now) }
     }
 
     mutating func failFetches(from node: NodeID) {
@@ -101,9 +144,7 @@ extension ClusterClient {
     }
 
     private mutating func failFetches(where isOver: (PendingFetch) -> Bool) {
-        for fetch in fetches where isOver(fetch) {
-            deliveries.append(.fetched(fetch.exchange, fetch.item, nil))
-        }
+        for fetch in fetches where isOver(fetch) { finish(fetch, with: nil, now: fetch.askedAt) }
         fetches.removeAll(where: isOver)
     }
 }

@@ -99,6 +99,7 @@ extension ClusterClient {
             queries[place].isAbandoned = true
         }
         queries.removeAll { $0.isAbandoned && ($0.node == nil || !$0.isScan) }
+        waitingTreeFetches.removeAll { $0.exchange == exchange }
     }
 
     /// The answer to a query.

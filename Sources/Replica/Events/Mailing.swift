@@ -25,6 +25,7 @@ extension Replica {
         let knowsAll = log.ledger.rules.version >= .v3
         for report in knowsAll ? reports : reports.compactMap(\.older)
         where mailing.reports.count < PendingMail.limit && !mailing.reports.contains(report) {
+            if case .witnessConflict = report, log.ledger.rules.version < .v4 { continue }
             mailing.reports.append(report)
             if case .sink(let report) = report, case .released = report.news {
                 subscribing.forget(report.sink)

@@ -80,9 +80,13 @@ extension Replica {
         guard turn.now >= log.disks.healthDeadline else { return }
         log.disks.healthDeadline = turn.now.advanced(byNanoseconds: DiskWatch.periodNanoseconds)
         archive.continueForgetting(&turn)
-        let health = NodeHealth(
+        var health = NodeHealth(
             disk: log.disks.own, clock: turn.wall, tree: tree.report?.root,
             agreed: tree.vouched(log))
+        health.keyID = signing.keyID
+        if archive.isSettled { health.archive = integrity.review(&tree, log, &turn) }
+        health.report = integrity.nextReport(log, &turn)
+        integrity.recorder.note(health.report, of: log.identity.nodeID)
         for peer in log.peers {
             turn.send(to: .peer(peer)) { bytes in
                 Frame.append(.nodeHealth, to: &bytes) {

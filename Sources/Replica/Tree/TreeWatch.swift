@@ -37,6 +37,8 @@ struct TreeWatch {
     /// How far the own tree is; nil before the maintainer has said so.
     private(set) var report: TreeReport?
     private var isGrowing = false
+    /// The log is about to be replaced; the tree rests until everything is opened anew.
+    private var isGivenUp: Bool = false
     private var due = Instant.zero
     private var peers: [Peer] = []
     /// The greatest tree that a majority of the voters has.
@@ -45,13 +47,23 @@ struct TreeWatch {
     private var isWrong = false
     /// That was done, and no checkpoint agreed with it since. What differs then is the log.
     private var isRenewed = false
+    /// How often that was begun, and whether the maintainer has the first step.
+    private(set) var rebuilds: Int = 0
+    private var isRebuilding: Bool = false
+    /// Leaves that the tree had when its files were last found damaged.
+    private var damagedSize: UInt64 = 0
     /// The newest one in the log, and whether the own tree is known to have the same root.
     private var checkpoint: (root: TreeRoot, isCompared: Bool)?
     private var checkpointDue = Instant.zero
     /// Leaves of the one that this leader proposed last, which may not be applied yet.
     private var proposed: UInt64 = 0
+    /// Some member has the key. Without one, a checkpoint is of no use.
+    var hasSigner: Bool = false
 
     // MARK: The own tree
+
+    /// Whether the maintainer's tree is of this log, as far as is known.
+    var isUsable: Bool { report != nil && !isWrong && !isRebuilding }
 
     /// When there is something to do for the tree; never while nothing happens.
     func deadline(_ log: ReplicatedLog) -> Instant {
@@ -101,12 +113,18 @@ struct TreeWatch {
         isGrowing = true
         let sizes = Set(report.map(comparable) ?? []).sorted()
         turn.maintenance.append(.growTree(entries, roots: sizes, anew: isWrong))
+        isRebuilding = isWrong
+        if isWrong { rebuilds += 1 }
         isWrong = false
     }
 
     /// The maintainer has done so.
     mutating func grew(_ report: TreeReport, _ log: ReplicatedLog, _ turn: inout Turn) {
+        guard !isGivenUp else { return }
         isGrowing = false
+        if isRebuilding || report.root.size < self.report?.root.size ?? 0 { forgetComparisons() }
+        isRebuilding = false
+        if report.failure?.isOfTreeFiles ?? false { turn.notices.append(.integrity(.rebuildsTree)) }
         // The first tree, and one after a failure, comes from files that may be of another log.
         if self.report == nil || report.failure != nil, !Self.fits(report, log.catalogue) {
             return isWrong = true
@@ -118,6 +136,13 @@ struct TreeWatch {
         self.report = report
         for root in report.roots { compare(root, log, &turn) }
         findAgreed(log)
+    }
+
+    /// A tree that is made again may get other leaves than the one that was compared.
+    private mutating func forgetComparisons() {
+        checkpoint?.isCompared = false
+        agreed = nil
+        for index in peers.indices { (peers[index].agreed, peers[index].confirmed) = (nil, nil) }
     }
 
     /// Whether the log has the tree's last entry, and as many events up to it.
@@ -145,6 +170,11 @@ struct TreeWatch {
     func vouched(_ log: ReplicatedLog) -> TreeRoot? {
         let isCurrent = log.catalogue.term(at: log.ledger.applied) == log.consensus.term
         return isCurrent && checkpoint?.isCompared != false ? agreed : nil
+    }
+
+    /// Whether the peer's tree is known to have this one's leaves before `end`.
+    func isShared(with id: NodeID, through end: Sequence) -> Bool {
+        peers.contains { $0.id == id && $0.confirmed?.size ?? 0 >= end.value }
     }
 
     /// Holds what others told against the root of the own tree.
@@ -176,9 +206,7 @@ struct TreeWatch {
         guard !isWrong else { return }
         turn.notices.append(.treeDiffers(from: nil, size: root.size))
         if log.voters.count(where: { $0 != log.identity.nodeID }) > log.voters.count / 2 {
-            // The tree rests until everything is opened anew.
-            (isWrong, isGrowing) = (true, true)
-            return turn.maintenance.append(.markDifference(root))
+            return giveUpLog(for: root, &turn)
         }
         guard isRenewed else { return renew() }
         turn.failure = .storage(
@@ -186,11 +214,28 @@ struct TreeWatch {
                 + "`daybook verify DIR --tree BACKUP --key VKEY` names those that differ")
     }
 
-    /// Has the own tree made again from the log, once.
-    mutating func renew() {
-        guard !isRenewed else { return }
-        (isWrong, isRenewed) = (true, true)
+    /// Has the log replaced by a majority's that has the same tree. False while none is known.
+    mutating func giveUpLog(_ turn: inout Turn) -> Bool {
+        guard let agreed else { return false }
+        giveUpLog(for: agreed, &turn)
+        return true
     }
+
+    private mutating func giveUpLog(for root: TreeRoot, _ turn: inout Turn) {
+        (isWrong, isGrowing, isGivenUp) = (true, true, true)
+        turn.maintenance.append(.markDifference(root))
+    }
+
+    /// The tree's files are damaged: has it made again, unless that is under way.
+    mutating func rebuild(_ turn: inout Turn) {
+        guard isUsable, let size = report?.root.size, size >= damagedSize else { return }
+        damagedSize = size
+        turn.notices.append(.integrity(.rebuildsTree))
+        renew()
+    }
+
+    /// Has the own tree made again from the log.
+    private mutating func renew() { (isWrong, isRenewed) = (true, true) }
 
     private mutating func findAgreed(_ log: ReplicatedLog) {
         let voters = log.voters
@@ -207,13 +252,13 @@ struct TreeWatch {
     // MARK: Checkpoints
 
     private func isCheckpointWanted(_ log: ReplicatedLog) -> Bool {
-        guard let agreed, log.settings.signer != nil, log.ledger.rules.version >= .v3 else {
+        guard let agreed, hasSigner, log.ledger.rules.version >= .v3 else {
             return false
         }
         return agreed.size > max(proposed, log.ledger.checkpoint?.size ?? 0)
     }
 
-    /// A leader that can sign puts what a majority has into the log, from time to time.
+    /// A leader puts what a majority has into the log, from time to time.
     mutating func proposeCheckpoint(_ log: inout ReplicatedLog, _ turn: inout Turn) {
         // Whoever serves again has applied what it proposed before, or that is gone.
         guard log.serves else { return proposed = 0 }
@@ -221,5 +266,14 @@ struct TreeWatch {
         proposed = agreed.size
         checkpointDue = turn.now.advanced(byNanoseconds: log.settings.checkpointNanoseconds)
         log.propose(.checkpoint(size: agreed.size, root: agreed.hash), &turn)
+    }
+}
+
+extension ReadFailure {
+    fileprivate var isOfTreeFiles: Bool {
+        switch self {
+        case .corrupt(let file, _, _): file.hasPrefix(FileName.treeHead)
+        case .disk(let error): error.isUnreadable && error.file.hasPrefix(FileName.treeHead)
+        }
     }
 }

@@ -31,7 +31,7 @@ final class GatewayLoops: Sendable {
     /// By which nodes recognize the loops as one gateway.
     let id: Identifier = Identifier(high: RandomBytes.makeSeed(), low: RandomBytes.makeSeed())
     /// The first loop asks witnesses, and all tell what these signed.
-    let cosigned = Locked(CosignedNote())
+    let cosignatures: Locked<Cosignatures> = Locked(Cosignatures())
     /// Of the newest directory by which a command was answered.
     private let directoryVersion = Atomic<UInt64>(0)
     /// The newest erasure that any loop knows of.

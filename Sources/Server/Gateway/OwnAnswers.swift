@@ -19,7 +19,7 @@ extension GatewayServer {
             version: configuration.version, mail: core.directory?.mail,
             access: tellsAccess ? core.directory : nil, doubts: doubts,
             certificates: certificates, sendsMail: configuration.mail != nil,
-            at: Self.wall, to: &body)
+            witnesses: loops.cosignatures.withLock { $0.witnesses }, at: Self.wall, to: &body)
         return Answer(
             status: 200, contentType: "application/json; charset=utf-8", body: body,
             isPackable: true)
@@ -73,8 +73,7 @@ extension GatewayServer {
             residentBytes: Process.residentBytes,
             processorNanoseconds: Process.processorNanoseconds, version: configuration.version,
             to: &body)
-        GatewayMetrics.append(
-            witnesses: loops.cosigned.withLock { $0.sizes.sorted { $0.0 < $1.0 } }, to: &body)
+        WitnessEncoder.appendMetrics(loops.cosignatures.withLock { $0.witnesses }, to: &body)
         counters.mail.append(
             core.directory?.mail, isDelivering: counters.isDeliveringMail, to: &body)
         counters.sinks.append(core.directory?.sinks ?? [], logEnd: core.logEnd, to: &body)

@@ -40,7 +40,15 @@ extension GatewayServer {
     func advanceProof(_ connection: ClientConnection, now: Instant) {
         guard case .proof(var waiting) = connection.exchange else { return }
         guard now < waiting.deadline, !isStopping else {
-            return finish(waiting, Fetched(id: 0, outcome: .absent), connection, now: now)
+            if releaseHeldProof(of: connection.exchangeID, now: now) { return }
+            guard case .proof = waiting.purpose else {
+                return finish(waiting, Fetched(id: 0, outcome: .absent), connection, now: now)
+            }
+            // Only the cluster knows whether the event is unsigned, or its proof unavailable.
+            begin(.cluster, connection)
+            return cluster.fetch(
+                .tree(.inclusion(waiting.sequence)), from: nil, exchange: connection.exchangeID,
+                now: now)
         }
         guard !waiting.isAsking,
             cluster.nodes.contains(where: {

@@ -71,7 +71,8 @@ extension NodeServer {
                 [("entry", "\(index)")])
         case .yields, .leadsWithDisputedClock: warn(event)
         case .diskLow, .logAhead, .tooLong, .treeDiffers: warn(event)
-        case .compactionsUndone: warn(event)
+        case .compactionsUndone, .logKeyDiffers: warn(event)
+        case .integrity(let notice): notice.write(to: log)
         case .sealed(let index): log.write(.info, "sealed a segment", [("entry", "\(index)")])
         case .membersChange(let index):
             let rows = replica.memberRows.map { "\($0.id):\($0.role)" }
@@ -94,6 +95,10 @@ extension NodeServer {
     /// What is wrong around the node.
     private func warn(_ event: ReplicaNotice) {
         switch event {
+        case .logKeyDiffers(let peer):
+            log.write(
+                .warning, "tlog-key differs from that of a peer",
+                [("peer", "\(peer)"), ("effect", "the signing key changes with the leader")])
         case .compactionsUndone(let kept):
             log.write(
                 .warning, "no member has the files of the last compactions; they are undone",
@@ -125,8 +130,8 @@ extension NodeServer {
                 [("what", what), ("bytes", "\(byteCount)")])
         case .treeDiffers(let peer, let size):
             log.write(
-                .error, "the tree over all events is another one here",
-                [("than", peer.map { "node \($0)" } ?? "a majority"), ("events", "\(size)")])
+                .error, "the trees over all events differ",
+                [("from", peer.map { "node \($0)" } ?? "a majority"), ("events", "\(size)")])
         default: break
         }
     }

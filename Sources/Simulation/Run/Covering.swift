@@ -38,7 +38,7 @@ extension Simulation {
         case .yields, .leadsWithDisputedClock: break
         case .serving, .followerNeedsInstall, .sealed, .compacted, .fetched, .damaged,
             .peerRefused, .membersChange, .retired, .tooLong,
-            .logAhead, .treeDiffers:
+            .integrity, .logAhead, .logKeyDiffers, .treeDiffers:
             break
         }
     }
@@ -52,7 +52,7 @@ extension Simulation {
             {
                 statistics.cover(.compactionDoneSeenByInstall)
             }
-        case .scrubbed(_, through: _, byteCount: _, isGood: false):
+        case .scrubbed(_, through: _, byteCount: _, isGood: false, _):
             statistics.cover(.damageFoundByScrub)
         case .compaction(.swapped):
             if case .compaction(.takeOver) = task { statistics.cover(.outputsTakenOver) }

@@ -70,6 +70,11 @@ struct BackupRun {
         let sealed = try source.seal()
         try target.take(from: source, through: sealed, checkpoint: checkpoint)
         let marker = try target.finish(checkpoint)
+        if checkpoint == nil {
+            StandardStream.error.write(
+                "daybook: warning: the cluster has no signed checkpoint, so this run saved none. "
+                    + "If that lasts, run `daybook doctor`\n")
+        }
         return (marker, target.copied)
     }
 
@@ -101,7 +106,8 @@ struct BackupRun {
         if let still = try VerifyCommand.damage(ofBackup: path).first {
             throw CommandFailure(
                 .refused,
-                "\(path)/\(still.file) is damaged, also after it was copied anew: check this disk. "
+                "\(path)/\(still.file) is damaged, also after it was copied anew: check this disk, "
+                    + "and the nodes with `daybook verify` (\(still.damage.first?.reason ?? "")). "
                     + "Earlier backups were kept")
         }
         for name in shared { try mended(name) }
@@ -120,7 +126,7 @@ extension BackupRun.Result {
         if let repaired {
             text +=
                 repaired.isEmpty
-                ? "verified: all of it is as it was written\n"
+                ? "verified: no file is damaged\n"
                 : "verified: \(repaired.joined(separator: ", ")) "
                     + "\(repaired.count == 1 ? "was" : "were") damaged and copied anew; check this disk\n"
         }

@@ -51,7 +51,7 @@ enum StatusCommand {
             + Printable.text("version \(answer.text("version", root))") + "\n"
             + Printable.text(verdict) + "\n" + LinkText.lines(view) + RetentionLines.text(answer)
             + compaction(answer) + takeovers(answer)
-            + damage(answer) + trees(answer)
+            + damage(answer) + trees(answer) + SigningFindings.lines(answer, view)
             + mail(answer) + sinks(answer) + AccessLines.text(answer) + doubts(answer)
             + clocks(answer)
             + moved(answer) + certificates(answer)
@@ -96,9 +96,13 @@ enum StatusCommand {
         return "too little room on the disk of node \(full.joined(separator: ", "))"
     }
 
-    /// One line for each node with entries that it repairs, or that no peer has.
+    /// One line for each node with altered files, or with damaged entries.
     private static func damage(_ answer: JSONAnswer) -> String {
         let lines = answer.elements("nodes", answer.document.root).compactMap { node -> String? in
+            if answer.member("alteration", node) != nil {
+                return "node \(answer.text("id", node)) has ALTERED FILES that are not repaired: "
+                    + answer.text("alteration", node)
+            }
             let entries = answer.text("damaged_entries", node)
             guard !entries.isEmpty, entries != "-" else { return nil }
             return "node \(answer.text("id", node)) gets damaged entries from its peers: \(entries)"

@@ -53,6 +53,7 @@ struct ClusterExamination {
         for node in nodes where isReachable(node) { lookAtLog(of: node) }
         lookAtLinks()
         lookAtDamage()
+        findings += SigningFindings(self).findings
         for node in nodes where isReachable(node) { lookAtRoom(of: node) }
         lookAtClocks()
         lookAtCertificates()

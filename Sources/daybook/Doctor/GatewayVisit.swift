@@ -63,7 +63,8 @@ struct GatewayVisit {
         if diagnosis.serves { try askFurther(client, &examination, &diagnosis) }
         diagnosis.findings = examination.findings + silent + unready(states, diagnosis.serves)
         diagnosis.findings += states.filter { $0.1 == .ready && $0.0.url != first.url }
-            .compactMap { missedNodes(of: $0.0, view) }
+            .flatMap { findings(ofFurther: $0.0, view) }
+        diagnosis.warnings += SigningFindings(examination).warnings
         if let unknown = LinkText.unknownLinks(view) { diagnosis.unseen.append(unknown) }
         diagnosis.lookedAt.insert("\(first.url): \(examination.seen)", at: 0)
         return diagnosis
@@ -215,11 +216,21 @@ struct GatewayVisit {
         return reasons.isEmpty ? "it gives no reason" : reasons.joined(separator: "; ")
     }
 
-    /// Nodes that the first gateway reaches, and this further one does not.
-    private func missedNodes(of endpoint: Endpoint, _ first: ClusterView) -> Finding? {
+    /// What only this further gateway can tell: its links and its witnesses.
+    private func findings(ofFurther endpoint: Endpoint, _ first: ClusterView) -> [Finding] {
         guard let client = try? HTTPClient([endpoint], token: gateways.token, security: security),
-            let view = try? ClusterView.fetch(client).1
-        else { return nil }
+            let (answer, view) = try? ClusterView.fetch(client)
+        else { return [] }
+        let signing: SigningFindings = SigningFindings(
+            ClusterExamination(answer, view: view, flags: "", now: Founding.now))
+        return signing.witnesses(of: endpoint)
+            + [missedNodes(of: endpoint, view, first)].compactMap(\.self)
+    }
+
+    /// Nodes that the first gateway reaches, and this further one does not.
+    private func missedNodes(
+        of endpoint: Endpoint, _ view: ClusterView, _ first: ClusterView
+    ) -> Finding? {
         let missed = view.nodes.filter {
             !$0.isReachable && $0.answersLeader != false && first.node($0.id)?.isReachable == true
         }

@@ -34,6 +34,16 @@ enum LogKeyFile {
             "\(directory)/\(name)", try SmallFile.read(path, limit: limit), mode: 0o600)
     }
 
+    /// Warns if a node that was just made did not get the key.
+    static func warnIfMissing(beside genesis: String, in directory: String) {
+        guard !SmallFile.exists("\(directory)/\(name)") else { return }
+        let warning: String =
+            "daybook: warning: there is no \(path(beside: genesis)), so this node cannot sign "
+            + "checkpoints. Copy the log's key to \(directory)/\(name), or pass it as the "
+            + "systemd credential \(name)"
+        StandardStream.error.write(Printable.text(warning) + "\n")
+    }
+
     /// That of a node: from systemd's credentials, or from its directory; nil where it has none.
     static func read(for directory: String) throws -> LogSigner? {
         guard Ed25519.isAvailable else {
@@ -44,6 +54,12 @@ enum LogKeyFile {
         }
         let folders = [Environment.value("CREDENTIALS_DIRECTORY"), directory].compactMap(\.self)
         guard let path = folders.map({ "\($0)/\(name)" }).first(where: SmallFile.exists) else {
+            ServerLog(source: "node").write(
+                .warning, "has no \(name)",
+                [
+                    ("effect", "this node signs no checkpoints"),
+                    ("fix", "copy the log's key to \(directory)/\(name), and restart the node"),
+                ])
             return nil
         }
         let text = String(decoding: try SmallFile.read(path, limit: limit), as: UTF8.self)

@@ -44,10 +44,14 @@ enum ServerCommands {
         let members = try Founding.members(try required(arguments, "members"))
         let entry = try Founding.writeCluster(members, genesis: genesisPath, token: tokenPath)
         let genesis = try Genesis(entry)
+        let keyPath: String = LogKeyFile.path(beside: genesisPath)
+        let keyLine: String =
+            SmallFile.exists(keyPath)
+            ? "signing key: \(keyPath) (secret; copy it to each node with the genesis)\n" : ""
         StandardStream.output.write(
             "cluster \(genesis.clusterID) of \(Counted.text(members.count, "member")): "
                 + "\(genesisPath)\n"
-                + "administrator's token: \(tokenPath)\n"
+                + "administrator's token: \(tokenPath)\n\(keyLine)"
                 + "next: init and run the nodes and a gateway; then the first administrator who logs "
                 + "in is\n  daybook user create EMAIL --record employee "
                 + "--role planox2/administrator \\\n    --password-file FILE "
@@ -68,6 +72,7 @@ enum ServerCommands {
             directory, genesis: entry, node: NodeID(number),
             incarnation: Founding.makeIdentifier(), joining: isJoining)
         try LogKeyFile.copy(beside: genesisPath, to: directory)
+        LogKeyFile.warnIfMissing(beside: genesisPath, in: directory)
         StandardStream.output.write(
             "node \(number) of cluster \(genesis.clusterID): \(directory)\n"
                 + (isJoining

@@ -1,5 +1,6 @@
 package import Gateway
 import HTTPWire
+import Ledger
 import Linux
 import PeerWire
 import Records
@@ -16,57 +17,19 @@ package struct Witness: Sendable {
     }
 }
 
-/// What witnesses signed of the newest checkpoint, for all loops of a gateway.
-struct CosignedNote: Sendable {
-    private var note = ""
-    /// A line of each witness, by its name.
-    private var lines: [String: String] = [:]
-    /// Events of the checkpoint that each signed last.
-    private(set) var sizes: [(name: String, size: UInt64)] = []
-
-    mutating func add(_ line: String, of witness: String, under note: String, size: UInt64) {
-        sizes = sizes.filter { $0.name != witness } + [(witness, size)]
-        if self.note != note { (self.note, lines) = (note, [:]) }
-        lines[witness] = line
-    }
-
-    /// The text, which ends with a note, and the lines that belong under that.
-    func completed(_ text: [UInt8]) -> [UInt8] {
-        guard !lines.isEmpty, text.suffix(note.utf8.count).elementsEqual(note.utf8) else {
-            return text
-        }
-        return lines.sorted { $0.key < $1.key }.reduce(into: text) { $0 += "\($1.value)\n".utf8 }
-    }
-}
-
-/// Asks witnesses to sign new checkpoints. One request to each is under way at a time.
+/// Sends checkpoints to witnesses, each request on a thread. `WitnessTracker` decides when.
 struct WitnessPost {
-    enum Outcome: Sendable {
-        case signed(String, note: String, size: UInt64)
-        /// It has another size: once more from there.
-        case knows(UInt64)
-        /// Not before the next checkpoint, or a while.
-        case failed(String)
-    }
+    typealias Outcome = WitnessTracker.Outcome
 
-    private struct Line {
-        let witness: Witness
-        /// Leaves of the checkpoint that it signed last, as far as is known.
-        var size: UInt64 = 0
-        /// Of the checkpoint that it is asked about, or was.
-        var asked: UInt64 = 0
-        var isAsking = false
-        var hasCorrected = false
-        var pausesUntil = Instant.zero
-    }
-
-    static let pauseNanoseconds: UInt64 = 60_000_000_000
     private static let waitNanoseconds: UInt64 = 15_000_000_000
     private static let answerBytes = 16 * 1_024
     /// The low half of exchanges of this kind; others have the place of a connection there.
     private static let mark = UInt32.max - 1
 
-    private var lines: [Line]
+    var trackers: [WitnessTracker]
+    /// Responses of this loop that wait for cosignatures.
+    var held: [HeldProof] = []
+    private let witnesses: [Witness]
     private let version: String
     private let security: TLSContext?
     private let names = AddressBook()
@@ -77,30 +40,17 @@ struct WitnessPost {
         _ witnesses: [Witness], version: String,
         report: @escaping @Sendable (Int, Outcome) -> Void
     ) throws {
-        lines = witnesses.map { Line(witness: $0) }
+        self.witnesses = witnesses
+        trackers = witnesses.map { WitnessTracker(name: $0.key.name) }
         self.version = version
         self.report = report
         security =
             witnesses.contains { $0.address.isSecure } ? try .client(authority: nil) : nil
     }
 
-    func name(of place: Int) -> String { lines[place].witness.key.name }
-
-    /// Which proofs are needed now that the log has a checkpoint of so many events.
-    mutating func questions(_ size: UInt64, now: Instant) -> [(ExchangeID, TreeItem)] {
-        var questions: [(ExchangeID, TreeItem)] = []
-        for place in lines.indices
-        where size > lines[place].size && !lines[place].isAsking && now >= lines[place].pausesUntil
-        {
-            if size > lines[place].asked { lines[place].hasCorrected = false }
-            (lines[place].asked, lines[place].isAsking) = (size, true)
-            questions.append(
-                (
-                    ExchangeID(UInt64(place) << 32 | UInt64(Self.mark)),
-                    .consistency(from: lines[place].size)
-                ))
-        }
-        return questions
+    /// Under which the proof for a witness is fetched.
+    static func exchange(of place: Int) -> ExchangeID {
+        ExchangeID(UInt64(place) << 32 | UInt64(mark))
     }
 
     /// The witness that a proof was asked for; nil when somebody else asked for it.
@@ -108,59 +58,32 @@ struct WitnessPost {
         UInt32(truncatingIfNeeded: exchange.value) == mark ? Int(exchange.value >> 32) : nil
     }
 
-    /// Sends a proof that came to its witness; nil: none came.
-    mutating func send(_ proof: [UInt8]?, to place: Int, now: Instant) {
-        guard let proof else { return pause(place, now: now) }
-        let (witness, old, version, security) = (
-            lines[place].witness, lines[place].size, version, security
-        )
-        let (names, report) = (names, report)
+    /// Sends a consistency proof and its checkpoint to the witness. `report` gets the outcome.
+    func send(_ proof: [UInt8], to place: Int) {
+        let (witness, old) = (witnesses[place], trackers[place].oldSize)
+        let (version, security, names, report) = (version, security, names, report)
         do throws(SystemError) {
             let thread = try Thread.start(name: "witness") {
                 do {
-                    report(
-                        place,
-                        try Self.ask(
-                            witness, Array("old \(old)\n".utf8) + proof, version, security, names))
+                    report(place, try Self.ask(witness, old, proof, version, security, names))
                 } catch {
                     report(place, .failed(OutgoingConnection.Failure.reason(error)))
                 }
             }
             _ = consume thread
-        } catch { pause(place, now: now) }
-    }
-
-    private mutating func pause(_ place: Int, now: Instant) {
-        lines[place].isAsking = false
-        lines[place].pausesUntil = now.advanced(byNanoseconds: Self.pauseNanoseconds)
-    }
-
-    /// Takes what became of it. Returns what to tell the operator.
-    mutating func take(_ outcome: Outcome, of place: Int, now: Instant) -> String? {
-        switch outcome {
-        case .signed(_, _, let size):
-            lines[place].size = size
-            lines[place].isAsking = false
-        case .knows(let size) where !lines[place].hasCorrected && size != lines[place].size:
-            lines[place].hasCorrected = true
-            lines[place].size = size
-            lines[place].isAsking = false
-        case .knows(let size):
-            pause(place, now: now)
-            return "it signed a checkpoint of \(size) events, which this log does not continue"
-        case .failed(let reason):
-            pause(place, now: now)
-            return reason
-        }
-        return nil
+        } catch { report(place, .failed("no thread for the request: \(error)")) }
     }
 
     // MARK: On a thread
 
     private static func ask(
-        _ witness: Witness, _ body: [UInt8], _ version: String, _ security: TLSContext?,
-        _ names: AddressBook
+        _ witness: Witness, _ old: UInt64, _ proof: [UInt8], _ version: String,
+        _ security: TLSContext?, _ names: AddressBook
     ) throws -> Outcome {
+        guard let checkpoint = NoteBody(endOf: proof) else {
+            return .failed("a node sent a proof without a checkpoint")
+        }
+        let body: [UInt8] = Array("old \(old)\n".utf8) + proof
         let address = witness.address
         var connection = try OutgoingConnection.open(
             address, by: address.isSecure ? security : nil, names,
@@ -173,53 +96,91 @@ struct WitnessPost {
         try connection.send(Array(head.utf8) + body)
         let response = try connection.response(limit: answerBytes)
         connection.close()
-        let text = String(decoding: response.body, as: UTF8.self)
-        if response.head.status == 409, response.head.value("content-type") == "text/x.tlog.size",
-            let size = UInt64(text.prefix { $0 != "\n" })
-        {
-            return .knows(size)
+        let text: String = String(decoding: response.body, as: UTF8.self)
+        let lines: [String] = text.split(separator: "\n").map(String.init)
+        let isSize: Bool =
+            response.head.value("content-type")?.hasPrefix("text/x.tlog.size") ?? false
+        let size: UInt64? = isSize ? lines.first.flatMap { UInt64($0) } : nil
+        switch response.head.status {
+        case 200:
+            let line: String? = lines.first {
+                Cosignature.isGood($0, of: checkpoint.text + "\n\n", by: witness.key)
+            }
+            return line.map { .signed($0, checkpoint) }
+                ?? .failed("its response has no valid signature of \(witness.key.name)")
+        case 409:
+            if let size, size != old { return .hasSize(size) }
+            // Version 1.0 of the specification reports another root of the same size so.
+            if old == checkpoint.size { return .inconsistent }
+        case 422: return .inconsistent
+        default: break
         }
-        guard response.head.status == 200 else {
-            return .failed("HTTP \(response.head.status): \(text.prefix(200))")
+        let excerpt: [UInt8] = response.body.prefix { $0 != 0x0A }.prefix(200).map {
+            (0x20..<0x7F).contains($0) ? $0 : UInt8(ascii: "?")
         }
-        let sent = String(decoding: body, as: UTF8.self)
-        guard let gap = sent.firstRange(of: "\n\n") else {
-            preconditionFailure("no proof: \(sent)")
-        }
-        let note = String(sent[gap.upperBound...])
-        let line = text.split(separator: "\n").map(String.init).first {
-            Cosignature.isGood($0, of: note, by: witness.key)
-        }
-        let sizes = note.split(separator: "\n", maxSplits: 2)
-        guard let line, sizes.count > 1, let size = UInt64(sizes[1]) else {
-            return .failed("its answer has no good signature of \(witness.key.name)")
-        }
-        return .signed(line, note: note, size: size)
+        return .failed("HTTP \(response.head.status): \(String(decoding: excerpt, as: UTF8.self))")
     }
 }
 
 extension GatewayServer {
-    /// Has witnesses asked about a new checkpoint.
+    private var leaderStatus: NodeStatus? {
+        let leader: NodeID? = cluster.leader
+        return cluster.nodes.first { $0.id == leader }?.status
+    }
+
+    /// Begins the requests to witnesses that are due, and reports conflicts to the log.
     func advanceWitnesses(now: Instant) {
-        let size = cluster.nodes.compactMap(\.status?.checkpointSize).max() ?? 0
-        for (exchange, item) in witnesses.questions(size, now: now) {
-            cluster.fetch(.tree(item), from: nil, exchange: exchange, now: now)
+        releaseHeldProofs(now: now)
+        guard !witnesses.trackers.isEmpty, let leader = leaderStatus else { return }
+        for place in witnesses.trackers.indices {
+            if witnesses.trackers[place].begin(logSize: leader.checkpointSize, now: now) {
+                cluster.fetch(
+                    .tree(.consistency(from: witnesses.trackers[place].oldSize)), from: nil,
+                    exchange: WitnessPost.exchange(of: place), now: now)
+            }
+            let status: WitnessStatus = witnesses.trackers[place].status
+            guard let size = status.conflictSize, leader.rules.version >= .v4 else { continue }
+            let report: MailReport = .witnessConflict(
+                witness: status.name.cut(toBytes: MailReport.reasonBytes), size: size)
+            if core.directory?.isNews(report, at: Self.wall) ?? false { cluster.report([report]) }
         }
     }
 
-    /// A witness has answered.
+    /// The cluster has responded to the request for a witness's proof.
+    func take(proof: Fetched?, forWitness place: Int, now: Instant) {
+        if let proof, proof.outcome == .found { return witnesses.send(proof.bytes, to: place) }
+        let size: UInt64? = leaderStatus?.checkpointSize
+        update(witness: place) {
+            $0.noteNoProof(isAbsent: proof?.outcome == .absent, logSize: size, now: now)
+        }
+    }
+
+    /// A witness has responded.
     func take(_ outcome: WitnessPost.Outcome, ofWitness place: Int, now: Instant) {
-        let name = witnesses.name(of: place)
-        if case .signed(let line, let note, let size) = outcome {
-            loops.cosigned.withLock { $0.add(line, of: name, under: note, size: size) }
+        if case .signed(let line, let body) = outcome {
+            loops.cosignatures.withLock { $0.add(line, ofWitness: place, to: body) }
         }
-        guard let reason = witnesses.take(outcome, of: place, now: now) else { return }
-        log.write(.warning, "a witness did not sign", [("witness", name), ("why", reason)])
+        update(witness: place) { $0.take(outcome, now: now) }
+        advanceWitnesses(now: now)
     }
 
-    /// The answer of a node, with what witnesses signed under its note.
-    func cosigned(_ found: Fetched) -> Fetched {
-        let bytes = loops.cosigned.withLock { $0.completed(found.bytes) }
-        return Fetched(id: found.id, outcome: found.outcome, bytes: bytes)
+    /// Changes a tracker, shares its status with the other loops, and logs what is new.
+    private func update(witness place: Int, _ change: (inout WitnessTracker) -> Void) {
+        let before: WitnessStatus = witnesses.trackers[place].status
+        change(&witnesses.trackers[place])
+        let status: WitnessStatus = witnesses.trackers[place].status
+        loops.cosignatures.withLock { $0.witnesses[place] = status }
+        guard status.error != before.error else { return }
+        guard let error = status.error else {
+            return log.write(.info, "a witness signs again", [("witness", status.name)])
+        }
+        if status.conflictSize != before.conflictSize {
+            log.write(
+                .error, "the log conflicts with a witness",
+                [("witness", status.name), ("why", error)])
+        } else {
+            log.write(
+                .warning, "a witness did not sign", [("witness", status.name), ("why", error)])
+        }
     }
 }
