@@ -19,7 +19,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from playwright.sync_api import Browser, Page, expect, sync_playwright
-from support import console_access, console_sinks, console_states, harness
+from support import console_access, console_exports, console_sinks, console_states, harness
 from support.console_states import accessible, go_live
 from support.harness import BINARY, Cluster, Suite, until
 from support.ports import allocate
@@ -187,10 +187,6 @@ def search(suite: Suite, console: Console) -> None:
             page.get_by_role("button", name="Export").click()
         lines = download.value.path().read_text().splitlines()
         holds("48 rows" in lines[-1], lines[-1])
-        page.get_by_label("As", exact=True).select_option("tar")
-        with page.expect_download() as download:
-            page.get_by_role("button", name="Export").click()
-        holds(b"daybook/run-proof@v1" in download.value.path().read_bytes(), "the tar has no proof")
     with suite.check("an open page notices another release"), console.page(console.cluster.token) as page:
         page.clock.install()
         page.goto(URL)
@@ -248,8 +244,8 @@ def look(suite: Suite, console: Console) -> None:
         expect(page.locator(".around [aria-current]")).to_have_count(1)
         expect(page.locator(".revisions thead th")).to_have_count(3)
         console.take(page, "event")
-        page.get_by_role("button", name="Prove that it was not changed").click()
-        expect(page.locator("#proof")).to_contain_text("It is in the signed log of")
+        page.get_by_role("button", name="Check its proof").click()
+        expect(page.locator("#proof")).to_contain_text("Its leaf hash is in the signed log of")
         with page.expect_download() as saved:
             page.get_by_role("button", name="Save the proof").click()
         holds(saved.value.path().read_text().startswith("c2sp.org/tlog-proof@v1"), "the saved proof")
@@ -422,6 +418,7 @@ def main() -> int:
         for part in (let_in, search, look, console_states.walk, follow, govern, walk, console_sinks.walk, fail):
             part(suite, console)
         console_access.walk(suite, console)
+        console_exports.walk(suite, console)
         with suite.check("the page names all its modules, so that they load side by side"):
             files = Path(harness.ROOT, "Sources", "CConsole", "files")
             named = set(re.findall(r'"BUILD/(\w+\.js)"', (files / "index.html").read_text()))

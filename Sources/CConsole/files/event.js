@@ -87,7 +87,7 @@ function actions(row, path) {
 }
 
 /**
- * Shows on request that the event is in the signed log.
+ * Shows on request that the event's leaf hash is in the signed log. The browser does not compute that hash from the content.
  * @param {Row} row
  */
 function proof(row) {
@@ -96,7 +96,7 @@ function proof(row) {
     button.toggleAttribute("disabled", true);
     try {
       const [text, key] = await Promise.all([`/tlog/proof?sequence=${row.sequence}`, "/tlog/vkey"].map(async (path) => (await send(path)).text()));
-      const said = canCheck() ? `It is in the signed log of ${plural(await check(text, key, row.leaf_hash), "event")}. `
+      const said = canCheck() ? `Its leaf hash is in the signed log of ${plural(await check(text, key, row.leaf_hash), "event")}, by the key that this gateway names. To check its content too, export it as a tar. `
         : "Browsers check proofs by HTTPS alone. Save it, and check it with daybook verify. ";
       result.replaceChildren(said, make("button", { onclick: () => offer(`event-${row.sequence}.tlog-proof`, [text]) }, "Save the proof"));
     } catch (error) {
@@ -104,7 +104,7 @@ function proof(row) {
     } finally {
       button.toggleAttribute("disabled", false);
     }
-  } }, "Prove that it was not changed");
+  } }, "Check its proof");
   return row.leaf_hash && make("div", { class: "actions" }, button, result);
 }
 
