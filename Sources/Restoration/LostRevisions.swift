@@ -18,7 +18,8 @@ struct LostRevisions {
         guard let until else { return }
         for file in log.segments {
             guard let descriptor = file.descriptor, descriptor.nextSequence > until,
-                let bytes = log.closedBytes(of: file.name) ?? (try? disk.contents(of: file.name))
+                let bytes = log.closedBytes(of: file.name)
+                    ?? (try? SegmentBytes.contents(of: file, on: disk))
             else { continue }
             try? file.forEachEvent(in: bytes) { stored, sequence, _ in
                 guard sequence >= until, let (id, revision) = Self.revision(of: stored, in: bytes),

@@ -105,6 +105,12 @@ package struct SegmentListing: Equatable, Sendable {
 package enum SegmentBytes {
     /// How often a segment of the tail that looks damaged is read again.
     package static let looks = 3
+    /// Zeros beyond this offset of a segment in the tail are not loaded.
+    private static let untrimmedBytes: Int = 80 << 20
+    /// More than the largest `--segment-bytes` and its last entries. A longer file is an error.
+    private static let longestBytes: Int = (1 << 30) + (256 << 20)
+    /// EFBIG
+    private static let fileTooLarge: Int32 = 27
 
     /// All of the file. Throws ENOENT when it is not there.
     ///
@@ -113,19 +119,44 @@ package enum SegmentBytes {
     package static func read(
         _ file: SegmentFile, from disk: some Disk
     ) throws(DiskError) -> [UInt8] {
-        var bytes = try whole(file.name, disk)
+        var bytes = try whole(file, disk)
         guard !file.isArchived else { return bytes }
         for _ in 1..<looks where isDamaged(bytes, file) {
-            let again = try whole(file.name, disk)
+            let again = try whole(file, disk)
             if again == bytes { break }
             bytes = again
         }
         return bytes
     }
 
-    private static func whole(_ name: String, _ disk: some Disk) throws(DiskError) -> [UInt8] {
-        guard let bytes = try disk.contents(of: name) else {
-            throw DiskError(operation: "read", file: name, code: DiskError.absent)
+    /// Reads the file once; nil when there is none. Of one that has grown it leaves out most of what
+    /// lies beyond the manifest's length, or in the tail most of the zeros at its end.
+    package static func contents(
+        of file: SegmentFile, on disk: some Disk
+    ) throws(DiskError) -> [UInt8]? {
+        guard var end = try disk.byteCount(of: file.name) else { return nil }
+        let piece = 1 << 20
+        if let descriptor = file.descriptor {
+            if end - piece > descriptor.byteCount { end = descriptor.byteCount + piece }
+        } else {
+            let (length, zeros) = (end, [UInt8](repeating: 0, count: piece))
+            while end > untrimmedBytes,
+                try disk.read(file.name, at: end - piece, count: piece) == zeros
+            {
+                end -= piece
+            }
+            // The last entry may end with zeros.
+            end = min(length, end + Limits.entryBytes)
+        }
+        guard end <= longestBytes else {
+            throw DiskError(operation: "read", file: file.name, code: fileTooLarge)
+        }
+        return try disk.read(file.name, at: 0, count: end)
+    }
+
+    private static func whole(_ file: SegmentFile, _ disk: some Disk) throws(DiskError) -> [UInt8] {
+        guard let bytes = try contents(of: file, on: disk) else {
+            throw DiskError(operation: "read", file: file.name, code: DiskError.absent)
         }
         return bytes
     }

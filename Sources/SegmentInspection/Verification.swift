@@ -115,7 +115,7 @@ package struct Verification<D: Disk> {
     // MARK: Small files
 
     private mutating func nodeFiles(_ report: (FileReport) -> Void) throws(DiskError) {
-        if let bytes = try disk.contents(of: FileName.identity) {
+        if let bytes = try disk.smallFile(FileName.identity) {
             let identity = NodeFiles.identity(bytes)
             clusterID = identity?.clusterID
             report(
@@ -136,7 +136,7 @@ package struct Verification<D: Disk> {
         _ name: String, _ contents: String, _ check: ([UInt8]) -> NodeFiles.Finding,
         _ report: (FileReport) -> Void
     ) throws(DiskError) {
-        guard let bytes = try disk.contents(of: name) else {
+        guard let bytes = try disk.smallFile(name) else {
             report(FileReport(name, 0, contents, [Damage(0..<0, LogDefect.missing)]))
             return
         }
@@ -159,13 +159,13 @@ package struct Verification<D: Disk> {
     private func durableEnd(_ report: (FileReport) -> Void) throws(DiskError) {
         var missing: (file: String, damage: Damage)?
         for _ in 0..<SegmentBytes.looks {
-            guard let bytes = try disk.contents(of: FileName.persist),
+            guard let bytes = try disk.smallFile(FileName.persist),
                 let end = NodeFiles.persist(bytes).1
             else { return }
             let files = try SegmentFiles(disk: disk)
             guard end.position.index > files.manifest?.lastIndex ?? .zero,
                 let last = files.segments.last(where: { $0.firstIndex <= end.position.index }),
-                !last.isArchived, let bytes = try disk.contents(of: last.name)
+                !last.isArchived, let bytes = try SegmentBytes.contents(of: last, on: disk)
             else { return }
             var entries = SegmentEntries(bytes.span, file: last)
             var index = LogIndex.zero
@@ -187,7 +187,7 @@ package struct Verification<D: Disk> {
     private func manifests(_ report: (FileReport) -> Void) throws(DiskError) {
         for copy in 0..<Manifest.copies {
             let name = FileName.manifest(copy)
-            guard let bytes = try disk.contents(of: name) else { continue }
+            guard let bytes = try disk.contents(of: name, digest: nil) else { continue }
             guard let manifest = Manifest(bytes.span, hash) else {
                 report(
                     FileReport(
@@ -212,7 +212,7 @@ package struct Verification<D: Disk> {
         let manifest = try Manifest.load(from: disk, hash)
         for segment in (manifest?.segments ?? []).suffix(StateTableFile.keptCount) {
             let name = FileName.state(segment.lastIndex)
-            guard let bytes = try disk.contents(of: name) else {
+            guard let bytes = try disk.contents(of: name, digest: segment.stateTable) else {
                 // A running node removes the older one; a backup has the newest alone.
                 if segment == manifest?.segments.last {
                     report(FileReport(name, 0, "state", [Damage(0..<0, LogDefect.missing)]))
@@ -280,10 +280,16 @@ package struct Verification<D: Disk> {
             }
             if !done.contains(file.name) {
                 do {
-                    let bytes = try SegmentBytes.read(file, from: disk)
-                    done.insert(file.name)
-                    report(try verify(file, bytes))
-                    progress(bytes.count)
+                    if let streamed = try stream(file) {
+                        done.insert(file.name)
+                        report(streamed)
+                        progress(streamed.byteCount)
+                    } else {
+                        let bytes = try SegmentBytes.read(file, from: disk)
+                        done.insert(file.name)
+                        report(try verify(file, bytes))
+                        progress(bytes.count)
+                    }
                     try places(of: file, report)
                 } catch {
                     guard error.code == DiskError.absent else { throw error }
@@ -293,6 +299,43 @@ package struct Verification<D: Disk> {
             next = (file.descriptor?.lastIndex ?? ends[file.firstIndex]?.index)?.next
         }
         return isWhole
+    }
+
+    /// Checks an archived segment without loading it. nil if it must be loaded to find its damage.
+    private mutating func stream(_ file: SegmentFile) throws(DiskError) -> FileReport? {
+        guard let descriptor = file.descriptor, let byteCount = try disk.byteCount(of: file.name)
+        else { return nil }
+        if byteCount - D.smallFileBytes > descriptor.byteCount {
+            return try beginning(of: file).map { FileReport(file.name, byteCount, "segment", [$0]) }
+        }
+        guard byteCount == descriptor.byteCount else { return nil }
+        var count = (entries: 0, records: 0)
+        var last: EntryHeader?
+        do throws(ReadFailure) {
+            var walk = try SegmentWalk(
+                disk, file: file.name, byteCount: byteCount,
+                expected: descriptor.header(after: file.previous), hashing: true)
+            while let step = try walk.next() {
+                let window = walk.window
+                guard step.header.eventDefect(at: step.range.lowerBound, in: window.span) == nil
+                else { return nil }
+                last = step.header
+                count = (count.entries + 1, count.records + step.header.recordCount)
+            }
+            guard let last, descriptor.ends(with: last),
+                walk.digests().root(hash) == descriptor.digest
+            else { return nil }
+        } catch { return nil }
+        ends[file.firstIndex] = last
+        return FileReport(file.name, byteCount, Self.contents(of: file, count))
+    }
+
+    private static func contents(
+        of file: SegmentFile, _ count: (entries: Int, records: Int)
+    ) -> String {
+        "\(file.isArchived ? "archive" : "tail"), generation \(file.generation), "
+            + "\(Counted.text(count.entries, "entry", "entries")), "
+            + Counted.text(count.records, "record")
     }
 
     private mutating func verify(
@@ -324,10 +367,7 @@ package struct Verification<D: Disk> {
                 damage.append(Damage(place, .otherEntries))
             }
         }
-        var contents =
-            "\(file.isArchived ? "archive" : "tail"), generation \(file.generation), "
-            + "\(Counted.text(count.entries, "entry", "entries")), "
-            + Counted.text(count.records, "record")
+        var contents = Self.contents(of: file, count)
         if let unfinished = entries.unfinished {
             contents +=
                 "; \(Counted.text(unfinished.count, "byte")) at \(unfinished.lowerBound) "

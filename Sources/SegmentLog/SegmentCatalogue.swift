@@ -193,7 +193,7 @@ extension ByteCursor {
 extension RandomAccessCollection where Index == Int {
     /// The first position whose element satisfies `condition`, which holds for none before some
     /// element and for all from it on; `endIndex` when for none.
-    func firstPosition(where condition: (Element) -> Bool) -> Int {
+    package func firstPosition(where condition: (Element) -> Bool) -> Int {
         var low = startIndex
         var high = endIndex
         while low < high {

@@ -55,7 +55,8 @@ package struct SegmentPlaces: Equatable, Sendable {
         _ segment: SegmentDescriptor, after previous: SegmentDescriptor?, from disk: some Disk,
         _ hash: SHA256
     ) throws(DiskError) -> SegmentPlaces? {
-        guard let bytes = try disk.contents(of: segment.places),
+        let limit = min(segment.byteCount, 1 << 32) * 2 + (16 << 20)
+        guard let bytes = try disk.contents(of: segment.places, limit: limit),
             let places = SegmentPlaces(bytes.span, header: segment.header(after: previous)),
             places.digests.root(hash) == segment.digest,
             places.digests.byteCount == segment.byteCount, places.catalogue.describes(segment)

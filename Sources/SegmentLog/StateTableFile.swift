@@ -33,7 +33,8 @@ package struct StateTableFile: Equatable, Sendable {
     package static func load(
         _ segment: SegmentDescriptor, from disk: some Disk, _ hash: SHA256
     ) throws(DiskError) -> StateTableFile? {
-        guard let bytes = try disk.contents(of: FileName.state(segment.lastIndex)),
+        let name = FileName.state(segment.lastIndex)
+        guard let bytes = try disk.contents(of: name, digest: segment.stateTable),
             digest(of: bytes, hash) == segment.stateTable
         else { return nil }
         return StateTableFile(seal: segment.lastIndex, bytes: bytes)

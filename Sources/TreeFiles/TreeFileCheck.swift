@@ -11,7 +11,7 @@ package struct TreeFileCheck {
 
     /// Reads all of it.
     package init(on disk: some Disk) throws(DiskError) {
-        guard let bytes = try disk.contents(of: FileName.treeHead) else { return }
+        guard let bytes = try disk.smallFile(FileName.treeHead) else { return }
         files = [(FileName.treeHead, bytes.count)]
         guard let head = TreeHead(bytes.span) else {
             damaged = [FileName.treeHead]

@@ -93,7 +93,7 @@ def under_load(suite, cluster, place):
         equal((again["segments_copied"], again["bytes_copied"]), (0, 0), "nothing is copied")
         equal(again["next_sequence"], made["next_sequence"], "it ends where it ended")
         out, _ = daybook("verify", directory)
-        holds("All of it is as it was written." in out, out)
+        holds("No file is damaged." in out, out)
         holds(f"events 0 to {made['next_sequence'] - 1}" in out, out)
     return directory
 

@@ -103,7 +103,7 @@ def check_other_files(suite, box):
         add_system_files(nightly)
         box.run("backup", single).expect(0)
         (single / "notes.txt").write_text("mine")
-        box.run("backup", single, "--verify").expect(0, "all of it is as it was written")
+        box.run("backup", single, "--verify").expect(0, "verified: no file is damaged")
         holds((single / "notes.txt").exists() and (single / ".DS_Store").exists(), "a file was removed")
         night(box, nightly, "1").expect(0)
         add_system_files(dated(nightly)[0])

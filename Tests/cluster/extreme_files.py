@@ -3,6 +3,7 @@
 import gzip
 import io
 import json
+import os
 import resource
 import subprocess
 import sys
@@ -138,11 +139,45 @@ def check_line_ends(suite, box):
         capped(box, "verify", path, "--key", key).expect(1, "a line that is no event")
 
 
+def check_grown_files(suite, box):
+    backup = box.root / "backup"
+    with suite.check("commands name a stored file that has grown to 2 GB, and do not load it"):
+        until(lambda: get(box, "/tlog/checkpoint").status == 200, 120, "a checkpoint")
+        box.run("backup", box.fresh("small")).expect(0)
+        segment = min((box.root / "small").glob("*.segment")).name
+        for name in sorted(path.name for path in (box.root / "small").iterdir()):
+            if name == "lock" or (name.endswith(".segment") and name != segment):
+                continue
+            os.truncate(box.fresh("backup", box.root / "small") / name, 2048 * MIB)
+            # Bytes after a level's last hash are left by an interrupted write, and mean nothing.
+            expected = (0, "") if name.startswith("tree.") else (1, f"DAMAGED  {name}")
+            capped(box, "verify", backup).expect(*expected)
+            for words in (
+                ("restore", backup, "--data", box.fresh("restored")),
+                ("doctor", backup, "--to", "none"),
+                ("backup", backup, "--verify"),
+            ):
+                result = capped(box, *words)
+                holds(not result.crashed, f"with a long {name}: {result}")
+
+
 def main():
     suite = Suite()
     with Sandbox() as box, box.serving(box.root / "data"):
         for check in (check_json, check_tables, check_encodings, check_line_ends):
             check(suite, box)
+    with Sandbox() as box:
+        with box.serving(box.root / "data"):
+            append(box, json_lines([event("one", application="planox2")])).expect(0)
+            check_grown_files(suite, box)
+        with suite.check("verify and doctor load no file of a node that has grown to 2 GB"):
+            for name in sorted(path.name for path in (box.root / "data").iterdir()):
+                node = box.fresh("node", box.root / "data")
+                if name[0] == "0" or name in ("identity", "vote", "persist"):
+                    os.truncate(node / name, 2048 * MIB)
+                    for words in (("verify", node), ("doctor", node, "--to", "none")):
+                        result = capped(box, *words)
+                        holds(not result.crashed, f"with a long {name}: {result}")
     return suite.finish()
 
 

@@ -130,7 +130,7 @@ def recover(site, before, expected):
     for name, contents in saved.items():
         (site.desk / name).write_bytes(contents)
     output = site.run(f"BEFORE={before:%Y-%m-%dT%H:%M:%SZ}\n" + step("copyto"))
-    holds("All of it is as it was written" in output and "signed" in output, output)
+    holds("No file is damaged" in output and "are those that daybook/" in output, output)
     output = site.run(step("setup --restore"))
     holds("Not restored" in output, output)
     site.run(step("restored.tar"))

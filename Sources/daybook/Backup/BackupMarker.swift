@@ -32,6 +32,7 @@ struct BackupMarker: Equatable {
         let root = answer.document.root
         guard answer.text("format", root) == "1",
             let cluster = Identifier(answer.text("cluster_id", root)),
+            RFC3339.timestamp(answer.text("created_at", root)) != nil,
             let last = UInt64(answer.text("last_index", root)),
             let next = UInt64(answer.text("next_sequence", root))
         else { return nil }

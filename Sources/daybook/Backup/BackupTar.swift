@@ -12,6 +12,7 @@ struct BackupTar: ~Copyable {
         let name: String
         let byteCount: Int
         let isRegular: Bool
+        let type: UInt8
 
         var isOfBackup: Bool {
             isRegular && BackupFiles.isOwn(name)
@@ -24,6 +25,7 @@ struct BackupTar: ~Copyable {
 
     private let path: String
     private var input: InputFile
+    private var malformed: ExitCode = .local
 
     private init(_ path: String) throws(SystemError) {
         self.path = path
@@ -45,13 +47,16 @@ struct BackupTar: ~Copyable {
         return false
     }
 
-    /// Unpacks into an empty directory. The files are not synced.
-    static func unpack(_ path: String, into directory: String) throws {
+    /// Unpacks into an empty directory. The files are not synced. Returns the number of members that
+    /// are no part of a backup, and were skipped.
+    static func unpack(_ path: String, into directory: String, malformed: ExitCode) throws -> Int {
         var tar = try BackupTar(path)
+        tar.malformed = malformed
         var source: String?
+        var foreignCount = 0
         while let member = try tar.next() {
             guard member.isOfBackup, member.name != BackupFiles.lock else {
-                try tar.read(member) { _ in }
+                if try !tar.skipIsHarmless(member) { foreignCount += 1 }
                 continue
             }
             let file = "\(directory)/\(member.name)"
@@ -65,7 +70,19 @@ struct BackupTar: ~Copyable {
         }
         let required = [BackupMarker.name, FileName.manifest(0)]
         if let absent = required.first(where: { !SmallFile.exists("\(directory)/\($0)") }) {
-            throw CommandFailure(.local, "\(path) is no tar of a backup: it has no `\(absent)`")
+            throw CommandFailure(malformed, "\(path) is no tar of a backup: it has no `\(absent)`")
+        }
+        return foreignCount
+    }
+
+    /// Skips a member. Directories are harmless, and pax headers that give no other name or size.
+    private mutating func skipIsHarmless(_ member: Member) throws -> Bool {
+        let isHeader: Bool = member.type == UInt8(ascii: "x") && member.byteCount <= 4_096
+        var text: [UInt8] = []
+        try read(member) { if isHeader { text += $0 } }
+        guard isHeader else { return member.isOfBackup || member.type == UInt8(ascii: "5") }
+        return !["path=", "size=", "sparse"].contains { word in
+            text.indices.contains { text[$0...].starts(with: word.utf8) }
         }
     }
 
@@ -78,7 +95,7 @@ struct BackupTar: ~Copyable {
         if header.count == TarFile.blockBytes, header.allSatisfy({ $0 == 0 }) { return nil }
         guard let (_, byteCount) = TarFile.read(header.span) else {
             throw CommandFailure(
-                .local,
+                malformed,
                 "\(path) is no backup directory and no complete tar. If it is compressed or "
                     + "encrypted, undo that first")
         }
@@ -87,7 +104,8 @@ struct BackupTar: ~Copyable {
         return Member(
             directory: parts.dropLast().joined(separator: "/"), name: String(parts.last ?? ""),
             byteCount: byteCount,
-            isRegular: [0, UInt8(ascii: "0")].contains(header[Self.typeOffset]))
+            isRegular: [0, UInt8(ascii: "0")].contains(header[Self.typeOffset]),
+            type: header[Self.typeOffset])
     }
 
     /// Passes the member's contents to `consume` in pieces, and skips its padding.

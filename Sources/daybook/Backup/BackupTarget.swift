@@ -134,6 +134,7 @@ struct BackupTarget {
         let state = try source.state(of: last, on: node, hash)
         do {
             try validation.validateEvents(next, fetched: missing)
+            try validation.validateRemovals(next, state: state, fetched: missing)
         } catch let error as FetchValidation.BadNode {
             try disk.remove(missing.map(FetchedFiles.name(of:)))
             throw error

@@ -17,12 +17,7 @@ struct EventHashes {
         let segment: SegmentDescriptor
         let cause: ReadFailure
 
-        var reason: String {
-            switch cause {
-            case .disk(let error): SystemError(call: error.operation, code: error.code).text
-            case .corrupt(_, let offset, let defect): "at offset \(offset): \(defect.text)"
-            }
-        }
+        var reason: String { cause.withoutFile }
     }
 
     /// Leaf hashes that are read from the tree at once.
@@ -50,6 +45,17 @@ struct EventHashes {
     static func storedRoot(on disk: DirectoryDisk) throws(DiskError) -> TreeRoot? {
         var tree = try EventTree(on: disk, SHA256())
         return tree.size == 0 ? nil : try? tree.root(size: tree.size, on: disk)
+    }
+
+    /// Whether the leaves of a stored tree lead to `root`, whatever its upper levels say.
+    static func leaves(of stored: StoredHashes, leadTo root: TreeRoot) -> Bool {
+        var builder = RootBuilder(expecting: [root])
+        while !builder.isDone {
+            let batch = builder.size..<min(root.size, builder.size + batchSize)
+            guard let leaves = try? stored.hashes(level: 0, batch) else { return false }
+            for leaf in leaves { builder.append(leaf) }
+        }
+        return builder.contradicted.isEmpty
     }
 
     /// Those of `roots` that the events do not lead to. Reads all segments.
@@ -149,7 +155,7 @@ struct EventHashes {
 }
 
 /// Folds leaves into a Merkle root (RFC 6962, section 2.1), and compares it at the expected sizes.
-private struct RootBuilder {
+struct RootBuilder {
     private(set) var size: UInt64 = 0
     /// One complete subtree for each bit of `size`, the largest first.
     private var subtrees: [Digest] = []

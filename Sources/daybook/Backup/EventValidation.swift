@@ -14,16 +14,20 @@ struct SignedNote {
 
     /// nil if the backup has none.
     static func load(from disk: DirectoryDisk) throws(DiskError) -> SignedNote? {
-        guard let note = try disk.contents(of: TreeCheck.checkpointName) else { return nil }
-        return SignedNote(note: note, key: try disk.contents(of: TreeCheck.keyName) ?? [])
+        guard let note = try disk.smallFile(TreeCheck.checkpointName) else { return nil }
+        return SignedNote(note: note, key: try disk.smallFile(TreeCheck.keyName) ?? [])
+    }
+
+    /// The key in a backup's `log.vkey`; nil if the file is damaged.
+    static func key(in bytes: [UInt8]) -> LogKey? {
+        guard bytes.count <= Checkpoint.longestNote else { return nil }
+        return LogKey(String(decoding: bytes.prefix { $0 != 0x0A }, as: UTF8.self))
     }
 
     /// nil if the note or the key is damaged. A host without Ed25519 takes the note at its word.
     var checkpoint: Checkpoint? {
         let text = String(decoding: note, as: UTF8.self)
-        guard let key = LogKey(String(decoding: key.prefix { $0 != 0x0A }, as: UTF8.self)) else {
-            return nil
-        }
+        guard let key = Self.key(in: key) else { return nil }
         do throws(Checkpoint.Defect) {
             return try Checkpoint(note: text, signedBy: key)
         } catch {
@@ -37,20 +41,45 @@ struct SignedNote {
     }
 }
 
-/// Compares the events in a directory with its own tree and checkpoint.
+/// Compares the events in a directory with its own tree, checkpoint and removal records.
 struct EventValidation {
-    /// Files that contradict the tree or the checkpoint.
+    /// Files that contradict the tree, the checkpoint or the records.
     private(set) var reports: [FileReport] = []
     /// A damaged segment that prevented the comparison with the roots.
     private(set) var unreadable: EventHashes.Unreadable?
     /// If something is wrong: the events before this sequence are known to be unchanged.
     private(set) var intactEnd: UInt64 = 0
 
-    /// Reads all archived segments. Tree and checkpoint are read before the manifest, so that a
-    /// running node or backup cannot get them ahead of it.
-    init(_ disk: DirectoryDisk, isNode: Bool) throws(DiskError) {
+    /// What one pass over the events found.
+    let audit: StoreAudit
+    /// The root of a backup's checkpoint, if that fits the backup's own key.
+    let ownRoot: TreeRoot?
+
+    /// Reads all segments. Tree and checkpoint are read before the manifest, so that a running node
+    /// or backup cannot get them ahead of it. `trusted` is the root of the caller's own checkpoint.
+    init(_ disk: DirectoryDisk, isNode: Bool, trusted: TreeRoot? = nil) throws(DiskError) {
         let signed = isNode ? nil : try SignedNote.load(from: disk)?.checkpoint?.root
         let tree = try EventHashes.storedRoot(on: disk)
+        let own = [signed, tree].compactMap { $0 }
+        ownRoot = signed
+        audit = try StoreAudit.run(
+            on: disk, roots: own + (trusted.map { [$0] } ?? []),
+            signedSize: (trusted ?? signed)?.size ?? 0)
+        if audit.unreadable != nil || audit.contradicted.contains(where: own.contains) {
+            try locate(on: disk, isNode: isNode, signed: signed, tree: tree)
+        }
+        let findings = audit.findings
+        guard let first = findings.first?.firstSequence else { return }
+        intactEnd = reports.isEmpty && unreadable == nil ? first : min(intactEnd, first)
+        for finding in findings where !reports.contains(where: { $0.file == finding.file }) {
+            reports.append(finding.report)
+        }
+    }
+
+    /// Finds the files and events that make the roots differ.
+    private mutating func locate(
+        on disk: DirectoryDisk, isNode: Bool, signed: TreeRoot?, tree: TreeRoot?
+    ) throws(DiskError) {
         guard let manifest = try Manifest.load(from: disk, SHA256()) else { return }
         let hashes = try EventHashes(manifest, on: disk)
         guard !isNode else {
@@ -95,7 +124,7 @@ struct EventValidation {
         let differences = hashes.differencesFromTree(before: tree.size)
         intactEnd = differences.first?.sequences.first?.lowerBound ?? tree.size
         reports = differences.map { file, sequences in
-            let list = TreeCheck.list(sequences).joined(separator: ", ")
+            let list = SequenceList(sequences).text
             let reason = "these events differ from the tree over all events: \(list)"
             return FileReport(file, 0, "segment", [Damage(0..<0, reason)])
         }

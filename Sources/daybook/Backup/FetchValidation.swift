@@ -1,6 +1,7 @@
 import Crypto
 import Linux
 import Records
+import SegmentInspection
 import SegmentLog
 import Transparency
 
@@ -89,6 +90,35 @@ struct FetchValidation {
                 reason: "its first \(root.size) events are not those of the backup's tree")
         }
         throw Self.foreignTree(name)
+    }
+
+    /// Before a compacted segment replaces the backup's: the log must have a record of its stubs.
+    /// Reads the new segments, and those from their compaction on; all of them only if in doubt.
+    func validateRemovals(
+        _ next: Manifest, state: StateTableFile, fetched: [SegmentDescriptor]
+    ) throws {
+        let replacing: [SegmentDescriptor] = fetched.filter {
+            $0.firstIndex <= known?.lastIndex ?? .zero && known?.names($0) == false
+        }
+        guard let start = replacing.compactMap({ $0.compaction?.compaction }).min() else { return }
+        let replaced: Set<String> = Set(replacing.map(\.file))
+        let temporary: Set<String> = Set(fetched.map(\.file))
+        var finding: StoreAudit.Finding?
+        for start in [start, .zero] {
+            var audit: StoreAudit = StoreAudit(state: state, of: next, roots: [], signedSize: 0)
+            for file in SegmentFiles.archive(next, among: []) {
+                guard let segment = file.descriptor,
+                    replaced.contains(file.name) || segment.lastIndex >= start
+                else { continue }
+                let name: String? =
+                    temporary.contains(file.name) ? FetchedFiles.name(of: segment) : nil
+                audit.skip(to: segment.firstSequence)
+                audit.read(file, named: name, from: disk)
+            }
+            finding = audit.findings.first { replaced.contains($0.file) }
+            if finding == nil { return }
+        }
+        if let finding { throw BadNode(reason: "in its \(finding.file) \(finding.reason)") }
     }
 
     static func foreignTree(_ name: String) -> CommandFailure {

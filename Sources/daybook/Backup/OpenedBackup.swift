@@ -14,9 +14,12 @@ struct OpenedBackup {
     let name: String
     /// The temporary directory with the contents of a tar.
     private let unpacked: String?
+    /// Members of a tar that are no part of a backup.
+    private(set) var foreignCount = 0
 
-    /// A tar is unpacked below `parent`; by default below $TMPDIR or /var/tmp.
-    init(_ path: String, unpackingIn parent: String? = nil) throws {
+    /// A tar is unpacked below `parent`; by default below $TMPDIR or /var/tmp. `malformed` is the exit
+    /// code for a file that is no tar of a backup.
+    init(_ path: String, unpackingIn parent: String? = nil, malformed: ExitCode = .local) throws {
         name = path
         let isDirectory = SmallFile.exists(path + "/.")
         guard !isDirectory, SmallFile.exists(path) else {
@@ -31,7 +34,7 @@ struct OpenedBackup {
         let temporary = "\(base)/.daybook-unpacked-\(Founding.makeIdentifier())"
         try SmallFile.createDirectory(temporary)
         do {
-            try BackupTar.unpack(path, into: temporary)
+            foreignCount = try BackupTar.unpack(path, into: temporary, malformed: malformed)
             directory = try InspectedDirectory(temporary)
         } catch {
             try? BackupFiles.remove(temporary)
@@ -71,6 +74,11 @@ struct OpenedBackup {
                     + "events that nobody vouches for")
         }
         if let until, until <= validation.intactEnd { return }
+        if let finding = validation.audit.findings.first, validation.audit.contradicted.isEmpty,
+            validation.unreadable == nil
+        {
+            return try refuse(finding, isSigned: note != nil)
+        }
         if let report = validation.reports.first {
             let end = validation.intactEnd
             throw CommandFailure(
@@ -79,7 +87,12 @@ struct OpenedBackup {
                     + "\(report.damage.first?.reason ?? ""). Nothing was restored. Use another backup"
                     + (end > 0 ? ", or --until \(end) for the events before these" : ""))
         }
-        guard let unreadable = validation.unreadable else { return }
+        guard let unreadable = validation.unreadable else {
+            guard let finding = validation.audit.unreadable,
+                until ?? .max > finding.firstSequence
+            else { return }
+            throw CommandFailure(.refused, "\(path(of: finding.file)) is damaged \(finding.reason)")
+        }
         guard !matchesDigest(unreadable) else {
             throw CommandFailure(
                 .refused, "\(path(of: unreadable.file)) is damaged \(unreadable.reason)")
@@ -91,11 +104,26 @@ struct OpenedBackup {
         }
     }
 
+    /// The leaves are right, but something beside them is false. Without a checkpoint it only warns:
+    /// after a disaster, an edited backup may be the only one.
+    private func refuse(_ finding: StoreAudit.Finding, isSigned: Bool) throws(CommandFailure) {
+        let text: String = "\(path(of: finding.file)): \(finding.reason)"
+        guard isSigned else { return StandardStream.error.write("warning: \(text)\n") }
+        throw CommandFailure(
+            .refused,
+            "\(name) contradicts its own checkpoint: \(text). Nothing was restored. Use another "
+                + "backup, or --until \(finding.firstSequence) for the events before these, or move "
+                + "`checkpoint` away to restore it as it is")
+    }
+
     /// A file of the backup, for messages.
     private func path(of file: String) -> String { "\(name)/\(directory.prefix)\(file)" }
 
     private func matchesDigest(_ unreadable: EventHashes.Unreadable) -> Bool {
-        guard let bytes = try? directory.disk.contents(of: unreadable.file) else { return false }
+        let limit = unreadable.segment.byteCount
+        guard let bytes = try? directory.disk.contents(of: unreadable.file, limit: limit) else {
+            return false
+        }
         let hash = SHA256()
         var hasher = ChunkHasher(hash)
         hasher.update(bytes.span, in: 0..<bytes.count)

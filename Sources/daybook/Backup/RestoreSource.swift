@@ -87,7 +87,7 @@ final class RestoreSource {
         }
         let identity: [UInt8]?
         do throws(DiskError) {
-            identity = try directory.disk.contents(of: FileName.identity)
+            identity = try directory.disk.smallFile(FileName.identity)
         } catch { throw directory.failure(error) }
         guard let node = identity.flatMap(NodeFiles.identity) else {
             throw CommandFailure(

@@ -98,7 +98,7 @@ struct SegmentCopy {
         _ segment: SegmentDescriptor, _ digests: ChunkDigests
     ) throws(DiskError) -> Int {
         let name: String = FetchedFiles.name(of: segment)
-        guard let bytes = try disk.contents(of: name) else {
+        guard let bytes = try disk.contents(of: name, limit: segment.byteCount) else {
             try disk.create(name, byteCount: 0)
             return 0
         }

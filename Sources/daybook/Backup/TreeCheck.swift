@@ -12,7 +12,6 @@ enum TreeCheck {
     static let checkpointName = "checkpoint"
     /// And the key that it is signed with. Whoever checks a log uses a copy from elsewhere.
     static let keyName = "log.vkey"
-    private static let shownRanges = 20
 
     /// What the files of the tree, and a backup's checkpoint, say of each other.
     static func reports(of directory: InspectedDirectory) throws -> [FileReport] {
@@ -21,7 +20,7 @@ enum TreeCheck {
         do throws(DiskError) {
             check = try TreeFileCheck(on: directory.disk)
             for name in [checkpointName, keyName] {
-                names[name] = try directory.disk.contents(of: name)
+                names[name] = try directory.disk.smallFile(name)
             }
         } catch { throw directory.failure(error) }
         var reports = check.files.map { file in
@@ -34,7 +33,7 @@ enum TreeCheck {
         guard let key = names[keyName] else {
             return reports + [FileReport(keyName, 0, "the log's key", [Damage(0..<0, "missing")])]
         }
-        let known = LogKey(String(String(decoding: key, as: UTF8.self).prefix { $0 != "\n" }))
+        let known = SignedNote.key(in: key)
         let isGood = known.map { key in
             (try? Checkpoint(note: String(decoding: note, as: UTF8.self), signedBy: key)) != nil
         }
@@ -49,68 +48,43 @@ enum TreeCheck {
         return reports
     }
 
-    static func run(
-        _ directory: InspectedDirectory, _ arguments: Arguments
-    ) throws -> ExitCode {
-        let key = try LogKey(flag: arguments.value("key") ?? "")
-        let other = try arguments.value("tree").map { try OpenedBackup($0) }
-        defer { other?.close() }
-        let tree = other?.directory ?? directory
-        let path =
-            arguments.value("checkpoint") ?? "\(tree.path)/\(tree.prefix)\(checkpointName)"
-        let note = try SmallFile.read(path, limit: Checkpoint.longestNote)
-        let checkpoint: Checkpoint
-        do throws(Checkpoint.Defect) {
-            checkpoint = try Checkpoint(note: String(decoding: note, as: UTF8.self), signedBy: key)
-        } catch {
-            return refuse("\(path): \(InclusionProof.Defect.checkpoint(error).reason)")
+    /// The note of `--checkpoint`, or else that of the backup `tree`.
+    static func note(
+        _ arguments: Arguments, of tree: OpenedBackup
+    ) throws -> (name: String, bytes: [UInt8]) {
+        let given: String? = arguments.value("checkpoint")
+        let path: String = given ?? "\(tree.filesPath)/\(checkpointName)"
+        let name: String = given ?? "\(tree.name)/\(tree.directory.prefix)\(checkpointName)"
+        return (name, try SmallFile.read(path, limit: Checkpoint.longestNote))
+    }
+
+    /// Says which events of `directory` keep it from leading to `root`. The leaves of `tree` serve only
+    /// to name them, and only if they lead to that root themselves.
+    static func differences(
+        of directory: InspectedDirectory, from root: TreeRoot, tree: OpenedBackup
+    ) throws(CommandFailure) -> String {
+        let events: String = Counted.text(Int(clamping: root.size), "event")
+        let unnamed: String = "the first \(events) are not those that were signed"
+        let hashes: StoredHashes = StoredHashes(tree.directory.disk)
+        guard EventHashes.leaves(of: hashes, leadTo: root) else {
+            return unnamed + ", and the tree in \(tree.name) is not the one that was signed"
         }
-        let hashes = StoredHashes(tree.disk)
-        var hash = TreeHash()
-        guard
-            let root = try? hashes.root(size: checkpoint.root.size, &hash),
-            root == checkpoint.root.hash
-        else { return refuse("the tree in \(tree.path) is not the one that was signed") }
-        var comparison = TreeComparison(size: checkpoint.root.size, hashes: hashes)
+        var comparison: TreeComparison = TreeComparison(size: root.size, hashes: hashes)
         do throws(DiskError) {
             for segment in try SegmentFiles(disk: directory.disk).segments {
-                let bytes = try directory.disk.contents(of: segment.name) ?? []
+                let bytes: [UInt8] =
+                    try SegmentBytes.contents(of: segment, on: directory.disk) ?? []
                 do throws(ReadFailure) {
                     try comparison.compare(bytes.span, from: segment.headerByteCount)
-                } catch {
-                    return refuse("the tree in \(tree.path) cannot be read: \(error)")
-                }
+                } catch { return unnamed + ", and the tree in \(tree.name) cannot be read" }
             }
         } catch { throw directory.failure(error) }
         comparison.finish()
-        let events = Counted.text(Int(clamping: checkpoint.root.size), "event")
         guard !comparison.changed.isEmpty else {
-            StandardStream.output.write(
-                "The first \(events) are those that \(checkpoint.origin) signed.\n")
-            return .done
+            return "the first \(events) cannot be proven, because their files are damaged"
         }
-        return refuse(
-            "of the first \(events) these are not those that were signed:\n"
-                + text(comparison.changed))
-    }
-
-    private static func text(_ changed: [Range<UInt64>]) -> String {
-        list(changed).map { "  " + $0 }.joined(separator: "\n")
-    }
-
-    /// The first of these ranges of sequences in words, and how many follow.
-    static func list(_ changed: [Range<UInt64>]) -> [String] {
-        let shown = changed.prefix(shownRanges).map { range in
-            range.count == 1
-                ? "\(range.lowerBound)" : "\(range.lowerBound) to \(range.upperBound - 1)"
-        }
-        let left = changed.count - shown.count
-        return shown + (left > 0 ? ["and \(left) more places"] : [])
-    }
-
-    private static func refuse(_ reason: String) -> ExitCode {
-        StandardStream.output.write("CHANGED  \(reason)\n")
-        return .refused
+        return "of the first \(events) these are not those that were signed:"
+            + SequenceList(comparison.changed).words.map { "\n  " + $0 }.joined()
     }
 }
 

@@ -3,83 +3,121 @@ import Linux
 import Records
 import SegmentInspection
 import SegmentLog
+import Transparency
 
 /// `daybook verify PATH`: whether a backup, a node's directory or a proof is as it was written.
 enum VerifyCommand {
     static func run(_ arguments: Arguments) throws -> ExitCode {
         let path = arguments.positional[0]
-        if let code = try ProofCheck.run(path, arguments) { return code }
-        if !BackupTar.isBackup(path), let code = try ExportCheck.run(path, arguments) {
-            return code
-        }
-        let backup = try OpenedBackup(path)
+        if let code = try FileVerification.run(path, arguments) { return code }
+        try VerifyFlags.refusePeriod(arguments)
+        let hasKeys = arguments.value("key") != nil || !arguments.all("witness").isEmpty
+        let keys = hasKeys ? try VerifyFlags.keys(arguments) : nil
+        let backup = try open(path)
         defer { backup.close() }
-        let directory = backup.directory
+        let other = keys == nil ? nil : try arguments.value("tree").map(open)
+        defer { other?.close() }
+        var verified: TrustedKeys.Verified?
+        var change: String?
+        if let keys {
+            let note = try TreeCheck.note(arguments, of: other ?? backup)
+            do throws(ProofError) { verified = try keys.verify(note: note.bytes) } catch {
+                change = "\(note.name): \(error.reason)"
+            }
+        }
+        let root = verified?.checkpoint.root
         let isJSON = arguments.isSet("json")
-        let marker = try marker(of: directory)
-        var damaged: [FileReport] = []
-        var count = 0
-        let progress: ScanProgress
-        do throws(DiskError) {
-            (progress, damaged, count) = try verify(directory, isNode: marker == nil, isJSON)
-        } catch { throw directory.failure(error) }
-        if let marker, let report = try shortfall(of: directory, marker) {
-            damaged.append(report)
-            count += 1
+        let found = try examine(backup.directory, trusted: root, isJSON: isJSON)
+        if !isJSON { StandardStream.output.write(text(backup, found)) }
+        if let root, found.validation.audit.contradicted.contains(root) {
+            change = try TreeCheck.differences(
+                of: backup.directory, from: root, tree: other ?? backup)
         }
-        for report in try TreeCheck.reports(of: directory) {
-            count += 1
-            if !report.damage.isEmpty { damaged.append(report) }
-            if isJSON {
-                StandardStream.output.write(
-                    SegmentVerifyCommand.json(report, prefix: directory.prefix))
-            }
-        }
-        for report in try contradictions(in: directory, isNode: marker == nil, besides: damaged) {
-            damaged.append(report)
-            if isJSON {
-                StandardStream.output.write(
-                    SegmentVerifyCommand.json(report, prefix: directory.prefix))
-            }
-        }
-        if !isJSON {
-            StandardStream.output.write(
-                text(
-                    backup, marker, damaged, count: count, speed: progress.speed()))
-        }
-        guard arguments.value("key") != nil else { return damaged.isEmpty ? .done : .refused }
-        let code = try TreeCheck.run(directory, arguments)
-        return damaged.isEmpty ? code : .refused
+        if let change { StandardStream.output.write("CHANGED  \(change)\n") }
+        guard change == nil, found.damaged.isEmpty else { return .refused }
+        return conclude(found.validation, verified, foreignCount: backup.foreignCount, arguments)
     }
 
     /// What is wrong with a backup, after every byte of it was read.
     static func damage(ofBackup path: String) throws -> [FileReport] {
         let directory = try InspectedDirectory(path)
-        guard let marker = try marker(of: directory) else {
+        guard try marker(of: directory) != nil else {
             throw CommandFailure(.local, "\(path) holds no backup")
         }
-        var damaged: [FileReport] = []
-        do throws(DiskError) {
-            (_, damaged, _) = try verify(directory, isNode: false, false)
-        } catch { throw directory.failure(error) }
-        if let report = try shortfall(of: directory, marker) { damaged.append(report) }
-        damaged += try TreeCheck.reports(of: directory).filter { !$0.damage.isEmpty }
-        return damaged + (try contradictions(in: directory, isNode: false, besides: damaged))
+        return try examine(directory, trusted: nil, isJSON: false).damaged
     }
 
-    /// Files whose events contradict the tree or the checkpoint, and are not among `damaged` yet.
-    private static func contradictions(
-        in directory: InspectedDirectory, isNode: Bool, besides damaged: [FileReport]
-    ) throws(CommandFailure) -> [FileReport] {
+    /// A tar that is no backup is a wrong file, and no error of the caller's machine.
+    private static func open(_ path: String) throws -> OpenedBackup {
+        try OpenedBackup(path, malformed: .refused)
+    }
+
+    /// Prints what is proven about a store without damage.
+    private static func conclude(
+        _ validation: EventValidation, _ verified: TrustedKeys.Verified?, foreignCount: Int,
+        _ arguments: Arguments
+    ) -> ExitCode {
+        var signature: StoreVerdict.Signature =
+            validation.ownRoot.map { .ownKey(size: $0.size) } ?? .missing
+        if let verified {
+            let size = verified.checkpoint.root.size
+            signature = .trusted(size: size)
+            StandardStream.output.write(
+                "The first \(Counted.text(Int(clamping: size), "event")) are those that "
+                    + "\(verified.checkpoint.origin) signed.\n"
+                    + verified.witnesses.map { "witness: \($0)\n" }.joined())
+        }
+        let verdict = StoreVerdict(
+            validation.audit, signature, otherSignatureCount: verified?.otherSignatureCount ?? 0,
+            foreignCount: foreignCount)
+        let isStrict = arguments.isSet("strict")
+        if !arguments.isSet("json") {
+            StandardStream.output.write(verdict.text)
+        } else if isStrict || verified != nil {
+            StandardStream.error.write(verdict.text)
+        }
+        return isStrict && !verdict.gaps.isEmpty ? .refused : .done
+    }
+
+    private struct Examination {
+        let marker: Marker?
+        let validation: EventValidation
+        let damaged: [FileReport]
+        let fileCount: Int
+        let speed: String
+    }
+
+    /// Reads every file, and then every event. `isJSON` prints a line for each file.
+    private static func examine(
+        _ directory: InspectedDirectory, trusted: TreeRoot?, isJSON: Bool
+    ) throws -> Examination {
+        let marker = try marker(of: directory)
+        var damaged: [FileReport]
+        var count: Int
+        let progress: ScanProgress
         let validation: EventValidation
         do throws(DiskError) {
-            validation = try EventValidation(directory.disk, isNode: isNode)
+            (progress, damaged, count) = try verify(directory, isNode: marker == nil, isJSON)
+            validation = try EventValidation(
+                directory.disk, isNode: marker == nil, trusted: trusted)
         } catch { throw directory.failure(error) }
-        var reports = validation.reports
-        if let error = validation.unreadable {
-            reports.append(FileReport(error.file, 0, "segment", [Damage(0..<0, error.reason)]))
+        func add(_ report: FileReport) {
+            if !report.damage.isEmpty { damaged.append(report) }
+            guard isJSON else { return }
+            StandardStream.output.write(SegmentVerifyCommand.json(report, prefix: directory.prefix))
         }
-        return reports.filter { report in !damaged.contains { $0.file == report.file } }
+        let short = try marker.flatMap { try shortfall(of: directory, $0) }
+        for report in (short.map { [$0] } ?? []) + (try TreeCheck.reports(of: directory)) {
+            count += 1
+            add(report)
+        }
+        let unreadable = validation.audit.unreadable.map { [$0.report] } ?? []
+        for report in validation.reports + unreadable {
+            if !damaged.contains(where: { $0.file == report.file }) { add(report) }
+        }
+        return Examination(
+            marker: marker, validation: validation, damaged: damaged, fileCount: count,
+            speed: progress.speed())
     }
 
     private enum Marker {
@@ -93,7 +131,7 @@ enum VerifyCommand {
     ) throws(CommandFailure) -> Marker? {
         do throws(DiskError) {
             guard try directory.disk.byteCount(of: FileName.identity) == nil,
-                let bytes = try directory.disk.contents(of: BackupMarker.name)
+                let bytes = try directory.disk.smallFile(BackupMarker.name)
             else { return nil }
             return BackupMarker(bytes).map { .whole($0) } ?? .damaged(bytes.count)
         } catch { throw directory.failure(error) }
@@ -134,23 +172,25 @@ enum VerifyCommand {
         do throws(DiskError) {
             let manifest = try SegmentFiles(disk: directory.disk).manifest
             let last = manifest?.lastIndex.value ?? 0
-            if last >= marker.lastIndex, manifest?.clusterID == marker.clusterID { return nil }
+            let next = manifest?.nextSequence.value ?? 0
+            if last >= marker.lastIndex, next >= marker.nextSequence,
+                manifest?.clusterID == marker.clusterID
+            {
+                return nil
+            }
             return FileReport(
                 BackupMarker.name, 0, "what the backup is",
                 [
                     Damage(
                         0..<0,
                         "made through entry \(marker.lastIndex) of cluster \(marker.clusterID), but "
-                            + "the manifest ends with entry \(last)")
+                            + "the manifest ends with entry \(last), before sequence \(next)")
                 ])
         } catch { throw directory.failure(error) }
     }
 
-    private static func text(
-        _ backup: OpenedBackup, _ marker: Marker?, _ damaged: [FileReport], count: Int,
-        speed: String
-    ) -> String {
-        let directory = backup.directory
+    private static func text(_ backup: OpenedBackup, _ found: Examination) -> String {
+        let (directory, marker, damaged) = (backup.directory, found.marker, found.damaged)
         var text = backup.name + ": "
         switch marker {
         case nil: text += "a node's directory\n"
@@ -160,10 +200,11 @@ enum VerifyCommand {
                 "a backup of cluster \(marker.clusterID), made \(marker.createdAt): "
                 + "\(marker.events)\n"
         }
-        text += "\(Counted.text(count, "file")), \(speed)\n"
-        guard !damaged.isEmpty else { return text + "All of it is as it was written.\n" }
+        text += "\(Counted.text(found.fileCount, "file")), \(found.speed)\n"
+        guard !damaged.isEmpty else { return text + "No file is damaged.\n" }
         for report in damaged {
-            text += "\nDAMAGED  \(directory.prefix)\(report.file), \(report.contents)\n"
+            let file = Printable.text(directory.prefix + report.file)
+            text += "\nDAMAGED  \(file), \(report.contents)\n"
             for damage in report.damage {
                 text += "         \(SegmentVerifyCommand.text(damage))\n"
             }

@@ -154,7 +154,7 @@ struct DirectoryExamination {
     // MARK: Identity
 
     private mutating func lookAtIdentity(_ disk: DirectoryDisk) throws(DiskError) {
-        guard let bytes = try disk.contents(of: FileName.identity),
+        guard let bytes = try disk.smallFile(FileName.identity),
             let identity = NodeFiles.identity(bytes)
         else {
             findings.append(

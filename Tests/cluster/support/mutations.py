@@ -3,6 +3,7 @@
 import hashlib
 import random
 import struct
+from collections.abc import Callable
 from pathlib import Path
 
 EDGES = (0, 1, 2**31, 2**32 - 1, 2**32, 2**40, 2**62 - 1, 2**62, 2**63 - 1, 2**63, 2**64 - 1, 2**64 - 2**57)
@@ -125,12 +126,19 @@ def _seal_segment(path: Path, data: bytearray, offsets: list[int]) -> None:
         checksum = crc32c(data[start : start + 52] + data[start + ENTRY_HEADER : end])
         replaced[bytes(data[start + 52 : start + 56])] = checksum
         data[start + 52 : start + 56] = checksum
-    chunks = (hashlib.sha256(b"\0" + data[at : at + 65536]).digest() for at in range(0, len(data), 65536))
-    digest = hashlib.sha256(b"\1" + struct.pack("<Q", len(data)) + b"".join(chunks)).digest()
     _set_descriptor(
-        path.parent, 16, int(path.name[:20]), {DIGEST: digest, SEAL_CHECKSUMS: previous + checksum}
+        path.parent, 16, int(path.name[:20]), {DIGEST: file_digest(data), SEAL_CHECKSUMS: previous + checksum}
     )
-    persist = path.parent / "persist"
+    replace_persisted_checksums(path.parent, replaced)
+
+
+def file_digest(data: bytes | bytearray) -> bytes:
+    chunks = (hashlib.sha256(b"\0" + data[at : at + 65536]).digest() for at in range(0, len(data), 65536))
+    return hashlib.sha256(b"\1" + struct.pack("<Q", len(data)) + b"".join(chunks)).digest()
+
+
+def replace_persisted_checksums(directory: Path, replaced: dict[bytes, bytes]) -> None:
+    persist = directory / "persist"
     if persist.exists():
         pages = bytearray(persist.read_bytes())
         for at in range(56, len(pages), PAGE):
@@ -161,3 +169,41 @@ def edge_value(old: bytes, source: random.Random) -> bytes:
     size = source.choice((4, 8))
     near = int.from_bytes(old[:size], "little") + source.choice((-8, -1, 1, 8))
     return (source.choice((near, source.choice(EDGES))) % (1 << 8 * size)).to_bytes(size, "little")
+
+
+def edit_record(directory: Path, sequence: int, edit: Callable[[bytes, int], bytes]) -> Path:
+    """Replaces an event of a compacted segment by `edit(stored record, recorded_at)`; returns the file.
+
+    Checksums and the manifest agree with the result.
+    """
+    for path in sorted(directory.glob("0*.*.segment"), key=lambda path: -int(path.name.split(".")[1])):
+        data = path.read_bytes()
+        offsets = entry_offsets(data)
+        entries = [data[start:end] for start, end in zip(offsets, [*offsets[1:], len(data)], strict=True)]
+        edited = [_edited_entry(entry, sequence, edit) for entry in entries]
+        if edited == entries:
+            continue
+        data, checksum = data[: offsets[0]], data[12:16]
+        for entry in edited:
+            head = entry[:36] + checksum + entry[40:52]
+            checksum = crc32c(head + entry[ENTRY_HEADER:])
+            data += head + checksum + entry[ENTRY_HEADER:]
+        path.write_bytes(data)
+        size = struct.pack("<I", len(data))
+        _set_descriptor(directory, 16, int(path.name[:20]), {DIGEST - 4: size + file_digest(data)})
+        return path
+    raise AssertionError(f"no compacted segment of {directory} has event {sequence}")
+
+
+def _edited_entry(entry: bytes, sequence: int, edit: Callable[[bytes, int], bytes]) -> bytes:
+    first, count, _, time, length = struct.unpack_from("<QIIqI", entry, 24)
+    if not first <= sequence < first + count:
+        return entry
+    body, start = entry[ENTRY_HEADER : ENTRY_HEADER + length], 0
+    for _ in range(sequence - first):
+        start += struct.unpack_from("<I", body, start)[0]
+    end = start + struct.unpack_from("<I", body, start)[0]
+    body = body[:start] + edit(body[start:end], time + sequence - first) + body[end:]
+    padded = body + bytes(-len(body) % 8)
+    size = struct.pack("<I", ENTRY_HEADER + len(padded))
+    return entry[:4] + size + entry[8:48] + struct.pack("<I", len(body)) + entry[52:ENTRY_HEADER] + padded

@@ -1,0 +1,192 @@
+#!/usr/bin/env python3
+"""`daybook verify` calls nothing proven in a backup or a node's directory that somebody forged.
+
+usage: forged_stores.py [MUTANTS [FIRST]]    the seeds from FIRST on; 150 from 0 by default
+"""
+
+import json
+import random
+import re
+import sys
+import tarfile
+from collections import Counter
+
+from support import store_mutants
+from support.forged_store import AUDIT, COMPACTED, ERASED, ForgedStore
+from support.harness import Suite, until
+from support.sandbox import Sandbox
+from support.wire import ask, bearer, equal, event, holds, json_lines
+
+MUTANTS = int(sys.argv[1]) if len(sys.argv) > 1 else 150
+FIRST = int(sys.argv[2]) if len(sys.argv) > 2 else 0
+UNCHANGED = "All of it is as it was written"
+UNRECORDED = "removed without a record"
+
+
+class Stores:
+    """A node and its backup, compacted, with an erasure and a hold, and fully signed."""
+
+    def __init__(self, box):
+        self.box = box
+        self.node, self.backup, self.early = (box.root / name for name in ("data", "backup", "early"))
+        with box.serving(self.node):
+            self.token = (self.node / "admin-token").read_text().strip()
+            for turn in range(3):
+                self.post(f"id-{number}" for number in range(turn * 60, turn * 60 + 90))
+            self.back_up(self.early)
+            box.run("hold", "add", "id-3", "--reason", "lawsuit").expect(0)
+            box.run("erase", "id-70", "--reason", "request", "--wait").expect(0)
+            box.run("compact", "--wait").expect(0)
+            self.post(f"late-{number}" for number in range(20))
+            self.back_up(self.backup)
+            self.key = self.get("/tlog/vkey").body.decode().strip()
+
+    def get(self, target):
+        return ask(self.box.port, "GET", target, headers=bearer(self.token), timeout=120)
+
+    def post(self, names):
+        times = (store_mutants.ZONED.decode() + "Z", store_mutants.UNZONED.decode())
+        notes = [self.get("/v1/cluster").json["next_sequence"]]
+        events = (
+            event(name, application="planox2", start_time=times[number % 2], notes=notes)
+            for number, name in enumerate(names)
+        )
+        headers = [*bearer(self.token), ("Content-Type", "application/x-ndjson")]
+        receipts = ask(self.box.port, "POST", "/v1/events", json_lines(events), headers, 120).lines
+        equal({receipt["code"] for receipt in receipts}, {200}, f"the codes ({receipts[0]})")
+
+    def back_up(self, path):
+        def is_signed():
+            end = self.get("/v1/events?resource=all&newest=1").lines[-1]["sequence"] + 1
+            response = self.get("/tlog/checkpoint")
+            return response.status == 200 and int(response.body.split(b"\n")[1]) >= end
+
+        until(is_signed, 120, "a checkpoint has all events")
+        self.box.run("backup", path, "--verify").expect(0)
+
+    def verify(self, path, *flags):
+        tree = () if (path / "backup").exists() or path.is_file() else ("--tree", self.backup)
+        return self.box.run("verify", path, "--key", self.key, *tree, *flags)
+
+
+def forge(box, source, edit):
+    store = ForgedStore(box.fresh("forged", source))
+    edit(store)
+    store.write()
+    return store.root
+
+
+def held(store):
+    return next(event for event in store.events(AUDIT) if b"\4\0id-3" in event.stored)
+
+
+def check_honest(suite, box, stores):
+    with suite.check("honest stores pass --strict, and the removals are counted"):
+        honest = ForgedStore(stores.backup)
+        counts = f"{len(honest.events(COMPACTED))} compacted, {len(honest.events(ERASED))} erased, 0 before-upgrade"
+        holds(honest.events(COMPACTED) and honest.events(ERASED), "the store has no stubs")
+        with tarfile.open(box.root / "backup.tar", "w") as archive:
+            archive.add(stores.backup, ".")
+        rewritten = forge(box, stores.node, lambda store: store.write_tree())
+        for path in (stores.backup, stores.node, box.root / "backup.tar", rewritten):
+            stores.verify(path, "--strict").expect(0, counts).expect(0, UNCHANGED).expect(0, "not proven: users")
+    with suite.check("without a key, or beyond the checkpoint, events and removals are not proven"):
+        for path in (stores.backup, stores.node):
+            holds(UNCHANGED not in box.run("verify", path).expect(0, "not proven: any event").output, "too much")
+            box.run("verify", path, "--strict").expect(1, "not proven: any event")
+        early = ("--checkpoint", stores.early / "checkpoint")
+        stores.verify(stores.backup, *early).expect(0, "after the checkpoint").expect(0, "its record is not signed")
+        stores.verify(stores.backup, *early, "--strict").expect(1, "0 compacted, 0 erased")
+        box.run("verify", stores.backup, "--recorded-since", "2026-01-01").expect(2, "only to exports")
+    with suite.check("a restored log, also one that is cut short, is not taken for a forged one"):
+        end = honest.events(COMPACTED)[-1].sequence
+        for flags in ((), ("--until", str(end))):
+            restored = box.fresh("restored")
+            box.run("restore", stores.backup, "--data", restored, *flags).expect(0)
+            box.run("verify", restored).expect(0)
+
+
+def check_known_forgeries(suite, box, stores):
+    with suite.check("a changed event fails although tree.0 has its new hash"):
+        store = ForgedStore(box.fresh("forged", stores.backup))
+        held(store).overwrite(60, b"forged")
+        store.write()
+        store.write_tree(levels=1)
+        (store.directory / "tree").unlink()
+        stores.verify(store.directory, "--checkpoint", stores.backup / "checkpoint").expect(1, "CHANGED")
+    with suite.check("a held event that became a stub fails verify and restore"):
+        for source in (stores.node, stores.backup):
+            forged = forge(box, source, lambda store: held(store).stub(ERASED))
+            stores.verify(forged).expect(1, UNRECORDED)
+            box.run("verify", forged).expect(1, UNRECORDED)
+        box.run("restore", forged, "--data", box.fresh("restored")).expect(1, UNRECORDED)
+        (forged / "checkpoint").unlink()
+        box.run("restore", forged, "--data", box.fresh("restored")).expect(0, "warning: ")
+    with suite.check("a backup keeps its copy of an event that a node removed without a record"):
+        forged = forge(box, stores.node, lambda store: held(store).stub(ERASED))
+        earlier = box.fresh("earlier", stores.early)
+        with box.serving(forged):
+            box.run("backup", earlier).expect(1, UNRECORDED)
+            box.run("backup", box.fresh("new"), "--verify").expect(1, UNRECORDED)
+        equal(ForgedStore(earlier).events(ERASED), [], "erased events in the backup")
+    with suite.check("a backup's tar with another member does not pass --strict"):
+        with tarfile.open(box.root / "more.tar", "w") as archive:
+            archive.add(stores.backup, ".")
+            archive.add(stores.backup / "backup", "events-00001.csv")
+        stores.verify(box.root / "more.tar", "--strict").expect(1, "not proven: 1 member of the tar")
+    with suite.check("text in a backup's files cannot pass for a line of the verdict"):
+        forged = box.fresh("forged", stores.backup)
+        marker = json.loads((forged / "backup").read_text())
+        (forged / "backup").write_text(json.dumps({**marker, "created_at": f"\n{UNCHANGED}.\x1b[8m"}))
+        holds("\x1b" not in stores.verify(forged).expect(1, "DAMAGED  backup").output, "an escape was printed")
+
+
+def judge(stores, seed, listed):
+    """Verifies one mutant; returns what is wrong with the verdicts, or None. Counts in `listed` what passes."""
+    source = random.Random(seed)
+    all_mutations = store_mutants.OF_EVENTS + store_mutants.OF_FILES
+    mutation = all_mutations[seed % len(all_mutations)]
+    original = source.choice((stores.backup, stores.node))
+    store = ForgedStore(stores.box.fresh("forged", original))
+    change = mutation(store, source)
+    if mutation in store_mutants.OF_EVENTS:
+        store.write()
+        # The forger makes the tree fit, or its leaves alone, or leaves it out.
+        levels = source.randrange(3)
+        if levels:
+            store.write_tree(levels)
+        if levels < 2:
+            (store.directory / "tree").unlink()
+    plain = stores.verify(store.directory)
+    name = f"seed {seed}, {mutation.__name__} in {original.name}"
+    if plain.crashed:
+        return f"{name}: a crash: {plain}"
+    if plain.code != 0:
+        return None
+    listed[mutation.__name__] += 1
+    if change.is_false:
+        return f"{name}: it passes: {plain}"
+    if not re.search(f"^not proven: .*{change.listed}", plain.output, re.MULTILINE):
+        return f"{name}: {change.listed!r} is not listed: {plain}"
+    if change.touches_events and (UNCHANGED in plain.output or stores.verify(store.directory, "--strict").code != 1):
+        return f"{name}: it is called unchanged, or passes --strict: {plain}"
+    return None
+
+
+def main():
+    suite = Suite()
+    with Sandbox() as box:
+        stores = Stores(box)
+        check_honest(suite, box, stores)
+        check_known_forgeries(suite, box, stores)
+        with suite.check(f"each of {MUTANTS} mutants from seed {FIRST} fails, or has its change listed"):
+            listed = Counter()
+            wrong = [found for seed in range(FIRST, FIRST + MUTANTS) if (found := judge(stores, seed, listed))]
+            suite.note(f"passed without --strict: {dict(listed)}")
+            holds(not wrong, f"{len(wrong)} wrong verdicts\n" + "\n".join(wrong[:10]))
+            holds(listed or MUTANTS < 20, "every mutant failed, so the forger may have left a wrong checksum")
+    return suite.finish()
+
+
+if __name__ == "__main__":
+    sys.exit(main())
