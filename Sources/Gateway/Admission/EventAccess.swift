@@ -70,7 +70,8 @@ extension GatewayCore {
         if use == .completeExport, reaches.contains(.own) {
             throw Refusal(
                 .permissionDenied,
-                "A complete export has the events of all applications, so it needs the reach `all`.")
+                "A complete export has the events of all applications, so it needs the reach `all`."
+            )
         }
         let isBounded = use == .subscription(.own)
         return EventReach(

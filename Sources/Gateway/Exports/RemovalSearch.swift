@@ -203,7 +203,7 @@ struct RemovalSearch: Sendable {
             return Refusal(
                 .notReady,
                 "Event \(sequence) is being erased, and the record of its erasure does not name it. "
-                    + "Try again when `daybook status` shows no pending erasure.")
+                    + "Try again when `daybook status` shows no erasure under way.")
         }
         return Refusal(
             .notReady,

@@ -111,6 +111,13 @@ extension GatewayServer {
                 try period.take(bytes)
             }
         }
+        // A new log, or one that has just got its key, is about to sign its first checkpoint.
+        if case .period(let period) = connection.exchange, found?.outcome == .absent,
+            !period.hasWaited, cluster.nodes.contains(where: { $0.status?.signing?.keyID != nil }),
+            awaitsProof(of: period.awaited, for: .export(period), connection, now: now)
+        {
+            return
+        }
         if case .proof(let waiting) = connection.exchange {
             return take(found, for: waiting, connection, now: now)
         }

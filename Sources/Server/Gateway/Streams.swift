@@ -68,7 +68,9 @@ extension GatewayServer {
             bulk.hasBegun = true
             // Older gateways ignore the parameter, so clients look for this confirmation.
             var headers = Answer.noStore
-            if let order = bulk.reading.dateOrder { headers += [("Daybook-Date-Order", order.slug)] }
+            if let order = bulk.reading.dateOrder {
+                headers += [("Daybook-Date-Order", order.slug)]
+            }
             beginStream(connection, headers, now: now)
         }
         if bulk.isFull {

@@ -67,7 +67,7 @@ extension CommandTable {
                 .value("recorded-until", "TIME", "recorded before this time"),
                 .value("from", "SEQ", "begin at this sequence"),
                 .value("until", "SEQ", "end before this sequence"),
-                .toggle("complete", "a tar of the whole period that proves that nothing is missing"),
+                .toggle("complete", "a tar of a period, with proof that nothing is missing"),
                 .filter,
                 .value("search", "TERM", "events that have this text, as in a search"),
                 .value("attribute", "NAME", "look for it in this alone, as search does"),

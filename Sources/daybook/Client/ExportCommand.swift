@@ -44,7 +44,9 @@ enum ExportCommand {
             throw UsageError("--complete exports all events of a period, so it takes no --\(flag)")
         }
         let path: String = arguments.value("out")?.lowercased() ?? ""
-        let isText: Bool = EventExport.Format.allCases.contains { path.hasSuffix(".\($0.rawValue)") }
+        let isText: Bool = EventExport.Format.allCases.contains {
+            path.hasSuffix(".\($0.rawValue)")
+        }
         guard arguments.value("format").map({ $0 == "tar" }) ?? !isText else {
             throw UsageError("--complete writes a tar: use --out FILE.tar")
         }
