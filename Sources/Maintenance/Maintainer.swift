@@ -83,6 +83,8 @@ package struct Maintainer<D: Disk> {
             return .done
         case .scrub(let segment, let previous, let chunks):
             return try scrub(segment, after: previous, chunks)
+        case .audit(let segment): return .audited(try audit(segment, isSuspect: true))
+        case .storeRepairs(let reports): return try store(repairs: reports)
         case .growTree(let entries, let roots, let anew):
             return .tree(try growTree(with: entries, roots: roots, anew: anew))
         case .markDifference(let root):
@@ -144,6 +146,14 @@ package struct Maintainer<D: Disk> {
             try next.store(on: disk, hash)
         }
         manifest = next
+    }
+
+    /// On a full disk the reports stay in memory.
+    private func store(repairs: [IntegrityReport]) throws(ReadFailure) -> MaintenanceReport {
+        do { try UnrecordedRepairs.store(repairs, on: disk) } catch {
+            guard error.code == DiskError.noSpace else { throw .disk(error) }
+        }
+        return .done
     }
 
     private func removeOldStates() throws(ReadFailure) {

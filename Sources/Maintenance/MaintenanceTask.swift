@@ -30,8 +30,14 @@ package enum MaintenanceTask: Equatable, Sendable {
     case mergeIndex
     /// Files of index tables that were merged, and that nobody uses any more, are removed.
     case removeTables([String])
-    /// Chunks of an archived segment are held against their digests.
+    /// Chunks of an archived segment are held against their digests. An audit follows the last
+    /// chunk, or a bad one.
     case scrub(SegmentDescriptor, after: SegmentDescriptor?, chunks: Range<Int>)
+    /// The events of a segment, and the tree's files, are compared with the tree's root. nil: only
+    /// the files' part after the archive.
+    case audit(SegmentDescriptor?)
+    /// These repairs are not in the log yet.
+    case storeRepairs([IntegrityReport])
     /// Committed entries of the log go into the tree over all events; asked besides for the roots that it
     /// had with these numbers of leaves. `anew`: it is made again from the first entry on.
     case growTree([Place], roots: [UInt64], anew: Bool)
@@ -77,7 +83,8 @@ package enum MaintenanceReport: Equatable, Sendable {
     /// room for it.
     case merged(IndexTable?)
     /// What was read of the segment ends before chunk `through`.
-    case scrubbed(SegmentDescriptor, through: Int, byteCount: Int, isGood: Bool)
+    case scrubbed(SegmentDescriptor, through: Int, byteCount: Int, isGood: Bool, AuditResult)
+    case audited(AuditResult)
     case tree(TreeReport)
     case compaction(CompactionTaskReport)
     case done

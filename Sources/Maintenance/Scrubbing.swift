@@ -9,12 +9,15 @@ extension Maintainer {
         let all = ChunkDigests.chunkCount(of: segment.byteCount)
         guard let digests = try digests(of: segment, after: previous) else {
             return .scrubbed(
-                segment, through: all, byteCount: segment.byteCount, isGood: false)
+                segment, through: all, byteCount: segment.byteCount, isGood: false,
+                try audit(segment, isSuspect: true))
         }
         let bad = try survey(segment.file, digests, chunks)
         let count = chunks.reduce(0) { $0 + digests.range(of: $1).count }
         return .scrubbed(
-            segment, through: chunks.upperBound, byteCount: count, isGood: bad.isEmpty)
+            segment, through: chunks.upperBound, byteCount: count, isGood: bad.isEmpty,
+            bad.isEmpty && chunks.upperBound < all
+                ? .skipped : try audit(segment, isSuspect: !bad.isEmpty))
     }
 
     /// The digests of its chunks, from the file beside it, or made again; nil when the segment

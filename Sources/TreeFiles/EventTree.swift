@@ -37,7 +37,7 @@ package struct EventTree {
         let stored = StoredHashes(disk)
         do throws(ReadFailure) {
             let bytes: [UInt8]?
-            do { bytes = try disk.contents(of: FileName.treeHead) } catch { throw .disk(error) }
+            do { bytes = try disk.smallFile(FileName.treeHead) } catch { throw .disk(error) }
             guard let head = bytes.flatMap({ TreeHead($0.span) }) else { return }
             var edge: [[Digest]] = []
             var count = head.root.size
@@ -174,7 +174,7 @@ package struct EventTree {
 }
 
 /// Those of the right edge from memory, so that the newest root does not rest on what a disk gives back.
-private struct KnownHashes: TreeHashes {
+struct KnownHashes: TreeHashes {
     let edge: [[Digest]]
     let size: UInt64
     let stored: StoredHashes

@@ -1,6 +1,6 @@
 package import Bytes
 package import SegmentLog
-package import Transparency
+import Transparency
 
 /// The hashes of a tree from its files, which have those of one level one behind the other.
 package struct StoredHashes: TreeHashes {
@@ -39,22 +39,5 @@ package struct StoredHashes: TreeHashes {
         return stride(from: 0, to: found.count, by: Digest.byteCount).map {
             Digest(found.span, at: $0)
         }
-    }
-
-    /// A tile, or its first `width` hashes; what a whole one says is held against the level above, which
-    /// has `known` hashes.
-    package func tile(
-        level: Int, _ number: UInt64, width: Int, known: UInt64, _ hash: inout TreeHash
-    ) throws(ReadFailure) -> [Digest] {
-        let first = number * UInt64(TreeHash.tileWidth)
-        let hashes = try hashes(level: level, first..<(first + UInt64(width)))
-        if width == TreeHash.tileWidth, number < known,
-            try self.hashes(level: level + 1, number..<(number + 1)) != [hash.root(over: hashes)]
-        {
-            throw .corrupt(
-                file: FileName.tree(level: level), offset: Int(first) * Digest.byteCount,
-                defect: .digest)
-        }
-        return hashes
     }
 }

@@ -7,6 +7,7 @@ import Records
 import SegmentLog
 import Testing
 import Transparency
+import TreeFiles
 
 @testable import Replica
 @testable import Simulation
@@ -98,10 +99,15 @@ struct StartLogReplacementTests {
     {
         let disk = try marked(changing: event)
         let outcome = try replace(disk)
-        let named = outcome.notices.map {
-            if case .differs(let found) = $0 { found.leaf } else { UInt64.max }
+        let named = outcome.notices.map { notice -> UInt64? in
+            switch notice {
+            case .differs(let found): found.leaf
+            case .replaced(let found): found.listed.first?.sequence.value
+            default: nil
+            }
         }
-        #expect(outcome.isMended && named == [root.size - 60 + UInt64(event)])
+        let sequence: UInt64? = root.size - 60 + UInt64(event)
+        #expect(outcome.isMended && named == [sequence, sequence])
         try expectRight(disk, event)
     }
 
@@ -134,6 +140,8 @@ struct StartLogReplacementTests {
             }
             _ = try replace(disk)
             disk.restartAfterPowerLoss(&random)
+            let stored = UnrecordedRepairs.reports(in: disk.contents(of: UnrecordedRepairs.file))
+            #expect(stored.map(\.first.sequence.value) == [root.size - 20])
             try expectRight(disk, 40)
             operation += 1
         }

@@ -106,6 +106,8 @@ function sentence(cluster, silent) {
   if (!cluster.serves && cluster.unreached_leader) return `${unreached(cluster)}.`;
   if (!cluster.serves) return `No events are taken. ${silent.length ? doNotAnswer(silent) : "No node leads"}.`;
   if (cluster.disks_full) return "No events are taken. The disks are full.";
+  const altered = cluster.nodes.find((/** @type {Row} */ node) => node.alteration);
+  if (altered) return `Events are taken. The files of node ${altered.id} were altered.`;
   const other = cluster.nodes.find(hasDiffered);
   if (other && !silent.length) return `Events are taken. Node ${other.id} had other events than the majority.`;
   if (silent.length) return `Events are taken. ${doNotAnswer(silent)}.`;
@@ -127,7 +129,7 @@ function card(node, cluster) {
   const role = node.id === cluster.leader ? "leads" : node.id === cluster.unreached_leader ? "leads, not reached" : isUnreached(node, cluster) ? "not reached"
     : !node.reachable ? "does not answer" : isCutOff(node) ? "cut off" : node.role === "follower" ? "follows" : node.role;
   const isBad = !node.reachable || isCutOff(node);
-  const state = isBad ? "bad" : node.stalled || node.takeover || cutPeers(node, cluster).length || node.disk_low || node.disk_went_back || hasDiffered(node) ? "warn" : "good";
+  const state = isBad || node.alteration ? "bad" : node.stalled || node.takeover || cutPeers(node, cluster).length || node.disk_low || node.disk_went_back || hasDiffered(node) ? "warn" : "good";
   return make("article", { class: `card ${isBad ? "bad" : ""}` },
     make("h2", null, make("i", { class: `dot ${state}` }), `Node ${node.id}`, make("small", null, role)),
     !node.reachable && make("p", { class: "soft" }, isUnreached(node, cluster) ? "It runs: other nodes hear it." : cluster.serves ? "The others keep everything that it misses." : "What it holds is there when it runs again."),
@@ -161,6 +163,7 @@ function tasks(cluster) {
     else if (node.takeover) found.push({ state: "warn", text: `Node ${node.id} copies the archive of another. Stop no other node until it is done.`, runbook: "a-node-lags" });
     const missed = cutPeers(node, cluster);
     if (missed.length) found.push({ state: "warn", text: `Node ${node.id} does not hear ${nodeList(missed, "or")}. Check the network between them.`, runbook: "a-link-is-down" });
+    if (node.alteration) found.push({ state: "bad", text: `Node ${node.id} has altered files that are not repaired: ${node.alteration}.`, command: "daybook doctor", runbook: "altered-files" });
     if (hasDiffered(node)) found.push({ state: "warn", command: "daybook doctor", runbook: "a-node-had-other-events",
       text: `Node ${node.id} had other events than the majority from entry ${node.differed_from.toLocaleString("en")} on, and has replaced its log. What only this node had is gone. Its files were changed, or restored from another backup.` });
     if (node.disk_went_back) found.push({ state: "bad", text: `The disk of node ${node.id} was set back to an earlier state: the node does not count.`, command: "daybook doctor", runbook: "a-disk-was-set-back" });

@@ -93,7 +93,7 @@ struct Archive {
         case .foundFetched(let sizes):
             pendingResumes -= 1
             if pendingResumes == 0 { plan.found(sizes, &fetches) }
-        case .scrubbed(let segment, let chunk, let byteCount, let isGood):
+        case .scrubbed(let segment, let chunk, let byteCount, let isGood, _):
             scrub.advance(
                 through: chunk, of: segment, byteCount: byteCount, log.catalogue.archive,
                 wall: turn.wall)
@@ -108,7 +108,7 @@ struct Archive {
             turn.maintenance.append(.removeTables(log.index.adopt(table).map(\.file)))
             mergeIndex(log, &turn)
         case .compaction(let report): compacted(report, &log, &turn)
-        case .tree: preconditionFailure("\(report) is not of the archive")
+        case .tree, .audited: preconditionFailure("\(report) is not of the archive")
         case .done: break
         }
     }

@@ -15,6 +15,8 @@ package struct FetchJob: Sendable {
         case damagedState(LogIndex)
         /// The files of the tree are not what the log says.
         case damagedTree
+        /// These events, or their hashes, do not lead to the tree's root.
+        case unproven(Range<UInt64>)
         /// Whoever asked wants a file whole, as before `PeerVersion.v5`, and it fits into no frame: the
         /// answer is that it is not there.
         case tooLong(FetchItem, byteCount: Int)
@@ -77,7 +79,7 @@ package struct FetchJob: Sendable {
         return switch fetch.item {
         case .chunkDigests(let name), .chunk(let name, _): .damaged(name)
         case .stateTable(let seal), .stateTablePart(let seal, _): .damagedState(seal)
-        case .tree: .damagedTree
+        case .tree(let item): item.leaves.isEmpty ? .damagedTree : .unproven(item.leaves)
         case .manifest, .entry, .entryAt, .manifestPart: nil
         }
     }

@@ -39,7 +39,7 @@ extension ReplicatedLog {
         switch finding {
         case .tooLong(let item, let byteCount):
             turn.notices.append(.tooLong("\(item)", byteCount: byteCount))
-        case .damagedTree: break
+        case .damagedTree, .unproven: break
         case .damagedState(let seal):
             // A node that is far behind cannot do without: the next SEAL writes another one.
             if seal == catalogue.archive.lastIndex { extendArchive(&turn) }

@@ -11,7 +11,7 @@ import SegmentLog
 struct Scrub {
     /// Chunks of one step.
     static let stepChunks = 16
-    /// How long an empty archive is left alone.
+    /// How often the tree's files are checked while the archive is empty.
     static let idleNanoseconds: UInt64 = 60_000_000_000
 
     private let periodNanoseconds: UInt64
@@ -21,8 +21,6 @@ struct Scrub {
     private let seed: UInt64
     private var due: Instant
     private var isRunning = false
-    /// Steps that are done, until the turn ends.
-    var reports: [MaintenanceReport] = []
     /// Bytes of the pass under way, in segments that are done.
     private var passBytes = 0
 
@@ -46,7 +44,7 @@ struct Scrub {
         guard !isRunning, now >= due else { return nil }
         guard let place = place(in: archive) else {
             due = now.advanced(byNanoseconds: min(Self.idleNanoseconds, periodNanoseconds))
-            return nil
+            return .audit(nil)
         }
         let segment = archive.segments[place]
         let end = min(

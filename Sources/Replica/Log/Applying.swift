@@ -31,6 +31,8 @@ extension ReplicatedLog {
             turn.notices.append(.rulesRaised(ledger.rules))
             catalogue.namesVoters = ledger.rules.version >= .v2
             turn.hasNews = true
+        // The ledger has just read these records.
+        case .compactDone: removals.insert((try? RecordedRemoval.all(in: entry)) ?? [])
         case .seal: endSegment(at: entry.header.index, &turn)
         case .compactAbandoned where ledger.retention.compactedThrough == entry.header.index:
             undoneCompactions = UndoneCompactions(entry)

@@ -23,6 +23,7 @@ struct ReplicatedLog {
     var ledger: Ledger
     /// The newest such entry that was applied since the start.
     var undoneCompactions: UndoneCompactions?
+    var removals = KnownRemovals()
     var catalogue: Catalogue
     let source: any EntrySource
     let index: any ArchiveIndex

@@ -1,3 +1,4 @@
+import Bytes
 import Consensus
 import Crypto
 package import Ledger
@@ -14,6 +15,7 @@ import TreeFiles
 // - the node has no Replica meanwhile: it votes for nobody, acknowledges nothing and gives no file away
 // - the archive that replaces the log ends no earlier than that log, by term and index. It is committed, so
 //   it has every entry that this node acknowledged and that can ever count
+// - what differed is stored for the log's record before the wrong files are given up
 // - the mark goes last: after a crash everything is done again, with the chunks that are there
 
 /// Names the first event in which a log differs from the majority's, and replaces that log with a peer's
@@ -40,6 +42,10 @@ package struct StartLogReplacement<D: Disk>: StartRepair {
     private var plan = TransferPlan()
     private var fetches: [SegmentFetch] = []
     private var phase = Phase.manifest
+    /// The majority's, from the mark.
+    private let root: TreeRoot
+    private var difference: DifferenceSearch.Difference?
+    private var replaced = ReplacedEvents()
     private let hash = SHA256()
 
     /// Whether the log on `disk` has to be replaced before the node runs.
@@ -52,6 +58,7 @@ package struct StartLogReplacement<D: Disk>: StartRepair {
         recovered: Recovered, disk: D, settings: ReplicaSettings, seed: UInt64
     ) throws(DiskError) {
         guard let root = try DifferenceMark.root(on: disk) else { return nil }
+        self.root = root
         self.recovered = recovered
         self.disk = disk
         members = StartSegmentRepair.members(of: recovered, ArchiveSource(disk: disk))
@@ -132,7 +139,8 @@ package struct StartLogReplacement<D: Disk>: StartRepair {
             let isRight = search.take(bytes, own: StoredHashes(disk))
             peers.insert(peer, at: isRight ? 0 : peers.count)
             guard isRight || search.wanted != asked else { return false }
-            if let difference = search.difference { outcome.notices.append(.differs(difference)) }
+            difference = search.difference
+            if let difference { outcome.notices.append(.differs(difference)) }
             goOn(with: search)
         case .manifest: return takeManifest(bytes, from: peer, &outcome)
         case .state(let manifest):
@@ -147,11 +155,17 @@ package struct StartLogReplacement<D: Disk>: StartRepair {
             else { return true }
             guard try fetches[index].take(item, bytes, hash, &maintainer, &fetcher, &outcome)
             else { return false }
-            if fetches[index].isDone { plan.finish(fetches.remove(at: index).segment) }
+            if fetches[index].isDone {
+                let segment: SegmentDescriptor = fetches.remove(at: index).segment
+                plan.finish(segment)
+                try replaced.compare(
+                    segment, with: recovered.catalogue.archive, committed: root.size, on: disk)
+            }
             continueRound()
         case .done: break
         }
         if case .segments(let manifest, let state) = phase, fetches.isEmpty {
+            try storeReport(&outcome)
             try install(manifest, state)
         }
         return true
@@ -195,6 +209,27 @@ package struct StartLogReplacement<D: Disk>: StartRepair {
             own.names($0) ? $0.file : FetchedFiles.name(of: $0)
         }
         if fetches.isEmpty, plan.isIncomplete { askForManifest() }
+    }
+
+    /// An attempt that a crash cut short may have stored it, and seen more of the wrong files.
+    private func storeReport(_ outcome: inout RepairOutcome) throws(DiskError) {
+        var alterations: Alterations = replaced.alterations
+        if alterations.isEmpty, let difference {
+            alterations.append(
+                Alteration(
+                    .tree, at: Sequence(difference.leaf), found: difference.own ?? .zero,
+                    expected: difference.other))
+        }
+        guard !alterations.isEmpty else { return }
+        var occasion: [UInt8] = []
+        root.append(to: &occasion)
+        let report = IntegrityReport(
+            node: recovered.identity.nodeID, isRepaired: true, alterations, occasion: occasion)
+        let stored: [IntegrityReport] = UnrecordedRepairs.reports(
+            in: try disk.contents(of: UnrecordedRepairs.file))
+        guard !stored.contains(where: { $0.id == report.id }) else { return }
+        try UnrecordedRepairs.store(stored + [report], on: disk)
+        outcome.notices.append(.replaced(alterations))
     }
 
     private mutating func install(_ manifest: Manifest, _ state: StateTableFile) throws {

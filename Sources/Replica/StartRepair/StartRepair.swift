@@ -33,6 +33,8 @@ package enum RepairNotice: Equatable, Sendable {
     case segmentLacking(String)
     /// The first event of this log that is not the majority's.
     case differs(DifferenceSearch.Difference)
+    /// All that differed in the log that is given up.
+    case replaced(Alterations)
     case fetchedWrong(NodeID)
     case peerRefused(NodeID, String)
 }

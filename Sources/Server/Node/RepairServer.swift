@@ -135,6 +135,9 @@ final class RepairServer {
                     ("leaf_hash_here", difference.own?.description ?? "unreadable"),
                     ("leaf_hash", difference.other.description),
                 ])
+        case .replaced(let alterations):
+            differedFrom = alterations.listed.first?.sequence
+            log.write(.error, "replaces files that are not the majority's", alterations.fields)
         case .fetchedWrong(let peer):
             log.write(.warning, "got something else than was asked for", [("peer", "\(peer)")])
         case .peerRefused(let peer, let reason):

@@ -31,17 +31,18 @@ extension ClusterExamination {
                     meaning: meaning, host: host(node),
                     command: "daybook segment verify --data /var/lib/daybook/node"))
         }
+        findings += reachable.compactMap(alteration)
         for node in reachable where answer.member("differed_from", node) != nil {
             findings.append(
                 Finding(
                     name: "events-differed", node: id(node),
                     problem: "\(title(node)) had other events than the majority, first at sequence "
-                        + "\(number("differed_from", node)), and has replaced its log.",
+                        + "\(number("differed_from", node)), and has repaired its log.",
                     meaning:
                         "The majority's events are intact. What only this node had from there on is "
                         + "gone. Its checksums were right, so its files were changed, or restored from "
-                        + "another backup than the others: keep that backup. A restart of the node ends "
-                        + "this report.",
+                        + "another backup than the others: keep that backup. The administrative event "
+                        + "nodes/repair has the hashes.",
                     host: host(node), command: "journalctl -u daybook-node --grep majority"))
         }
         for node in reachable {
@@ -59,6 +60,18 @@ extension ClusterExamination {
                         + "of the node begins the count anew.",
                     host: host(node), command: "journalctl -k -p warning"))
         }
+    }
+
+    private func alteration(of node: Int) -> Finding? {
+        guard answer.member("alteration", node) != nil else { return nil }
+        return Finding(
+            name: "files-altered", node: id(node),
+            problem: "\(title(node)) has altered files: \(answer.text("alteration", node)).",
+            meaning:
+                "It repairs them once a majority of the nodes has intact ones. Until then readers "
+                + "may get the altered events. Without such a majority, copy its directory as "
+                + "evidence and restore a backup.",
+            host: host(node), command: "journalctl -u daybook-node --grep altered")
     }
 
     mutating func lookAtRoom(of node: Int) {
