@@ -59,8 +59,9 @@ def mutant(trial, truth, source):
         case 1:
             row, salt = source.choice(truth.rows)
             return "row", trial.row(source.choice((forger.members, forger.text))(row), row, salt)
-    # Only complete exports can pass --strict, so they get a larger share.
-    weights = [3 if sample.name.startswith("complete") else 1 for sample in truth.samples]
+    # Only complete exports can pass --strict, so they get a larger share. Whole logs are slow.
+    shares = {"complete period": 8, "period": 5, "complete sequences": 4, "complete log": 1, "whole log": 1}
+    weights = [shares.get(sample.name, 2) for sample in truth.samples]
     (sample,) = source.choices(truth.samples, weights)
     archive, edits = forger.export(sample.archive)
     return f"{sample.name}: {edits}", trial.export(archive, sample)

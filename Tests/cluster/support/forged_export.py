@@ -4,6 +4,7 @@ It shares no code with the verifiers.
 """
 
 import base64
+import functools
 import hashlib
 import io
 import json
@@ -25,10 +26,17 @@ ADMINISTRATION_COLUMNS = (
 )
 JSON_STRING = re.compile(r'"(?:[^"\\]|\\.)*"')
 CELL_UNITS = 32_000
+# What Python raises for values of the wrong form.
+MALFORMED = (ValueError, LookupError, TypeError, AttributeError, OverflowError, RecursionError, struct.error)
 
 
 def members_of(line: bytes) -> dict[str, str]:
     """The members of a JSON object, each value as its text. ValueError for anything else, and for repeats."""
+    return dict(_members(line))
+
+
+@functools.lru_cache(maxsize=512)
+def _members(line: bytes) -> dict[str, str]:
     text, decoder = line.decode().strip(), json.JSONDecoder()
     pairs = json.loads(text, object_pairs_hook=list)
     if not text.startswith("{") or len(dict(pairs)) != len(pairs):
@@ -85,35 +93,40 @@ def _readable(value: str) -> str:
     return JSON_STRING.sub(respelled, value)
 
 
+@functools.lru_cache(maxsize=512)
+def _row(line: bytes, columns: tuple[str, ...]) -> tuple[str, str, int, int]:
+    """The sequence and the row of a line, and how many of its cells are changed and cut."""
+    members = members_of(line)
+    cells, changed, cut, is_cut = [], 0, 0, False
+    for column in columns:
+        value = members.get("recorded_at" if column == "recorded_at_utc" else column)
+        if value is None:
+            cells.append("1" if is_cut and column.endswith("_cut") else "")
+        elif column in ("sequence", "revision", "duration_seconds"):
+            cells.append(value)
+        elif column.endswith("_utc"):
+            cells.append(value[1:24].replace("T", " "))
+        else:
+            text = _readable(value)
+            kept = text.encode("utf-16-le")[: 2 * CELL_UNITS].decode("utf-16-le", "ignore")
+            shown = re.sub(r"[\x00-\x08\x0b-\x1f]", " ", re.sub(r"\r\n?", "\n", kept))
+            if re.match(r"[-=+@\x00-\x1f\uff0b\uff0d\uff1d\uff20]", text):
+                shown = f"'{shown}"
+            is_cut = kept != text
+            changed, cut = changed + (shown != text), cut + is_cut
+            cells.append('"' + shown.replace('"', '""') + '"')
+    return members["sequence"], ",".join(cells), changed, cut
+
+
 def table(lines: list[bytes], columns: tuple[str, ...]) -> bytes:
     """The CSV of those lines that have content."""
-    rows, sequences, changed, cut = [",".join(columns)], [], 0, 0
-    for members in (members_of(line) for line in lines if not line.startswith(b'{"left_out"')):
-        sequences.append(members["sequence"])
-        cells, is_cut = [], False
-        for column in columns:
-            value = members.get("recorded_at" if column == "recorded_at_utc" else column)
-            if value is None:
-                cells.append("1" if is_cut and column.endswith("_cut") else "")
-            elif column in ("sequence", "revision", "duration_seconds"):
-                cells.append(value)
-            elif column.endswith("_utc"):
-                cells.append(value[1:24].replace("T", " "))
-            else:
-                text = _readable(value)
-                kept = text.encode("utf-16-le")[: 2 * CELL_UNITS].decode("utf-16-le", "ignore")
-                shown = re.sub(r"[\x00-\x08\x0b-\x1f]", " ", re.sub(r"\r\n?", "\n", kept))
-                if re.match(r"[-=+@\x00-\x1f\uff0b\uff0d\uff1d\uff20]", text):
-                    shown = f"'{shown}"
-                is_cut = kept != text
-                changed, cut = changed + (shown != text), cut + is_cut
-                cells.append('"' + shown.replace('"', '""') + '"')
-        rows.append(",".join(cells))
-    summary = f"End of the export: {len(sequences)} row{'' if len(sequences) == 1 else 's'}"
-    summary += f", sequences {sequences[0]} to {sequences[-1]}" if sequences else ""
+    rows = [_row(line, columns) for line in lines if not line.startswith(b'{"left_out"')]
+    changed, cut = sum(row[2] for row in rows), sum(row[3] for row in rows)
+    summary = f"End of the export: {len(rows)} row{'' if len(rows) == 1 else 's'}"
+    summary += f", sequences {rows[0][0]} to {rows[-1][0]}" if rows else ""
     summary += f"; texts changed for spreadsheets: {changed}, of these cut: {cut}" if changed else ""
-    rows.append(f'"{summary}"' + "," * (len(columns) - 1))
-    return ("\ufeff" + "".join(f"{row}\r\n" for row in rows)).encode()
+    texts = [",".join(columns), *(row[1] for row in rows), f'"{summary}"' + "," * (len(columns) - 1)]
+    return ("\ufeff" + "".join(f"{text}\r\n" for text in texts)).encode()
 
 
 def tables(lines: list[bytes], is_complete: bool, columns: tuple[str, ...]) -> dict[str, bytes]:
@@ -183,7 +196,7 @@ def unpack(archive: bytes) -> dict[str, bytes]:
     files = {}
     with tarfile.open(fileobj=io.BytesIO(archive), mode="r:", ignore_zeros=True) as opened:
         for member in opened:
-            file = opened.extractfile(member) if member.isreg() else None
+            file = opened.extractfile(member) if member.isreg() and 0 <= member.size < len(archive) else None
             if file is None:
                 raise ValueError(f"{member.name!a} is no plain file")
             files[member.name] = file.read()
@@ -238,7 +251,8 @@ class Export:
 def _has_row(line: bytes) -> bool:
     try:
         table([line], AUDIT_COLUMNS)
-    except (ValueError, KeyError):
+        table([line], ADMINISTRATION_COLUMNS)
+    except MALFORMED:
         return False
     return True
 

@@ -13,6 +13,7 @@ from support.forged_export import (
     ADMINISTRATION_COLUMNS,
     AUDIT_COLUMNS,
     LABELS,
+    MALFORMED,
     Export,
     encoded,
     halves,
@@ -25,6 +26,7 @@ from support.forged_export import (
     run_proof,
     signed_size,
     split_lines,
+    table,
     tar_entry,
     tree_hash,
 )
@@ -53,6 +55,8 @@ HEADER_FIELDS = (
     *((156, bytes([kind])) for kind in b"\x001235xgLS"),
     *((offset, b"paid 999") for offset in (60, 157, 265, 297, 345, 500)),
 )
+# Edits that often leave nothing false, so that all depends on the words of the verdict. They are tried more.
+PLAUSIBLE = ("edit_hide_event", "edit_label", "edit_shorten_run", "edit_times")
 
 
 class Forger:
@@ -69,7 +73,7 @@ class Forger:
             names.append(name := self._kind("edit_"))
             try:
                 getattr(self, name)(export)
-            except (ValueError, KeyError, IndexError, TypeError, RecursionError):
+            except MALFORMED:
                 # It has nothing to work on in this file, or after the edits before it.
                 names.pop()
         files = export.files()
@@ -79,7 +83,8 @@ class Forger:
         return getattr(self, name)(files), name
 
     def _kind(self, prefix: str) -> str:
-        return self.source.choice([name for name in dir(self) if name.startswith(prefix)])
+        kinds = [name for name in dir(self) if name.startswith(prefix)]
+        return self.source.choices(kinds, [3 if kind in PLAUSIBLE else 1 for kind in kinds])[0]
 
     def _index(self, lines: list[bytes], has: bytes = b"") -> int:
         return self.source.choice([index for index, line in enumerate(lines) if has in line])
@@ -347,6 +352,10 @@ class Forger:
 
     def forge_table(self, files: Files) -> bytes:
         return self._replaced(files, ".csv", self.text)
+
+    def forge_empty_table(self, files: Files) -> bytes:
+        columns = self.source.choice((AUDIT_COLUMNS, ADMINISTRATION_COLUMNS))
+        return self._replaced(files, ".csv", lambda _: table([], columns))
 
     def forge_manifest(self, files: Files) -> bytes:
         return self._replaced(files, ".json", self.source.choice((self.members, self.digit)))

@@ -16,6 +16,7 @@ from support.forged_export import (
     ADMINISTRATION_COLUMNS,
     AUDIT_COLUMNS,
     LABELS,
+    MALFORMED,
     Export,
     counts,
     members_of,
@@ -103,7 +104,7 @@ class Oracle:
             require(not has_hidden_text(archive), "text outside of the files")
         except FalsehoodError as falsehood:
             reading.falsehood = str(falsehood)
-        except (ValueError, KeyError, IndexError, TypeError, RecursionError, tarfile.TarError) as error:
+        except (*MALFORMED, tarfile.TarError) as error:
             reading.falsehood = f"unreadable: {error!a}"[:200]
         return reading
 
@@ -129,9 +130,14 @@ class Oracle:
         if any(manifest.get(name) != members_of(honest["manifest.json"])[name] for name in ORIGIN):
             reading.unproven.add("origin")
         # A request that names no period claims none.
-        with contextlib.suppress(ValueError, TypeError, AttributeError):
+        with contextlib.suppress(*MALFORMED):
             claimed = self.live_events(json.loads(manifest["request"]), signed_size(note))
             reading.lacks_events = not claimed <= reading.shown
+            reading.unproven |= {
+                "beginning" if sequence < reading.run.start else "end"
+                for sequence in claimed
+                if sequence not in reading.run
+            }
 
     @staticmethod
     def _parts(files: dict[str, bytes], is_complete: bool) -> list[list[bytes]]:

@@ -1,5 +1,6 @@
 """Gives a file to every verifier, and holds their verdicts against what the oracle reads in it."""
 
+import functools
 import importlib
 import io
 import json
@@ -29,6 +30,8 @@ WORDS = {
     "readme": "README",
     "origin": "who made",
     "signatures": "signature",
+    "beginning": "the beginning",
+    "end": "the end",
 }
 
 
@@ -56,6 +59,9 @@ class Trial:
         # Files that some verifier has let pass.
         self.accepted = 0
         sys.path.insert(0, str(verifiers))
+        # Most mutants have one of a few signatures, and checking it is half of the work.
+        signatures = importlib.import_module("verify_proof")
+        signatures.is_signature = functools.cache(signatures.is_signature)
 
     @staticmethod
     def python(name: str, *arguments: str, standard_input: bytes = b"") -> Verdict:
