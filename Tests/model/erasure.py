@@ -6,30 +6,48 @@ import time
 
 import retention
 import values
-from conditions import Query
+from conditions import EXACT, NEGATED, Query, fold
 from processes import NODES
 from violations import Violation, brief, expect, expect_status
 
-QUOTING_ACTIONS = ("events/export", "events/subscribe", "sinks/create")
+QUOTING_ACTIONS = ("events/export", "subscriptions/create", "sinks/create")
+
+
+def requests(model):
+    """The administrative events that may quote events, unless they were erased."""
+    return [
+        entry for entry in model.log if entry.row.get("action") in QUOTING_ACTIONS and entry.state == "live"
+    ]
+
+
+def quotes(details, term):
+    """Whether a request's search term, or a value that it compared with events, has the term."""
+    compared = [text.partition(":")[::2] for text in details.get("filters", [])] + list(details.items())
+    names = {"search.term", *EXACT, *NEGATED} - {"application", "not_application"}
+    return any(name in names and fold(term) in fold(value) for name, value in compared)
 
 
 def leftovers(world, directories):
-    """A violation for each text whose erasure was confirmed, and which a file still has."""
+    """A violation for each text whose erasure was confirmed, and which a file still has.
+
+    A search that quotes the text keeps it until `erase --search`, and a reader while it exists.
+    """
     model = world.model
     ids = [unique_id for unique_id, confirmed in model.erased.items() if confirmed]
-    texts = [*ids, *map(values.secret, ids), *model.deleted_users]
-    requests = [entry.row["details"] for entry in model.log if entry.row.get("action") in QUOTING_ACTIONS]
-    quotations = json.dumps(requests, ensure_ascii=False)
+    readers = [reader.query for reader in (*model.sinks.values(), *model.subscriptions.values())]
+    quotations = json.dumps(
+        [*(entry.row["details"] for entry in requests(model)), *readers], ensure_ascii=False
+    )
+    texts = [
+        text for text in (*ids, *map(values.secret, ids)) if text not in quotations
+    ] + model.deleted_users
     found = {}
     for path in (path for directory in directories for path in sorted(directory.rglob("*"))):
         with contextlib.suppress(FileNotFoundError, IsADirectoryError):
             content = path.read_bytes().rstrip(b"\0")
             found |= {text: path.relative_to(world.directory) for text in texts if text.encode() in content}
     problem = "erased content is still in a file"
-    return [
-        Violation("erased", problem, f"{brief(text)} in {path}", quoted_by_request=text in quotations)
-        for text, path in found.items()
-    ]
+    return [Violation("erased", problem, f"{brief(text)} in {path}") for text, path in found.items()]
 
 
 def check_files(world, directories):
@@ -44,10 +62,7 @@ def check_nodes(world):
     if world.has_lost_node():
         # A node that was away removes the bytes when it has caught up. The check below names what stays.
         with contextlib.suppress(Violation):
-            world.wait(
-                lambda: all(found.facts["quoted_by_request"] for found in leftovers(world, directories)),
-                Violation("erased", "erased content stays"),
-            )
+            world.wait(lambda: not leftovers(world, directories), Violation("erased", "erased content stays"))
     check_files(world, directories)
 
 
@@ -94,6 +109,11 @@ def erase_and_wait(world):
     return True
 
 
+def is_deleted(entry, names):
+    """Whether the entry created a sink or subscription whose name is not among `names`."""
+    return entry.row["action"] != "events/export" and entry.row["subject"] not in names
+
+
 def erase_by_search(world):
     model = world.model
     # The number of an event, or all but its last digit.
@@ -108,8 +128,18 @@ def erase_by_search(world):
     world.record.checked.add("previews")
     found = sorted(json.loads(listed)["unique_ids"])
     expect(found, ids, "the dry run of an erasure lists other events", "previews")
+    # The record of a reader stays while it exists, and so does one about a held event.
+    names = {*model.sinks, *model.subscriptions}
+    quoting = [entry for entry in requests(model) if quotes(entry.row["details"], term)]
+    certain = {entry.sequence for entry in quoting if entry.row["subject"] == "" or is_deleted(entry, names)}
+    previewed = {record["sequence"] for record in json.loads(listed)["records"]}
+    is_right = certain <= previewed <= {entry.sequence for entry in quoting}
+    expect(is_right, True, "the dry run of an erasure lists other records", "previews")
     limit = ("--at-most", len(ids))
     done = world.command("erase", *selection, *limit, "--reason", "request", "--wait", "--json")
+    world.sync()
+    kept = sorted(sequence for sequence in certain if model.log[sequence].state != "erased")
+    expect(kept, [], "a record that quotes an erased text stays", "erased")
     confirm(world, ids, json.loads(done.stdout))
     return True
 

@@ -66,7 +66,7 @@ class Entry:
         return stub
 
     def is_visible_to(self, reader):
-        if self.content is None:
+        if self.content is None and self.state == "live":
             return reader.application is None
         return reader.reaches_all or (self.owner == reader.application and self.state != "erased")
 

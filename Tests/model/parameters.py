@@ -79,6 +79,7 @@ PARAMETERS = {
         "newest": at_least(0, (1, 2, 5, 50)),
         "follow": FLAG,
         "keep_alive": FLAG,
+        "purpose": one_of("erasure"),
         "format": one_of("ndjson", "cloudevents"),
     },
     "/v1/export": REPLAY

@@ -57,10 +57,18 @@ def resource_is_denied(read):
     return read.given.get("resource") in ("administration", "all") and read.reader.application is not None
 
 
+def members(read):
+    """Those that the rows have; None for all. An administrator's search for an erasure lists only ids."""
+    if "purpose" in read.given and read.reader.application is None:
+        return ("unique_id", "erased", "sequence", "revision", "recorded_at", "leaf_hash")
+    return None
+
+
 def check_replay(world, read):
     given, model = read.given, world.model
     query = Query.of_replay(given)
     invalid = not query.is_valid or consistency_is_invalid(world, given)
+    invalid |= "purpose" in given and given.get("resource") in ("administration", "all")
     if refusals := read.refusals(invalid=invalid, denied=resource_is_denied(read)):
         expect_status(read.send(world), *refusals)
         return
@@ -76,7 +84,7 @@ def check_replay(world, read):
     if newest is not None and len(rows) >= newest:
         expect(len(rows), newest, "a replay has more rows than `newest`")
         required = [sequence for sequence in required if rows and sequence >= rows[0]["sequence"]]
-    compare_rows(model, rows, required, optional)
+    compare_rows(model, rows, required, optional, members(read))
 
 
 def check_followed(world, read, required, optional):
@@ -90,7 +98,7 @@ def check_followed(world, read, required, optional):
                 rows = stream.rows_through(required[-1]) if required else []
         except (OSError, wire.Closed):
             return False
-        compare_rows(world.model, rows, required, optional)
+        compare_rows(world.model, rows, required, optional, members(read))
         return True
 
     world.wait(attempt, Violation("alive", "a request keeps failing"))

@@ -40,7 +40,7 @@ def select(entries, reader, query, resource="audit_events_fmp"):
     """The sequences that a replay of these entries must have, and those that it may have."""
     required, optional = [], []
     for entry in entries:
-        kind = "audit_events_fmp" if entry.content else "administration"
+        kind = "audit_events_fmp" if entry.content or entry.state == "erased" else "administration"
         if resource not in (kind, "all") or not entry.is_visible_to(reader):
             continue
         verdict = entry.state != "compacted" and query.matches(entry)

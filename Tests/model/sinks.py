@@ -2,7 +2,6 @@
 
 import base64
 import re
-import time
 from dataclasses import dataclass
 
 import retention
@@ -25,8 +24,6 @@ class Sink(Reader):
     resource: str = "audit_events_fmp"
     without_notes: bool = False
     paused: bool = False
-    created: float = 0
-    was_interrupted: bool = False
     # How many of the receiver's deliveries have been compared with the model.
     checked: int = 0
     # How many had arrived when the cluster was restored.
@@ -64,13 +61,13 @@ def create_sink(world):
         flag: True for flag in ("batch", "without_notes", "administration") if world.random.random() < 0.3
     }
     body |= values.selection(world) | draw_start(world)
-    end, created = model.end, time.monotonic()
+    end = model.end
     response = world.change("POST", "/v1/sinks", body)
     world.sync()
     if body.get("from", 0) > end and response.status == 400:
         return
     expect_status(response, 200)
-    sink = Sink(name, "admin", Query.of_search(body), body.get("from", model.end), path=path, created=created)
+    sink = Sink(name, "admin", Query.of_search(body), body.get("from", model.end), path=path)
     sink.resource = "all" if body.get("administration") else "audit_events_fmp"
     sink.without_notes = body.get("without_notes", False)
     sink.predecessor_end = world.deleted_readers.get(name, 0)
@@ -96,7 +93,6 @@ def delete_sink(world):
 def set_paused(world, sink, paused):
     expect_status(world.change("POST", f"/v1/sinks/{sink.name}/{'pause' if paused else 'resume'}"), 200)
     sink.paused = paused
-    sink.was_interrupted = True
     world.sync()
 
 
@@ -113,7 +109,6 @@ def fail_receiver(world):
     statuses = world.random.choice(FAILURES)
     world.note(f"the receiver of {sink.name} responds next with {statuses}")
     world.receiver.fail(sink.path, statuses)
-    sink.was_interrupted = True
     return True
 
 
@@ -144,9 +139,7 @@ def check_received(world):
                 continue
             confirmed = model.erased.get(entry.unique_id)
             if confirmed and arrived > confirmed:
-                buffered = sink.created < confirmed and (sink.was_interrupted or arrived < confirmed + 10)
-                problem = "a sink sent an event after its erasure"
-                world.report(Violation("erased", problem, brief(row), could_be_buffered=buffered))
+                world.report(Violation("erased", "a sink sent an event after its erasure", brief(row)))
             if entry.state == "live":
                 expect(
                     sink.query.matches(entry), True, "a sink sent an event that does not match", "delivered"

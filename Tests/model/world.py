@@ -227,6 +227,9 @@ class World:
                     problem = "the log has an entry that nobody posted" if row else "the log has a gap"
                     raise Violation("equal", problem, f"sequence {sequence}: {brief(row)}")
                 entry = Entry(sequence, times.parse(row["recorded_at"]), row)
+                if row["action"] == "audit_events_fmp/erase":
+                    for record in row["details"].get("records", []):
+                        model.log[record["sequence"]].state = "erased"
             elif row:
                 # A missing row is found, or explained by a compaction, when the whole log is compared.
                 compare_row(row, entry)
