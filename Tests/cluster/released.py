@@ -16,6 +16,7 @@ from typing import Any
 
 from support import outputs, promises, sink_payloads
 from support.harness import Suite
+from support.removal_records import ACTION as REMOVAL_ACTION
 from support.stores import APP_TOKEN, APPLICATION, EMAIL, RELEASES, TIMEOUT_SECONDS, Store, read_rows
 from support.wire import ask, equal, holds
 
@@ -154,8 +155,10 @@ class ReleaseChecks:
             restored = store.rows("restore", store.path("backup"), *flags)
             with store.served(data="restored"):
                 rows = store.rows("replay", "--resource", "all", token="restored/admin-token")
-            # The backup may be older than the recorded replay. The last row records the restore.
+            # The backup may be older than the recorded replay. Removal records are written after the start.
             end = restored[0]["parent_size"]
+            rows = [row for row in rows if row["sequence"] < end or row.get("action") != REMOVAL_ACTION]
+            equal(rows[-1].get("action"), "cluster-restored", "the last row")
             unchanged([row for row in self.replay if row["sequence"] < end], rows[:-1])
 
 
