@@ -44,6 +44,7 @@ package struct LogAudit {
     private var checkpoint: TreeRoot?
     /// What was taken away by the end of the log.
     package var retention = RetentionModel()
+    package private(set) var removals: RemovalCheck = RemovalCheck()
 
     package init() {}
 
@@ -181,8 +182,12 @@ package struct LogAudit {
             retention.apply(command, at: header)
         case .compact, .compactDone, .compactAbandoned, .collect, .upgrade:
             if header.kind == .upgrade { upgradeCount += 1 }
+            let doneCount: Int = retention.doneCount
             retention.apply(
                 try ControlPayload(header.kind, &cursor, bytes), at: header, rows: rows)
+            removals.add(
+                try entry.removalRecords(), of: header.index,
+                isVoid: retention.doneCount == doneCount, model: retention, rows: rows)
         case .checkpoint:
             guard
                 case .checkpoint(let size, let root) = try ControlPayload(

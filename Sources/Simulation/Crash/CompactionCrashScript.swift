@@ -109,10 +109,16 @@ package struct CompactionCrashScript: CrashScript {
     private func found(by node: LoneNode) throws -> Found {
         try checkFiles(of: node)
         var rows: [Found.Row] = []
-        try node.readRecords { stored, _ in
+        try node.readRecords { stored, bytes in
             switch stored.resource {
             case .auditEvent: rows.append(.whole)
-            case .administration: rows.append(.administration)
+            case .administration:
+                // `checkFiles` has checked the removal records.
+                let view = try RecordView(
+                    decoding: bytes, at: stored.range.lowerBound, end: stored.range.upperBound)
+                if bytes.copy(view.uniqueID) != Array(RemovalRecord.action.utf8) {
+                    rows.append(.administration)
+                }
             case .stub: rows.append(.compacted)
             case .erased: rows.append(.erased)
             }
@@ -128,6 +134,8 @@ package struct CompactionCrashScript: CrashScript {
             throw Violation("a compaction does not end: \(status)")
         }
         try archive.checkSegments(on: disk)
+        let audit = try LogAudit(of: node.replica.catalogue, on: disk)
+        try audit.removals.checkStubs(audit.rows, in: archive)
         let names = try disk.list()
         let known = archive.segments.flatMap { [$0.file, $0.places] }
         for name in names where !known.contains(name) {

@@ -16,6 +16,7 @@ package enum CoverageCase: String, CaseIterable, Sendable {
     case segmentLost, segmentMended, startRepaired, archivesRotOnTwoNodes, placesRot, indexRots,
         indexRebuilt
     case stateRots, manifestCopyRots, voteCopyRots, persistRecordRots, damageFoundByRead
+    case eventForged, eventHidden, logReplaced
     case damageFoundByScrub, readAnsweredDamaged, fetchedWrong
     case writeMisdirected, diskLow, diskRoomAgain, diskStalled, diskRolledBack, diskWiped
 
@@ -28,7 +29,7 @@ package enum CoverageCase: String, CaseIterable, Sendable {
     case compactionVoidedByChange, collectedAfterLeaderChange, eventCompacted
     case eventErased, compactedThenErased, duplicateOfCompacted, lateRetryOfErased
     case compactedRowRead, erasedRowRead, holdKeptEvent, eraseRefusedByHold, userForgotten
-    case compactionsUndone
+    case compactionsUndone, earlierRemovalsRecorded
 
     // Members.
     case memberAdded, learnerPromoted, learnerRemoved, voterRemoved, formerLeaderRemoved
@@ -60,7 +61,7 @@ package enum CoverageCase: String, CaseIterable, Sendable {
     private static let rare: [CoverageCase] = [
         .operatorRestoresSegment, .startRepaired, .fetchedWrong, .compactionDoneSeenByInstall,
         .readAnsweredDamaged, .changeRefusedForQuorum, .otherDiskRefused, .wipedDiskJoins,
-        .wipedDiskVotes, .compactionsUndone,
+        .wipedDiskVotes, .compactionsUndone, .earlierRemovalsRecorded,
     ]
 
     package var index: Int { Self.allCases.firstIndex(of: self) ?? 0 }

@@ -29,6 +29,7 @@ extension Simulation {
         }
         try checkEnd()
         if let fault = options.lastFault { try end(with: fault) }
+        if options.forges, try ForgeryCheck(simulation: self).run() { try checkEnd() }
     }
 
     private func heal() {
@@ -259,8 +260,11 @@ extension Simulation {
         let audit = try LogAudit(
             of: checks.commits.entries(from: checks.log), cluster: cluster)
         for (node, log, disk) in logs {
-            try RemainsCheck(log: audit).check(try LogAudit(of: log, on: disk), of: node)
+            let found = try LogAudit(of: log, on: disk)
+            try RemainsCheck(log: audit).check(found, of: node)
+            try found.removals.checkStubs(found.rows, in: log.archive)
         }
+        try audit.removals.checkRecords()
         try checkSecrets(audit)
         try checkSchedule(audit)
         cover(audit)

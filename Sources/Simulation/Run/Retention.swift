@@ -55,6 +55,7 @@ extension Simulation {
             let retention = replica.ledger.retention
             let archive = replica.catalogue.archive
             return retention.run == nil && retention.open == nil && retention.newestErasure == nil
+                && replica.ledger.pendingBaseline == nil
                 && process.maintenance.isEmpty && process.turn.maintenance.isEmpty
                 && archive.lastIndex == retention.lastSeal
                 && archive.compactedThrough == retention.compactedThrough
