@@ -196,6 +196,13 @@ def dry_run_warns(nodes):
     return done.returncode == 0 and "leaves out the open segment" in done.stderr
 
 
+def refuses_complete_export(nodes, reason):
+    path = os.path.join(nodes.directory, "complete.tar")
+    done = nodes.cli("export", "--complete", "--out", path)
+    holds(done.returncode == 1 and reason in done.stderr, done.stderr)
+    holds(not os.path.exists(path), "there is a file")
+
+
 def newest(name):
     """The protocol or the rules of the new release."""
     return json.loads(subprocess.run([BINARY, "version", "--json"], capture_output=True, check=True).stdout)[name]
@@ -212,6 +219,7 @@ def one_by_one(suite, nodes, load):
         said = nodes.finish(expected=1)
         holds("older release" in said, said)
         until(lambda: dry_run_warns(nodes), TIMEOUT_SECONDS, "a dry run warns of the older leader", 0.2)
+        refuses_complete_export(nodes, "daybook upgrade finish")
         searches(nodes)
         features(nodes, load)
     with suite.check("the first node is upgraded under load, and leads the others"):
@@ -235,6 +243,8 @@ def one_by_one(suite, nodes, load):
         load.until_more(200)
         found, _ = search(nodes, after=after)
         equal(len(found), 20, "what an old gateway finds behind the cursor of a new one")
+        if nodes.origin.rules >= PROOF_RULES:
+            refuses_complete_export(nodes, "the gateway runs an older release")
         nodes.until_can_stop(next(node for node in NODES if node != nodes.leader()))
         features(nodes, load)
         nodes.change_gateway(NEW)
