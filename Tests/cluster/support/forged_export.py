@@ -37,8 +37,8 @@ def members_of(line: bytes) -> dict[str, str]:
 
 @functools.lru_cache(maxsize=512)
 def _members(line: bytes) -> dict[str, str]:
-    text, decoder = line.decode().strip(), json.JSONDecoder()
-    pairs = json.loads(text, object_pairs_hook=list)
+    text, decoder = line.decode().strip(), json.JSONDecoder(parse_int=str)
+    pairs = json.loads(text, object_pairs_hook=list, parse_int=str)
     if not text.startswith("{") or len(dict(pairs)) != len(pairs):
         raise ValueError("no object with distinct members")
     members, offset = {}, 1

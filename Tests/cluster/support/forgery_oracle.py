@@ -214,9 +214,9 @@ class Oracle:
     @staticmethod
     def row(text: bytes, honest: bytes) -> set[str] | None:
         """The members of a row that say something else than those of the honest one; None if it is no row."""
-        true = json.loads(honest)
+        true = members_of(honest)
         try:
-            members = {name: json.loads(value) for name, value in members_of(text).items()}
+            members = members_of(text)
         except (ValueError, RecursionError):
             return None
-        return {name for name, value in members.items() if name not in true or value != true[name]}
+        return {name for name, value in members.items() if value != true.get(name)}
