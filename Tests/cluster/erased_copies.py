@@ -5,18 +5,22 @@ Needs the packages of tools/requirements.txt.
 """
 
 import json
+import os
 import subprocess
 import sys
 import tempfile
 import threading
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
 from support.files import holds_text
-from support.harness import BINARY, Cluster, Daybook, Suite, is_ready, until
+from support.harness import BINARY, ROOT, Cluster, Daybook, Suite, is_ready, until
 from support.operations import append, daybook
 from support.ports import allocate
 from support.receivers import SECRET, Receiver
+from support.stores import Store
+from support.tar_exports import expect_strict
 from support.wire import Answer, ask, bearer, equal, event, holds, post
 
 PORT = allocate(12)
@@ -107,6 +111,9 @@ def own_records(suite: Suite, cluster: Cluster, scratch: Path) -> None:
         for row in before:
             stub = stubs[row["sequence"]]
             equal((stub.get("erased"), stub["leaf_hash"]), (True, row["leaf_hash"]), "the stub")
+    with suite.check("a complete export proves that they were erased"):
+        daybook(cluster, "export", "--complete", "--out", str(scratch / "all.tar"))
+        expect_strict(scratch / "all.tar", succeed(cluster, "GET", "/tlog/vkey").body.decode().strip())
     with suite.check("a live subscription, sink or alert rule is named, and goes once it is deleted"):
         text = "franz@example.com"
         succeed(cluster, "POST", "/v1/subscriptions", {"name": "live", "search.term": text})
@@ -116,11 +123,6 @@ def own_records(suite: Suite, cluster: Cluster, scratch: Path) -> None:
             for name in ("the subscription live", "the sink feed", "the alert rules"):
                 holds(f"the text stays in {name}" in said, said)
             holds("no file" not in said, said)
-        for node in (1, 2, 3):
-            cluster.restart(node)
-        cluster.leader()
-        rows = succeed(cluster, "GET", "/v1/subscriptions").json["subscriptions"]
-        equal([row["search.term"] for row in rows], [text], "the live term, after a restart")
         succeed(cluster, "DELETE", "/v1/subscriptions/live")
         succeed(cluster, "DELETE", "/v1/sinks/feed")
         set_alert(cluster, "other")
@@ -175,16 +177,21 @@ def limits(suite: Suite, cluster: Cluster) -> None:
         order = {"search.term": "gustav", "reason": "r"}
         equal(call(cluster, "POST", "/v1/erasures/records", order, cluster.token).status, 403, "the status")
     with suite.check("more records than fit into one entry are all erased"):
-        for _ in range(300):
-            succeed(cluster, "GET", "/v1/events?search.term=ingrid&until=0")
-        equal(json.loads(erase(cluster, "ingrid", "--json"))["records_erased"], 300, "erased records")
+        # The erasure's record restates the address of a sink.
+        sink = {"search.term": "ingrid", "address": f"http://127.0.0.1:{HOOK}/{'a' * 2000}"}
+        for _ in range(20):
+            create_sink(cluster, "long", sink)
+            succeed(cluster, "DELETE", "/v1/sinks/long")
+        equal(json.loads(erase(cluster, "ingrid", "--json"))["records_erased"], 20, "erased records")
+        entries = [row for row in records(cluster) if "aaaa" in json.dumps(row["details"].get("records"))]
+        equal(len(entries), 2, "entries that erased them")
         equal(quoting(cluster, "ingrid"), [], "records with the term")
 
 
 def buffered(suite: Suite, cluster: Cluster, hook: Receiver) -> None:
     """The erasures go through another gateway than the one that delivers."""
 
-    def check(name: str, resume: Any) -> None:
+    def check(name: str, resume: Callable[[], object]) -> None:
         daybook(cluster, "erase", name, "--reason", "request 12", "--wait")
         hook.answer = lambda _: 200
         resume()
@@ -217,7 +224,28 @@ def buffered(suite: Suite, cluster: Cluster, hook: Receiver) -> None:
         check("queued", released.set)
 
 
+def older_rules(suite: Suite, scratch: Path) -> None:
+    with suite.check("a log of release 0.2.0 says that the term stays, and erases it after its upgrade"):
+        store = Store(Path(tempfile.mkdtemp(dir=scratch)))
+        store.unpack(Path(ROOT) / "Tests/Recorded/released/eb5b249")
+        words = ("erase", "--search", TERM, "--at-most", "1", "--reason", "request 12", "--wait")
+        with store.served():
+            store.run("export", "--search", TERM, "--format", "ndjson")
+            said = store.run(*words).stdout
+            holds("record of events/export" in said and "upgrade finish" in said, said)
+            holds("no file" not in said, said)
+            store.request("POST", "/v1/subscriptions", {"name": "other", "search.term": "kept"})
+            store.run("upgrade", "finish")
+            said = store.run(*words).stdout
+            holds("erased 1 administrative record" in said and "no file" in said, said)
+            holds(not holds_text(store.path("data"), TERM), "no file has the term")
+        with store.served():
+            rows = store.request("GET", "/v1/subscriptions").json["subscriptions"]
+            holds("kept" in [row.get("search.term") for row in rows], "a live term stays, after a restart")
+
+
 def main() -> int:
+    os.environ["DAYBOOK_CHECKPOINT_EVERY_S"] = "1"
     suite = Suite()
     with Cluster(PORT, suite=suite) as cluster, tempfile.TemporaryDirectory() as directory:
         scratch = Path(directory)
@@ -233,7 +261,8 @@ def main() -> int:
             until(lambda: is_ready(SENDER), 60, "the second gateway")
             buffered(suite, cluster, hook)
         hook.stop()
-    return suite.finish()
+        older_rules(suite, scratch)
+    return int(suite.finish())
 
 
 if __name__ == "__main__":
