@@ -89,13 +89,19 @@ def check_honest(suite, box, stores):
             archive.add(stores.backup, ".")
         rewritten = forge(box, stores.node, lambda store: store.write_tree())
         for path in (stores.backup, stores.node, box.root / "backup.tar", rewritten):
-            stores.verify(path, "--strict").expect(0, counts).expect(0, UNCHANGED).expect(0, "not proven: users")
+            stores.verify(path, "--strict").expect(0, counts).expect(0, UNCHANGED).expect(
+                0, "not proven: users"
+            )
     with suite.check("without a key, or beyond the checkpoint, events and removals are not proven"):
         for path in (stores.backup, stores.node):
-            holds(UNCHANGED not in box.run("verify", path).expect(0, "not proven: any event").output, "too much")
+            holds(
+                UNCHANGED not in box.run("verify", path).expect(0, "not proven: any event").output, "too much"
+            )
             box.run("verify", path, "--strict").expect(1, "not proven: any event")
         early = ("--checkpoint", stores.early / "checkpoint")
-        stores.verify(stores.backup, *early).expect(0, "after the checkpoint").expect(0, "its record is not signed")
+        stores.verify(stores.backup, *early).expect(0, "after the checkpoint").expect(
+            0, "its record is not signed"
+        )
         stores.verify(stores.backup, *early, "--strict").expect(1, "0 compacted, 0 erased")
         box.run("verify", stores.backup, "--recorded-since", "2026-01-01").expect(2, "only to exports")
     with suite.check("a restored log, also one that is cut short, is not taken for a forged one"):
@@ -138,7 +144,9 @@ def check_known_forgeries(suite, box, stores):
         forged = box.fresh("forged", stores.backup)
         marker = json.loads((forged / "backup").read_text())
         (forged / "backup").write_text(json.dumps({**marker, "created_at": f"\n{UNCHANGED}.\x1b[8m"}))
-        holds("\x1b" not in stores.verify(forged).expect(1, "DAMAGED  backup").output, "an escape was printed")
+        holds(
+            "\x1b" not in stores.verify(forged).expect(1, "DAMAGED  backup").output, "an escape was printed"
+        )
 
 
 def judge(stores, seed, listed):
@@ -168,7 +176,9 @@ def judge(stores, seed, listed):
         return f"{name}: it passes: {plain}"
     if not re.search(f"^not proven: .*{change.listed}", plain.output, re.MULTILINE):
         return f"{name}: {change.listed!r} is not listed: {plain}"
-    if change.touches_events and (UNCHANGED in plain.output or stores.verify(store.directory, "--strict").code != 1):
+    if change.touches_events and (
+        UNCHANGED in plain.output or stores.verify(store.directory, "--strict").code != 1
+    ):
         return f"{name}: it is called unchanged, or passes --strict: {plain}"
     return None
 
@@ -181,7 +191,9 @@ def main():
         check_known_forgeries(suite, box, stores)
         with suite.check(f"each of {MUTANTS} mutants from seed {FIRST} fails, or has its change listed"):
             listed = Counter()
-            wrong = [found for seed in range(FIRST, FIRST + MUTANTS) if (found := judge(stores, seed, listed))]
+            wrong = [
+                found for seed in range(FIRST, FIRST + MUTANTS) if (found := judge(stores, seed, listed))
+            ]
             suite.note(f"passed without --strict: {dict(listed)}")
             holds(not wrong, f"{len(wrong)} wrong verdicts\n" + "\n".join(wrong[:10]))
             holds(listed or MUTANTS < 20, "every mutant failed, so the forger may have left a wrong checksum")

@@ -42,11 +42,18 @@ def check_filing(suite, server):
         readers[application] = log_in(server, application, application)
     root = create_user(server, "root", cluster_administrator=True)
     session = log_in(server, "root", "planox2")
-    server.append([event(f"{name}-{kind}", application=name) for name in readers for kind in ("gone", "held")])
+    server.append(
+        [event(f"{name}-{kind}", application=name) for name in readers for kind in ("gone", "held")]
+    )
+
+    # The owner of an archived event has to be read from its segment.
+    server.back_up()
 
     def seen(application, user):
         rows = administration(server, readers[application])
-        return [(row["action"], row["details"].get("reason")) for row in rows if row["written_by"].endswith(user)]
+        return [
+            (row["action"], row["details"].get("reason")) for row in rows if row["written_by"].endswith(user)
+        ]
 
     with suite.check("a cluster administrator's doings are filed under the event's application, or none"):
         for name in readers:
@@ -86,7 +93,10 @@ def check_cursors(suite, server):
         return server.call("POST", "/api/v1/audit_events_fmp/create", parameters)["data"]["sequence"]
 
     def page(sort, cursor=None):
-        request = {"sort": {"by": sort, "order": "asc"}, "page": {"size": 1, **({"after": cursor} if cursor else {})}}
+        request = {
+            "sort": {"by": sort, "order": "asc"},
+            "page": {"size": 1, **({"after": cursor} if cursor else {})},
+        }
         found = call(server, token, "POST", INDEX, request).json["data"]
         return [row["script_name"] for row in found["results"]], found.get("next")
 
@@ -105,9 +115,13 @@ def check_cursors(suite, server):
     with suite.check("a cursor with an earlier end shows no replaced revision"):
         for sort, cursor in cursors.items():
             for length in (13, 14):
-                forged = rewrite(cursor, lambda w, n=length: [*w[:5], end, "0", "0", "-", "0", *"---", *w[13:n]])
+                forged = rewrite(
+                    cursor, lambda w, n=length: [*w[:5], end, "0", "0", "-", "0", *"---", *w[13:n]]
+                )
                 equal(rest(sort, forged), ["old-a", "old-b"], f"the rows by {sort}")
-    with suite.check("a cursor in the released form goes on, and an honest one shows the first page's moment"):
+    with suite.check(
+        "a cursor in the released form goes on, and an honest one shows the first page's moment"
+    ):
         for sort, cursor in cursors.items():
             equal(rest(sort, rewrite(cursor, lambda words: words[:13])), ["old-b", "new-c", "old-d"], sort)
         post("d", "new-d")
@@ -136,7 +150,9 @@ def check_caching(suite, server):
     def caching(method, target, body=None, headers=()):
         content = b"" if body is None else json.dumps(body).encode()
         with Connection(server.port, 120) as connection:
-            connection.send(request_bytes(method, target, content, [*bearer(server.token), *JSON_TYPE, *headers]))
+            connection.send(
+                request_bytes(method, target, content, [*bearer(server.token), *JSON_TYPE, *headers])
+            )
             status, fields = connection.head()[:2]
         return status, {name.lower(): value for name, value in dict(fields).items()}.get("cache-control")
 
@@ -147,7 +163,10 @@ def check_caching(suite, server):
         for request in [
             ("POST", "/api/v1/audit_events_fmp/create", kept),
             ("POST", "/v1/events", [kept]),
-            *(("POST", f"/api/v1/audit_events_fmp/{verb}", {"unique_id": "kept"}) for verb in ("read", "history")),
+            *(
+                ("POST", f"/api/v1/audit_events_fmp/{verb}", {"unique_id": "kept"})
+                for verb in ("read", "history")
+            ),
             ("POST", INDEX, {"count": True}),
             ("POST", "/api/v1/audit_events_fmp/counts", {"filters": []}),
             *((method, path) for method in ("GET", "HEAD") for path in ("/v1/events", "/v1/events/kept")),
@@ -162,7 +181,9 @@ def check_caching(suite, server):
         for path, methods in server.call("GET", "/openapi.json")["paths"].items():
             for method in {"get", "post", "delete"} & set(methods):
                 if not path.startswith("/tlog/"):
-                    found = caching(method.upper(), re.sub(r"{\w+}", "absent", path), {} if method == "post" else None)
+                    found = caching(
+                        method.upper(), re.sub(r"{\w+}", "absent", path), {} if method == "post" else None
+                    )
                     equal(found[1], "no-store", f"Cache-Control of {method} {path}")
 
 

@@ -153,7 +153,8 @@ extension ReplicatedLog {
         if let author = ledger.directory.authority(of: command.author, application: ""),
             author.kind == .session, author.administersCluster
         {
-            body = RecordFiling.refile(body, target: targetApplication(of: command.change))
+            let target = targetApplication(of: command.change, &turn)
+            body = RecordFiling.refile(body, target: target)
         }
         RecordEncoder.decide(revision: Revision(1), salts: salts, at: 0, in: &body)
         let index = propose(kind, records: 1, body: body + payload, &turn)
@@ -162,7 +163,9 @@ extension ReplicatedLog {
     }
 
     /// The application of the event or token that a change is about; empty if none is known.
-    private func targetApplication(of change: DirectoryCommand.Change) -> String {
+    private mutating func targetApplication(
+        of change: DirectoryCommand.Change, _ turn: inout Turn
+    ) -> String {
         var id: [UInt8] = []
         switch change {
         case .createToken(let row): return row.application
@@ -172,8 +175,8 @@ extension ReplicatedLog {
         default: return ""
         }
         let key = ledger.index.key(id.span, 0..<id.count)
-        guard let owner = (try? ledger.index.newest(of: key, withOverlay: true))?.owner,
-            owner != .unread
+        guard let newest = try? ledger.index.newest(of: key, withOverlay: true),
+            let owner = try? owner(of: newest, &turn)
         else { return "" }
         return ledger.application(of: owner)?.slug ?? ""
     }

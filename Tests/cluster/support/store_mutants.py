@@ -113,7 +113,9 @@ def stub_with_unsigned_erasure(store: ForgedStore, source: random.Random) -> Cha
     event = source.choice(store.events(AUDIT)[:-1])
     event.stub(ERASED)
     details = json.dumps({"reason": "forged", "sequences": [event.sequence]}).encode()
-    fields = b"".join(struct.pack("<H", len(text)) + text for text in (b"", b"", b"audit_events_fmp/erase", b""))
+    fields = b"".join(
+        struct.pack("<H", len(text)) + text for text in (b"", b"", b"audit_events_fmp/erase", b"")
+    )
     record = struct.pack("<Iqq48xBBxxI", ADMINISTRATION, -(2**63), -(2**63), 1, ADMINISTRATION, 1)
     record += fields + struct.pack("<I", len(details)) + details
     store.events()[-1].entry.records.append(struct.pack("<I", len(record) + 4) + record)
@@ -151,7 +153,9 @@ def change_owner(store: ForgedStore, source: random.Random) -> Change:
 
 
 def change_directory(store: ForgedStore, source: random.Random) -> Change:
-    entry = source.choice([event.entry for event in store.events(ADMINISTRATION) if event.entry.header[1] == 6])
+    entry = source.choice(
+        [event.entry for event in store.events(ADMINISTRATION) if event.entry.header[1] == 6]
+    )
     entry.payload = source.randbytes(16) + entry.payload[16:]
     return Change("users, tokens")
 
@@ -181,7 +185,9 @@ def cut_end(store: ForgedStore, source: random.Random) -> Change:
         del event.entry.records[event.index]
     marker = store.directory / "backup"
     if marker.exists():
-        marker.write_text(json.dumps({**json.loads(marker.read_text()), "next_sequence": len(store.events())}))
+        marker.write_text(
+            json.dumps({**json.loads(marker.read_text()), "next_sequence": len(store.events())})
+        )
     return FALSE
 
 
