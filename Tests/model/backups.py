@@ -25,10 +25,12 @@ def back_up(world, form=None):
         source = directory.with_suffix(".tar")
         flags = ["--pipe", f"cat > {shlex.quote(str(source))}"]
     retention.compare_log(world)
-    world.command("backup", directory, *flags)
-    while retention.compare_log(world):
-        # A scheduled compaction came in between, so the model cannot tell what was copied.
+    end = None
+    # If a compaction or an erasure's removal record came in between, the model cannot tell what was copied.
+    while end != world.model.end:
+        end = world.model.end
         world.command("backup", directory, *flags)
+        retention.compare_log(world)
     world.record.checked.add("provable")
     key = ("--key", proofs.public_key(world)) if (files / "checkpoint").exists() else ()
     world.cluster.succeed("verify", directory, *key, invariant="provable")
@@ -78,6 +80,8 @@ def restore_last_node(world):
     name = world.random.choice(cluster.running_nodes())
     # A node that has this event has all entries before it, also those without a sequence.
     writes.post_one(world, world.admin, writes.new_event(world, world.admin))
+    # A removal record that came later would be unknown to the model.
+    retention.await_erasures(world)
     retention.compare_log(world)
 
     def has_everything():

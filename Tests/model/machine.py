@@ -15,6 +15,7 @@ import failures
 import parameters
 import proofs
 import reads
+import removals
 import replays
 import retention
 import searches
@@ -69,6 +70,7 @@ OPERATIONS = {
     subscriptions.delete_subscription: 1,
     subscriptions.consume: 4,
     exports.export_period: 1,
+    removals.export_complete: 2,
     proofs.prove_event: 1,
     status.check_reports: 2,
 }
@@ -85,6 +87,7 @@ AT_THE_END = (
     subscriptions.check_subscriptions,
     status.check_reports,
     erasure.check_nodes,
+    removals.check_whole_log,
 )
 SEEDS_FOR_ALL = 8
 SEEDS = st.binary(min_size=8, max_size=8)

@@ -31,6 +31,8 @@ def settle(world):
             return False
         if compaction["run"] and compaction["run"]["state"] not in FINISHED:
             return False
+        if status.get("retention", {}).get("segments_to_record"):
+            return False
         if not world.cluster.settings.schedule:
             return status
         next_run = status.get("retention", {}).get("next_run_at")
@@ -69,8 +71,11 @@ def compare_log(world, policy=None):
 
 
 def seal(world):
+    before = world.model.end
     sealed = expect_status(world.change("POST", "/v1/cluster/seal"), 200).json
-    expect(sealed["next_sequence"], world.model.end, "a seal reports a wrong end")
+    # The removal record of a pending erasure may have come in between.
+    world.sync()
+    expect(before <= sealed["next_sequence"] <= world.model.end, True, "a seal reports a wrong end")
 
 
 def await_erasures(world):
