@@ -7,7 +7,10 @@ import { address, chip, readQuery, replayParameters } from "./query.js";
 import { who } from "./session.js";
 import { fromField, toField, zoneName } from "./time.js";
 
-/** What each kind of tar proves. @type {Record<string, string>} */
+/**
+ * What each kind of tar proves.
+ * @type {Record<string, string>}
+ */
 const PROVES = {
   complete: "Proves that every event recorded in this period is in the file, unchanged, or was compacted or erased on record. It includes administrative events. Check it with daybook verify --strict.",
   tar: "Proves that the events in the file are unchanged. It does not prove that none is missing. Check it with daybook verify.",
