@@ -9,6 +9,7 @@ import values
 from conditions import EXACT, NEGATED, Query, fold
 from processes import NODES
 from violations import Violation, brief, expect, expect_status
+from world import quote
 
 QUOTING_ACTIONS = ("events/export", "subscriptions/create", "sinks/create")
 
@@ -119,6 +120,8 @@ def erase_by_search(world):
     # The number of an event, or all but its last digit.
     term = values.unique_id(world)[4 : world.random.choice((8, 9, 9))]
     selection = ("--search", term, "--attribute", "unique_id")
+    # An access request usually comes first.
+    world.get(f"/v1/export?format=ndjson&search.term={quote(term)}")
     retention.compare_log(world)
     query = Query(term=term, attributes=("unique_id",))
     ids = sorted({entry.unique_id for entry in model.revisions() if query.matches(entry)})
