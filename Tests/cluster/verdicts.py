@@ -1,5 +1,6 @@
 """What `daybook verify` prints for released files, for files that are no exports, and for odd signed logs."""
 
+import functools
 import subprocess
 import sys
 import tarfile
@@ -21,14 +22,15 @@ def released(name):
         )
 
 
-def check_released(suite, box):
-    key, period = released("log.vkey").decode().strip(), released("period.tar")
-    path = box.root / "file"
+def verify_bytes(box, key, contents, *flags, size=None):
+    """With `size`, zeros extend the file to so many bytes."""
+    with (box.root / "file").open("wb") as file:
+        file.write(contents)
+        file.truncate(size)
+    return box.run("verify", box.root / "file", "--key", key, *flags)
 
-    def verify(contents, *flags):
-        path.write_bytes(contents)
-        return box.run("verify", path, "--key", key, *flags)
 
+def check_released(suite, verify, period):
     with suite.check("a released export verifies, with its unproven parts named"):
         lines = verify(period).expect(0).output.splitlines()
         equal(
@@ -52,6 +54,8 @@ def check_released(suite, box):
         verify(period, since, "12/25/2026").expect(2, "takes a time")
         verify(released("event.tlog-proof"), since, "2026-12-25").expect(2, "only to exports")
 
+
+def check_damaged(suite, box, verify, period):
     with suite.check("a tar that was packed again gets advice, unless it has the same order"):
         directory, members = box.fresh("unpacked"), unpack(period)
         for name, contents in members.items():
@@ -88,10 +92,7 @@ def check_released(suite, box):
         for contents in (b"", b"x", bytes(4096), period[:100], period[:9000], period[:-4096], proof[:-9]):
             verify(contents).expect(1, "proves nothing")
         for start in (proof, period, tar_entry("README.txt", b"", {124: b"01000000000"})):
-            path.write_bytes(start)
-            with path.open("ab") as file:
-                file.truncate(1 << 34)
-            box.run("verify", path, "--key", key).expect(1, "proves nothing")
+            verify(start, size=1 << 34).expect(1, "proves nothing")
 
 
 def check_signed(suite, box):
@@ -126,7 +127,10 @@ def check_signed(suite, box):
 def main():
     suite = Suite()
     with Sandbox() as box:
-        check_released(suite, box)
+        verify = functools.partial(verify_bytes, box, released("log.vkey").decode().strip())
+        period = released("period.tar")
+        check_released(suite, verify, period)
+        check_damaged(suite, box, verify, period)
         check_signed(suite, box)
     return suite.finish()
 
