@@ -122,7 +122,8 @@ def check_exports(suite: Suite, cluster: Cluster, log: Log) -> None:
         for command in (own, other):
             code, text = verified(command)
             equal(code, 0, f"the exit code of {command[0]} ({text})")
-            holds("other" in text and "erased" in text and "compacted" in text, text)
+            # The token has the reach own, so erased events count as other.
+            holds("other" in text and "erased" not in text and "compacted" in text, text)
         with tarfile.open(path) as archive:
             names = archive.getnames()
             table = archive.extractfile("events-00001.csv")
