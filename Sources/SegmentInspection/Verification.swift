@@ -187,7 +187,7 @@ package struct Verification<D: Disk> {
     private func manifests(_ report: (FileReport) -> Void) throws(DiskError) {
         for copy in 0..<Manifest.copies {
             let name = FileName.manifest(copy)
-            guard let bytes = try disk.contents(of: name, digest: nil) else { continue }
+            guard let bytes = try disk.manifestFile(name) else { continue }
             guard let manifest = Manifest(bytes.span, hash) else {
                 report(
                     FileReport(

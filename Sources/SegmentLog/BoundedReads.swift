@@ -6,7 +6,7 @@ import Crypto
 extension Disk {
     /// Files of a fixed form are much shorter than this.
     package static var smallFileBytes: Int { 1 << 20 }
-    /// Longer files are loaded only after their digest was checked piece by piece.
+    /// Longer files are loaded only after their digest or their length was checked.
     private static var uncheckedBytes: Int { 16 << 20 }
 
     /// A file's bytes, cut after `limit` + 1 so that its parser rejects it; nil when there is none.
@@ -19,20 +19,33 @@ extension Disk {
         try contents(of: name, limit: Self.smallFileBytes)
     }
 
-    /// A file whose SHA-256 should be `digest`, or for nil its own last 32 bytes. Empty if it is long
-    /// and has another one; the caller checks short files. nil when there is none.
-    package func contents(of name: String, digest: Digest?) throws(DiskError) -> [UInt8]? {
+    /// A file whose SHA-256 should be `digest`. Empty if it is long and has another one; the caller
+    /// checks short files. nil when there is none.
+    package func contents(of name: String, digest: Digest) throws(DiskError) -> [UInt8]? {
         guard let byteCount = try byteCount(of: name) else { return nil }
         if byteCount > Self.uncheckedBytes {
-            let end: Int = byteCount - (digest == nil ? Digest.byteCount : 0)
             let hash: SHA256 = SHA256()
             hash.begin()
-            for start in stride(from: 0, to: end, by: Self.smallFileBytes) {
-                hash.update(try read(name, at: start, count: min(Self.smallFileBytes, end - start)))
+            for start in stride(from: 0, to: byteCount, by: Self.smallFileBytes) {
+                hash.update(try read(name, at: start, count: Self.smallFileBytes))
             }
-            let last: [UInt8] = try read(name, at: end, count: Digest.byteCount)
-            let expected: Digest? = last.count == Digest.byteCount ? Digest(last) : nil
-            guard hash.finishDigest() == digest ?? expected else { return [] }
+            guard hash.finishDigest() == digest else { return [] }
+        }
+        return try read(name, at: 0, count: byteCount)
+    }
+
+    /// A copy of the manifest. Empty if it is long, and its counts of segments and terms give another
+    /// length (docs/reference/segment-format.md#manifest). nil when there is none.
+    package func manifestFile(_ name: String) throws(DiskError) -> [UInt8]? {
+        guard let byteCount = try byteCount(of: name) else { return nil }
+        if byteCount > Self.uncheckedBytes {
+            var end: Int = 48
+            for elementBytes in [172, 16] {
+                let count: [UInt8] = try read(name, at: end, count: 4)
+                guard count.count == 4 else { return [] }
+                end += 4 + elementBytes * Int(count.span.littleEndian(UInt32.self, at: 0))
+            }
+            guard end + Digest.byteCount == byteCount else { return [] }
         }
         return try read(name, at: 0, count: byteCount)
     }

@@ -210,7 +210,7 @@ extension Manifest {
     ) throws(DiskError) -> Manifest? {
         var newest: Manifest?
         for copy in 0..<copies {
-            guard let bytes = try disk.contents(of: FileName.manifest(copy), digest: nil),
+            guard let bytes = try disk.manifestFile(FileName.manifest(copy)),
                 let manifest = Manifest(bytes.span, hash)
             else { continue }
             if let known = newest, known.version >= manifest.version { continue }

@@ -141,14 +141,14 @@ def check_line_ends(suite, box):
 
 def check_grown_files(suite, box):
     backup = box.root / "backup"
-    with suite.check("commands name a stored file that has grown to 2 GB, and do not load it"):
+    with suite.check("commands name a stored file that has outgrown their memory, and do not load it"):
         until(lambda: get(box, "/tlog/checkpoint").status == 200, 120, "a checkpoint")
         box.run("backup", box.fresh("small")).expect(0)
         segment = min((box.root / "small").glob("*.segment")).name
         for name in sorted(path.name for path in (box.root / "small").iterdir()):
             if name == "lock" or (name.endswith(".segment") and name != segment):
                 continue
-            os.truncate(box.fresh("backup", box.root / "small") / name, 2048 * MIB)
+            os.truncate(box.fresh("backup", box.root / "small") / name, MEMORY_BYTES)
             # Bytes after a level's last hash are left by an interrupted write, and mean nothing.
             expected = (0, "") if name.startswith("tree.") else (1, f"DAMAGED  {name}")
             capped(box, "verify", backup).expect(*expected)
@@ -170,11 +170,11 @@ def main():
         with box.serving(box.root / "data"):
             append(box, json_lines([event("one", application="planox2")])).expect(0)
             check_grown_files(suite, box)
-        with suite.check("verify and doctor load no file of a node that has grown to 2 GB"):
+        with suite.check("verify and doctor load no file of a node that has outgrown their memory"):
             for name in sorted(path.name for path in (box.root / "data").iterdir()):
                 node = box.fresh("node", box.root / "data")
                 if name[0] == "0" or name in ("identity", "vote", "persist"):
-                    os.truncate(node / name, 2048 * MIB)
+                    os.truncate(node / name, MEMORY_BYTES)
                     for words in (("verify", node), ("doctor", node, "--to", "none")):
                         result = capped(box, *words)
                         holds(not result.crashed, f"with a long {name}: {result}")

@@ -112,7 +112,9 @@ struct SearchBinding: Equatable, Sendable {
     func position(_ cursor: [UInt8]) -> SearchPosition? {
         let words = String(decoding: cursor, as: UTF8.self).split(
             separator: "/", omittingEmptySubsequences: false)
-        guard words.count == 13 || words.count == 14 && words[13].utf8.count == 32 else { return nil }
+        guard words.count == 13 || words.count == 14 && words[13].utf8.count == 32 else {
+            return nil
+        }
         let isOfSlices = sort == .start && words[0] == "e2"
         guard words[..<5].joined(separator: "/") == text(isOfSlices: isOfSlices) else {
             return nil
