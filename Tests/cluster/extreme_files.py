@@ -171,13 +171,13 @@ def main():
             append(box, json_lines([event("one", application="planox2")])).expect(0)
             check_grown_files(suite, box)
         with suite.check("verify and doctor load no file of a node that has outgrown their memory"):
-            for name in sorted(path.name for path in (box.root / "data").iterdir()):
-                node = box.fresh("node", box.root / "data")
-                if name[0] == "0" or name in ("identity", "vote", "persist"):
-                    os.truncate(node / name, MEMORY_BYTES)
-                    for words in (("verify", node), ("doctor", node, "--to", "none")):
-                        result = capped(box, *words)
-                        holds(not result.crashed, f"with a long {name}: {result}")
+            original = box.root / "data/node"
+            for name in ("identity", "vote", "persist", *sorted(path.name for path in original.glob("0*"))):
+                node = box.fresh("node", original)
+                os.truncate(node / name, MEMORY_BYTES)
+                for words in (("verify", node), ("doctor", node, "--to", "none")):
+                    result = capped(box, *words)
+                    holds(not result.crashed, f"with a long {name}: {result}")
     return suite.finish()
 
 
