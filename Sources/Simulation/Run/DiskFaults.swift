@@ -198,7 +198,8 @@ extension Simulation {
     }
 
     func measure(_ process: SimulatedNode.Process, of node: SimulatedNode) {
-        guard options.faults.contains(where: { $0 == .room || $0 == .diskFull }),
+        guard
+            forgedNode != nil || options.faults.contains(where: { $0 == .room || $0 == .diskFull }),
             now.nanoseconds(since: node.measuredAt) >= options.statusPeriod / 5
         else { return }
         node.measuredAt = now

@@ -24,6 +24,7 @@ extension Simulation {
             return
         }
         drawRelease(of: node)
+        if node.id == forgedNode, try beginReplacement(node) { return }
         if isSafetyPhase, options.faults.contains(.crashInRecovery), random.chance(20) {
             node.disk.plan(.crash, at: node.disk.operationCount + random.below(8))
         }
@@ -281,7 +282,12 @@ extension Simulation {
                 }
             case .peerRefused(let peer, let reason):
                 throw Violation("node \(node.id) refuses what node \(peer) sent: \(reason)")
-            case .treeDiffers(_, let size):
+            case .integrity(let notice) where !ForgeryCheck.isHonest(notice):
+                guard node.id == forgedNode || forgedNode != nil && notice == .disputed else {
+                    throw Violation("node \(node.id) raises a false alarm: \(notice)")
+                }
+            case .treeDiffers(let peer, let size)
+            where forgedNode == nil || ![node.id, peer].contains(forgedNode):
                 throw Violation("node \(node.id) has another tree over \(size) events")
             case .sealed: statistics.sealCount += 1
             case .damaged: history.hasMetDamage = true

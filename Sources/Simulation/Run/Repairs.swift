@@ -148,6 +148,23 @@ extension Simulation {
         return true
     }
 
+    /// False when the node has not given up its log.
+    func beginReplacement(_ node: SimulatedNode) throws -> Bool {
+        node.disk.plan(.crash, at: -1)
+        guard node.disk.names.contains(FileName.difference) else { return false }
+        let recovered = try LogDirectory.recover(
+            disk: node.disk, clusterID: cluster, settings: replicaSettings.log)
+        guard
+            let repair = try StartLogReplacement(
+                recovered: recovered, disk: node.disk, settings: replicaSettings,
+                seed: random.next())
+        else { return false }
+        note("node \(node.id) replaces its log")
+        statistics.cover(.logReplaced)
+        begin(repair, of: node)
+        return true
+    }
+
     private func begin(_ repair: any StartRepair, of node: SimulatedNode) {
         // The turn that an earlier repair planned is void, however that one ended.
         node.life += 1
@@ -227,7 +244,7 @@ extension Simulation {
     /// Whether the node has had its time, and cannot be mended (docs/ROADMAP.md): peers have compacted what
     /// it lacks, or it is the genesis; or it is one of two voters, and its log is of the rules of release 0.1.
     private func isBeyondRepair(_ node: SimulatedNode) -> Bool {
-        guard now.nanoseconds(since: node.repairingSince) > 3_000_000_000,
+        guard now.nanoseconds(since: node.repairingSince) > 3_000_000_000, node.id != forgedNode,
             let first = node.repair?.firstLacking
         else { return false }
         if let repair = node.repair as? StartTailRepair<SimulatedDisk>, members.voters.count == 2,
@@ -253,7 +270,7 @@ extension Simulation {
             case .peerRefused(let peer, let reason):
                 throw Violation("node \(node.id) refuses what node \(peer) sent: \(reason)")
             case .lacking: statistics.cover(.tailLacking)
-            case .segmentLacking, .differs: break
+            case .segmentLacking, .differs, .replaced: break
             case .discarded: statistics.cover(.tailDiscarded)
             }
         }

@@ -1,7 +1,7 @@
 /// What a run leaves out of what its seed draws, so that a failing one becomes short, or has besides.
 package struct RunChanges: Equatable, Sendable {
-    /// Names of faults (`SimulationOptions.Fault`, `voters`, `figure8`, `network`, `retention`, `end`), and of
-    /// situations (`AvailabilityCheck.Situation`).
+    /// Names of faults (`SimulationOptions.Fault`, `voters`, `figure8`, `network`, `retention`, `end`,
+    /// `forgery`), and of situations (`AvailabilityCheck.Situation`).
     package var without: [String] = []
     package var clients: Int?
     package var gateways: Int?
@@ -17,7 +17,7 @@ package struct RunChanges: Equatable, Sendable {
     /// Everything that `without` may name.
     package static var names: [String] {
         SimulationOptions.Fault.allCases.map(\.rawValue)
-            + ["voters", "figure8", "network", "retention", "end"]
+            + ["voters", "figure8", "network", "retention", "end", "forgery"]
             + AvailabilityCheck.Situation.allCases.map(\.rawValue)
     }
 
@@ -56,6 +56,7 @@ extension SimulationOptions {
         case "network": network = SimulatedNetwork.Manners()
         case "retention": (retentionPercent, compactionPeriod) = (0, nil)
         case "end": lastFault = nil
+        case "forgery": forges = false
         default:
             faults.removeAll { $0.rawValue == name }
             situations.removeAll { $0.rawValue == name }
@@ -71,6 +72,7 @@ extension SimulationOptions {
         if network != SimulatedNetwork.Manners() { names.append("network") }
         if retentionPercent > 0 || compactionPeriod != nil { names.append("retention") }
         if lastFault != nil { names.append("end") }
+        if forges { names.append("forgery") }
         return names + situations.map(\.rawValue)
     }
 }

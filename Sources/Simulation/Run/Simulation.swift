@@ -62,6 +62,8 @@ package final class Simulation {
     var leaf = Leaf(hash: SHA256())
     /// Faults happen and clients begin operations.
     var isSafetyPhase = true
+    /// The node on which an event was forged.
+    var forgedNode: NodeID?
     var diskDelay: ClosedRange<UInt64>
     /// What a rollback in the end returns to.
     var earlierDisk: (place: Int, disk: SimulatedDisk)?

@@ -70,6 +70,8 @@ package struct SimulationOptions: Equatable, Sendable {
     /// Nodes with a good copy of a segment that is damaged on one more.
     var goodCopies = 1
     var lastFault: LastFault?
+    /// In the end an archived event of one node is forged (`ForgeryCheck`).
+    var forges = false
 
     // What goes wrong.
     var safetyTime: UInt64 = 12_000_000_000
@@ -127,6 +129,8 @@ package struct SimulationOptions: Equatable, Sendable {
         drawFaults(&random)
         drawSteps(&random)
         drawSituations(&random)
+        // Drawn last and run last, so that all before it stays what it was.
+        forges = lastFault == nil && line == nil && random.chance(60)
         change(changes)
     }
 
@@ -292,6 +296,7 @@ package struct SimulationOptions: Equatable, Sendable {
                 + (adversary ? ["figure 8"] : [])).joined(separator: " "),
             "good copies of a damaged segment \(goodCopies)"
                 + (lastFault.map { ", in the end \($0.rawValue)" } ?? "")
+                + (forges ? ", in the end a forgery" : "")
                 + situations.map { ", then \($0.rawValue)" }.joined(),
         ]
     }

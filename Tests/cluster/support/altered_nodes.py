@@ -88,4 +88,6 @@ def notifications(cluster: Cluster, state: str) -> list[Row]:
 def doctor(cluster: Cluster) -> str:
     """The findings as JSON text."""
     to = ("--to", f"http://127.0.0.1:{cluster.base}", "--token-file", f"{cluster.directory}/admin-token")
-    return subprocess.run([BINARY, "doctor", "--json", *to], capture_output=True, text=True, check=False).stdout
+    return subprocess.run(
+        [BINARY, "doctor", "--json", *to], capture_output=True, text=True, check=False
+    ).stdout
