@@ -151,6 +151,31 @@ def check_keys(suite: Suite, cluster: Cluster) -> None:
         cluster.said(1, "tlog-key differs")
         until(lambda: ("log-keys-differ", None) in cluster.findings(), 60, "doctor names the keys")
         holds("different signing keys" in cluster.cli("status").stdout, "status does not warn")
+    path.write_text(key, encoding="utf-8")
+    cluster.restart(1)
+
+
+def check_backup(suite: Suite, cluster: Cluster) -> None:
+    with suite.check("a backup is made, with a warning, while every node with the key is down"):
+        old, new = (Path(cluster.directory, name) for name in ("old-backup", "new-backup"))
+        cluster.sign_more()
+        equal(cluster.cli("backup", str(old)).returncode, 0, "the exit code with the key")
+        checkpoint = (old / "checkpoint").read_bytes()
+        for node in (2, 3):
+            Path(cluster.data(node), "tlog-key").unlink()
+            cluster.restart(node)
+        cluster.kill(1)
+        cluster.gateway.end()
+        cluster.start_gateway("--request-deadline-ms", "1000")
+        until(cluster.is_ready, 60, "the gateway is ready")
+        until(lambda: cluster.post("without-key") == 200, 60, "an event is recorded")
+        equal(ask(BASE, "GET", "/tlog/checkpoint").status, 503, "the status of the checkpoint")
+        for path in (old, new):
+            done = cluster.cli("backup", str(path))
+            holds(done.returncode == 0 and "no signed checkpoint" in done.stderr, f"backup says {done}")
+            run("verify", str(path))
+            holds(any(b"without-key" in file.read_bytes() for file in path.iterdir()), "the event is missing")
+        equal((old / "checkpoint").read_bytes(), checkpoint, "the checkpoint of the earlier run")
 
 
 def check_init(suite: Suite, folder: Path) -> None:
@@ -213,6 +238,7 @@ def main() -> int:
         with contextlib.closing(Cluster(str(folder / "cluster"), relays)) as cluster:
             check_rollback(suite, cluster)
             check_keys(suite, cluster)
+            check_backup(suite, cluster)
         stalled.check(suite)
     return suite.finish()
 

@@ -72,8 +72,8 @@ struct BackupRun {
         let marker = try target.finish(checkpoint)
         if checkpoint == nil {
             StandardStream.error.write(
-                "daybook: warning: the cluster has no signed checkpoint, so this run saved none. "
-                    + "If that lasts, run `daybook doctor`\n")
+                "daybook: warning: the cluster gave no signed checkpoint, so the backup has none, or "
+                    + "that of an earlier run. If that lasts, run `daybook doctor`\n")
         }
         return (marker, target.copied)
     }

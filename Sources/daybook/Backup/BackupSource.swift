@@ -40,13 +40,32 @@ struct BackupSource {
         return index
     }
 
-    /// The newest signed checkpoint and the log's key; nil where none is signed.
+    /// The newest signed checkpoint and the log's key. nil where none is signed, or where the cluster
+    /// works but gives none, as when every node with the key is down.
     func checkpoint() throws -> SignedNote? {
+        guard let note = try signerResponse(to: "/tlog/checkpoint"),
+            let key = try signerResponse(to: "/tlog/vkey")
+        else { return nil }
+        return SignedNote(note: note, key: key)
+    }
+
+    private func signerResponse(to target: String) throws -> [UInt8]? {
+        // Only those while a leader serves. The first may still be due to its election.
+        var failures: Int = 0
         do {
-            return SignedNote(
-                note: try repeating { try send(HTTPRequest(target: "/tlog/checkpoint")) },
-                key: try repeating { try send(HTTPRequest(target: "/tlog/vkey")) })
+            return try repeating {
+                do {
+                    return try send(HTTPRequest(target: target))
+                } catch let refusal as Refused where refusal.status == 503 {
+                    let view = try JSONAnswer(try send(HTTPRequest(target: "/v1/cluster")))
+                    if view.isTrue("serves", view.document.root) { failures += 1 }
+                    if failures > 1 { throw refusal.failure }
+                    throw refusal
+                }
+            }
         } catch let refusal as Refused where refusal.status == 404 {
+            return nil
+        } catch is CommandFailure where failures > 0 {
             return nil
         }
     }
