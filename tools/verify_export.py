@@ -230,12 +230,10 @@ def main() -> int:
         parser.add_argument(f"--recorded-{end}", metavar="TIME", type=time_argument, help=summary)
     arguments = parser.parse_args()
 
-    def verify(file: BinaryIO) -> tuple[Iterable[str], int]:
-        export = Export(
-            file, arguments.key, arguments.witness, lambda line: print(printable(line), file=spool)
-        )
+    def verify(file: BinaryIO, key: Key) -> tuple[Iterable[str], int]:
+        export = Export(file, key, arguments.witness, lambda line: print(printable(line), file=spool))
         if not export.period.covers(arguments.recorded_since, arguments.recorded_until):
-            return [f"{arguments.file} does not cover that period, only {export.period}"], 1
+            return [f"{arguments.file} does not cover that period: it covers {export.period}"], 1
         spool.seek(0)
         lines = itertools.chain(verdict(export), (line[:-1] for line in spool))
         if arguments.strict and unproven_parts(export):
@@ -243,7 +241,7 @@ def main() -> int:
         return lines, 0
 
     with tempfile.SpooledTemporaryFile(SPOOL_BYTES, "w+", encoding="utf-8") as spool:
-        return report(arguments.file, verify)
+        return report(arguments.file, arguments.key, verify)
 
 
 if __name__ == "__main__":

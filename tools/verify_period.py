@@ -34,7 +34,11 @@ class Tally:
         # When the first and the last line were recorded, with and without those that are `outside`.
         self.times: list[int] = []
         self.inside_times: list[int] = []
-        self.begins_outside = self.ends_outside = False
+        # The `outside` lines before all others, without the run's last line, and when the last of them was
+        # recorded. There are several if events came while a gateway began the export of a future period.
+        self.leading = 0
+        self.leading_time: int | None = None
+        self.ends_outside = False
 
     def add(self, line: Line) -> None:
         sequence, time = self.next, line.recorded_at
@@ -49,9 +53,11 @@ class Tally:
         if line.label:
             self.left_out[line.label] += 1
         if line.label == "outside":
-            self.begins_outside |= sequence == self.run.start
-            self.ends_outside |= self.next == self.run.stop
-            if sequence != self.run.start and self.next != self.run.stop:
+            if self.next == self.run.stop:
+                self.ends_outside = True
+            elif not self.inside_times:
+                self.leading, self.leading_time = self.leading + 1, time
+            else:
                 raise ProofError(f"event {sequence} is called outside of the period, but is within it")
             return
         self.inside_times = [self.inside_times[0] if self.inside_times else time, time]
@@ -125,26 +131,32 @@ def _moments(text: str | None) -> tuple[float, float] | None:
     return -math.inf, math.inf
 
 
+def _precedes_period(run: range, last: int, manifest: Manifest) -> bool:
+    """Whether a run of nothing but `outside` lines ends before the period, and not after it."""
+    if manifest.since is None:
+        return False
+    if manifest.until is None or last < manifest.until[0]:
+        return True
+    # `recorded_until` leads to the line after the period, unless `until` cuts that off.
+    return run.stop - run.start == 1 and manifest.end == run.stop
+
+
 class Period:
     """Where an export begins and ends, and whether these are the ends that its request names."""
 
     def __init__(self, tally: Tally, manifest: Manifest, tree_size: int) -> None:
-        run, has_before, has_after = tally.run, tally.begins_outside, tally.ends_outside
-        if run.stop - run.start == 1 and has_before:
-            # The only line bounds one end. `recorded_until` always leads to the line after the period,
-            # unless `until` cuts that off.
-            expects_after = manifest.until is not None and manifest.end != run.stop
-            has_before = manifest.since is not None and not expects_after
-            has_after = not has_before
-        # The run without its `outside` lines, and when those were recorded.
-        self.sequences = range(run.start + has_before, run.stop - has_after)
-        self.before = tally.times[0] if has_before else None
-        self.after = tally.times[1] if has_after else None
+        run, (earliest, latest) = tally.run, tally.times
+        ends_before = not tally.inside_times and _precedes_period(run, latest, manifest)
+        has_after = tally.ends_outside and not ends_before
+        # The run without its `outside` lines, and when those next to it were recorded.
+        self.sequences = range(run.stop if ends_before else run.start + tally.leading, run.stop - has_after)
+        self.before = latest if ends_before else tally.leading_time
+        self.after = latest if has_after else None
         # Every event recorded between these is among `sequences`. `lower` is None if they begin with the log.
-        self.lower = tally.times[0] if self.sequences.start else None
-        self.upper = tally.times[1]
+        self.lower = (earliest if self.before is None else self.before) if self.sequences.start else None
+        self.upper = latest
         self.ends_with_checkpoint = self.sequences.stop == tree_size
-        self.is_beginning_proven = has_before or run.start == (manifest.first or 0)
+        self.is_beginning_proven = self.before is not None or run.start == (manifest.first or 0)
         # An older checkpoint must not pass for the end of a longer period.
         names_end = manifest.end is not None or manifest.until is not None
         self.is_end_proven = (
@@ -172,5 +184,10 @@ class Period:
         )
 
     def __str__(self) -> str:
+        first, last = self.sequences.start, self.sequences.stop - 1
+        sequences = f"sequence {first}" if first == last else f"sequences {first} to {last}"
+        if self.lower == self.upper:
+            return sequences if self.sequences else "nothing"
         start = "since the log began" if self.lower is None else f"after {time_text(self.lower)}"
-        return f"what was recorded {start} and before {time_text(self.upper)}"
+        times = f"what was recorded {start} and before {time_text(self.upper)}"
+        return f"{sequences}, and so {times}" if self.before is None and self.after is None else times

@@ -4,8 +4,9 @@
     curl -H "Authorization: Bearer TOKEN" "http://gateway:7400/tlog/proof?sequence=7" > event.tlog-proof
     verify_proof.py event.tlog-proof "$(cat log.vkey)"
 
-Prints the verdict of `daybook verify`, and a last line with the event's leaf hash. verify_leaf.py says
-whether an event has this leaf hash. Exit codes: 0 proven, 1 not, 2 usage or a file that cannot be read.
+The first line has the event's sequence, when it was recorded, its leaf hash and the size of the signed log.
+verify_leaf.py says whether an event has this leaf hash.
+Exit codes: 0 proven, 1 not, 2 usage or a file that cannot be read.
 The formats are C2SP tlog-proof, tlog-checkpoint, tlog-cosignature and signed-note. This file needs no
 other, and shares no code with the server.
 """
@@ -111,7 +112,9 @@ class Key:
             if name and len(key) == 33 and key[0] == kind and bytes.fromhex(identity) == expected:
                 return Key(name, expected, key[1:])
         owner = "a log" if kind == LOG_KEY else "a witness"
-        raise argparse.ArgumentTypeError(f'"{printable(text)}" is not the public key of {owner}')
+        # Only the flag is a matter of usage: a malformed key of the log fails like a wrong one.
+        error = ProofError if kind == LOG_KEY else argparse.ArgumentTypeError
+        raise error(f'"{printable(text)}" is not the public key of {owner}')
 
 
 @dataclass(frozen=True)
@@ -226,7 +229,7 @@ def argument_parser(description: str | None) -> argparse.ArgumentParser:
     """The arguments that proofs and exports share."""
     parser = argparse.ArgumentParser(description=description, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("file")
-    parser.add_argument("key", type=lambda text: Key.parse(text, LOG_KEY), help="the log's public key")
+    parser.add_argument("key", help="the log's public key")
     parser.add_argument("--strict", action="store_true", help="fail if anything about events is not proven")
     parser.add_argument(
         "--witness",
@@ -239,11 +242,11 @@ def argument_parser(description: str | None) -> argparse.ArgumentParser:
     return parser
 
 
-def report(path: str, verify: Callable[[BinaryIO], tuple[Iterable[str], int]]) -> int:
-    """Prints the lines that `verify` returns for the file, or why it failed. Returns the exit code."""
+def report(path: str, key: str, verify: Callable[[BinaryIO, Key], tuple[Iterable[str], int]]) -> int:
+    """Prints the lines that `verify` returns for file and key, or why it failed. Returns the exit code."""
     try:
         with open(path, "rb") as file:
-            lines, code = verify(file)
+            lines, code = verify(file, Key.parse(key, LOG_KEY))
     except ProofError as error:
         lines, code = [f"{path} proves nothing: {error}"], 1
     except OSError as error:
@@ -284,19 +287,17 @@ def verify_proof(file: BinaryIO, log: Key, witnesses: list[Key]) -> list[str]:
     if (form, sequence) != (1, index):
         raise ProofError(f"its leaf is not that of event {index}")
     return [
-        f"event {index} is in the log {checkpoint.origin}",
-        f"recorded: {recorded.isoformat(timespec='microseconds').replace('+00:00', 'Z')}",
-        f"checkpoint: {counted(checkpoint.size, 'event')}",
-        f"SHA-256 of salt and record: {entry[17:].hex()}",
+        f"event {index} recorded {recorded.isoformat()} leaf {leaf.hex()} in a log of {checkpoint.size}",
         *checkpoint.witness_lines(),
         *checkpoint.unchecked_lines(),
-        f"event {index} recorded {recorded.isoformat()} leaf {leaf.hex()} in a log of {checkpoint.size}",
     ]
 
 
 def main() -> int:
     arguments = argument_parser(__doc__).parse_args()
-    return report(arguments.file, lambda file: (verify_proof(file, arguments.key, arguments.witness), 0))
+    return report(
+        arguments.file, arguments.key, lambda file, key: (verify_proof(file, key, arguments.witness), 0)
+    )
 
 
 if __name__ == "__main__":

@@ -5,7 +5,7 @@ import Transparency
 package struct ProvenPeriod: Sendable {
     /// The sequences of the run without its `outside` lines.
     package let sequences: Range<UInt64>
-    /// When the `outside` events were recorded.
+    /// When the `outside` events next to `sequences` were recorded.
     let before: Timestamp?
     let after: Timestamp?
     package let isBeginningProven: Bool
@@ -21,22 +21,17 @@ package struct ProvenPeriod: Sendable {
     init(_ tally: RunTally, _ manifest: ExportManifest, treeSize: UInt64) throws(ProofError) {
         let run: Range<UInt64> = tally.run
         guard let times = tally.times else { throw ProofError("its proof covers no event") }
-        var (hasBefore, hasAfter): (Bool, Bool) = (tally.beginsOutside, tally.endsOutside)
-        if run.upperBound - run.lowerBound == 1, hasBefore {
-            // The only line bounds one end. A request with `recorded_until` always leads to the
-            // line after the period, unless `until` cuts it off.
-            let expectsAfter: Bool =
-                manifest.recordedUntil != nil && manifest.until != run.upperBound
-            hasBefore = manifest.recordedSince != nil && !expectsAfter
-            hasAfter = !hasBefore
-        }
-        sequences = (run.lowerBound + (hasBefore ? 1 : 0))..<(run.upperBound - (hasAfter ? 1 : 0))
-        before = hasBefore ? times.lowerBound : nil
+        let endsBefore: Bool =
+            tally.insideTimes == nil && Self.precedesPeriod(run, last: times.upperBound, manifest)
+        let hasAfter: Bool = tally.endsOutside && !endsBefore
+        let first: UInt64 = endsBefore ? run.upperBound : run.lowerBound + tally.leadingCount
+        sequences = first..<(run.upperBound - (hasAfter ? 1 : 0))
+        before = endsBefore ? times.upperBound : tally.leadingTime
         after = hasAfter ? times.upperBound : nil
-        lower = sequences.lowerBound == 0 ? nil : times.lowerBound
+        lower = first == 0 ? nil : before ?? times.lowerBound
         upper = times.upperBound
         endsWithCheckpoint = sequences.upperBound == treeSize
-        isBeginningProven = hasBefore || run.lowerBound == manifest.from ?? 0
+        isBeginningProven = before != nil || run.lowerBound == manifest.from ?? 0
         // An older checkpoint must not pass for the end of a longer period.
         let namesEnd: Bool = manifest.until != nil || manifest.recordedUntil != nil
         isEndProven =
@@ -45,6 +40,16 @@ package struct ProvenPeriod: Sendable {
             fits(since: manifest.recordedSince, first: tally.insideTimes?.lowerBound),
             fits(until: manifest.recordedUntil, last: tally.insideTimes?.upperBound)
         else { throw ProofError("the period in manifest.json is not that of its events") }
+    }
+
+    /// Whether a run of nothing but `outside` lines ends before the period, and not after it.
+    private static func precedesPeriod(
+        _ run: Range<UInt64>, last: Timestamp, _ manifest: ExportManifest
+    ) -> Bool {
+        guard manifest.recordedSince != nil else { return false }
+        guard let until = manifest.recordedUntil, last >= until.lowerBound else { return true }
+        // `recorded_until` leads to the line after the period, unless `until` cuts it off.
+        return run.upperBound - run.lowerBound == 1 && manifest.until == run.upperBound
     }
 
     private func fits(since: ClosedRange<Timestamp>?, first: Timestamp?) -> Bool {
@@ -67,9 +72,17 @@ package struct ProvenPeriod: Sendable {
         return until.map { $0 <= upper } ?? true
     }
 
-    /// The recording times that it covers, for people.
+    /// What it covers, for people.
     package var text: String {
+        if lower == upper { return sequencesText }
         let start: String = lower.map { "after \(RFC3339.text($0))" } ?? "since the log began"
-        return "what was recorded \(start) and before \(RFC3339.text(upper))"
+        let times: String = "what was recorded \(start) and before \(RFC3339.text(upper))"
+        return before == nil && after == nil ? "\(sequencesText), and so \(times)" : times
+    }
+
+    private var sequencesText: String {
+        guard !sequences.isEmpty else { return "nothing" }
+        let (first, last): (UInt64, UInt64) = (sequences.lowerBound, sequences.upperBound - 1)
+        return first == last ? "sequence \(first)" : "sequences \(first) to \(last)"
     }
 }

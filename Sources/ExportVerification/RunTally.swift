@@ -1,6 +1,6 @@
 // Invariants:
 // - lines are added in the order of their sequences, and recording times never fall
-// - only the first and the last line of the run may be `outside`
+// - only lines at the start of the run, and its last line, may be `outside`
 // - its size does not depend on the number of lines
 
 import Records
@@ -23,7 +23,11 @@ struct RunTally {
     private(set) var times: ClosedRange<Timestamp>?
     /// The same without the lines that are `outside`.
     private(set) var insideTimes: ClosedRange<Timestamp>?
-    private(set) var beginsOutside: Bool = false
+    /// The `outside` lines before all other lines, without the run's last line. There are several if
+    /// events came while a gateway began the export of a period in the future.
+    private(set) var leadingCount: UInt64 = 0
+    /// When the last of those was recorded.
+    private(set) var leadingTime: Timestamp?
     private(set) var endsOutside: Bool = false
 
     init(run: Range<UInt64>) {
@@ -44,7 +48,7 @@ struct RunTally {
         next += 1
         times = (times?.lowerBound ?? time)...time
         if let reason = line.reason { leftOut[reason, default: 0] += 1 }
-        guard line.reason != .outside else { return try addOutside(sequence) }
+        guard line.reason != .outside else { return try addOutside(sequence, time) }
         insideTimes = (insideTimes?.lowerBound ?? time)...time
         guard let reason = line.reason else {
             eventCount += 1
@@ -57,10 +61,13 @@ struct RunTally {
         if removals.isBaseline(sequence) { baselineCount += 1 }
     }
 
-    private mutating func addOutside(_ sequence: UInt64) throws(ProofError) {
-        if sequence == run.lowerBound { beginsOutside = true }
-        if next == run.upperBound { endsOutside = true }
-        guard sequence == run.lowerBound || next == run.upperBound else {
+    private mutating func addOutside(_ sequence: UInt64, _ time: Timestamp) throws(ProofError) {
+        if next == run.upperBound {
+            endsOutside = true
+        } else if insideTimes == nil {
+            leadingCount += 1
+            leadingTime = time
+        } else {
             throw ProofError("event \(sequence) is called outside of the period, but is within it")
         }
     }

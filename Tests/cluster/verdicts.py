@@ -44,6 +44,7 @@ def check_released(suite, verify, period):
     with suite.check("a released receipt keeps its first and its last line"):
         lines = verify(released("receipt.tar")).expect(0).output.splitlines()
         equal(lines[0], "1 event, and none is missing from sequence 1505 to 1505", "the verdict")
+        holds("covers: sequence 1505" in lines, lines)
         holds(lines[-1].startswith("erased: events 20, 22 at ") and lines[-1].endswith(": request 1"), lines)
 
     with suite.check("a period that the checker demands must be covered"):

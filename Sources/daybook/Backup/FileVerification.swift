@@ -36,7 +36,7 @@ enum FileVerification {
             erasures.append(Printable.text($0) + "\n")
         }
         guard verdict.period.covers(since: since, until: until) else {
-            write(["\(path) does not cover that period, only \(verdict.period.text)"])
+            write(["\(path) does not cover that period: it covers \(verdict.period.text)"])
             return .refused
         }
         try erasures.finish()

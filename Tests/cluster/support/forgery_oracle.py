@@ -167,7 +167,8 @@ class Oracle:
             require(label in LABELS and members.keys() == {"left_out", "sequence", "leaf"}, "a left-out line")
             require(base64.b64decode(members["leaf"]) == self.truth.entries[sequence], "a leaf")
             if label == "outside":
-                require(sequence in (sequences[0], sequences[-1]), "`outside` in the middle")
+                earlier = {each.get("left_out") for each in lines[: sequence - sequences[0]]}
+                require(sequence == sequences[-1] or earlier <= {'"outside"'}, "`outside` in the middle")
             elif label != self.truth.events[sequence]:
                 reading.labels[label] += 1
 

@@ -1,6 +1,7 @@
 """Gives a file to every verifier, and holds their verdicts against what the oracle reads in it."""
 
 import functools
+import hashlib
 import importlib
 import io
 import json
@@ -9,15 +10,20 @@ import sys
 import traceback
 import unicodedata
 from dataclasses import dataclass
+from datetime import datetime
 from pathlib import Path
 from unittest import mock
 
-from support.forged_export import Export
+from support.forged_export import Export, signed_size
 from support.forgery_oracle import Oracle, Reading
 from support.honest_files import Sample, Truth, microseconds, time_text
 from support.sandbox import Sandbox
 
 HEADLINE = re.compile(r"(\d+) events?(?:, and none is missing| proven|, and it covers no sequence)(.*)")
+COVERS = re.compile(
+    r"(?m)^covers: (?:nothing|sequences? (\d+)(?: to (\d+))?)?(?:, and so )?"
+    r"(?:what was recorded (?:after (\S+)|since the log began) and before (\S+))?$"
+)
 # How the other lines of a verdict begin.
 OPENINGS = (
     *("log: ", "recorded: ", "the event before them: ", "the event after them: ", "covers: ", "left out ("),
@@ -143,14 +149,14 @@ class Trial:
         return [f"untrue: {claim}" for claim, is_true in claims.items() if not is_true]
 
     def _covered_events(self, verdict: str) -> set[int]:
-        """All that were recorded in the time which a verdict says it covers."""
-        found = re.search(
-            r"(?m)^covers: what was recorded (?:after (\S+)|since the log began) and before (\S+)$", verdict
-        )
-        lower, upper = (
-            (microseconds(found[1]) if found[1] else 0, microseconds(found[2])) if found else (0, 2**63)
-        )
-        return {
+        """Those that a verdict says it covers, by their sequences or their time."""
+        found = COVERS.search(verdict)
+        if not found:
+            return set(range(len(self.truth.events)))
+        first, last, after, before = found.groups()
+        named = set(range(int(first), int(last or first) + 1) if first else ())
+        lower, upper = (microseconds(time) if time else 0 for time in (after, before))
+        return named | {
             number
             for number in range(len(self.truth.events))
             if lower < self.truth.recorded_at(number) < upper
@@ -167,9 +173,12 @@ class Trial:
         ]
         if all(verdict.code == 0 for verdict in verdicts):
             own, python = (verdict.lines for verdict in verdicts)
-            mistakes += (
-                [] if own[:2] == expected and own == python[:-1] else [f"verdicts: {own!a}, {python!a}"]
-            )
+            time = datetime.fromisoformat(expected[1].removeprefix("recorded: ")).isoformat()
+            leaf = hashlib.sha256(b"\0" + self.truth.entries[sequence]).hexdigest()
+            size = signed_size(honest.partition(b"\n\n")[2])
+            first = f"event {sequence} recorded {time} leaf {leaf} in a log of {size}"
+            if own[:2] != expected or python != [first, *own[4:]]:
+                mistakes.append(f"verdicts: {own!a}, {python!a}")
         return mistakes
 
     def row(self, text: bytes, honest: bytes, salt: str) -> list[str]:

@@ -2,6 +2,7 @@
 
 import base64
 import hashlib
+import json
 import struct
 import subprocess
 from collections.abc import Iterator
@@ -38,6 +39,8 @@ def false_exports(truth: Truth) -> Iterator[tuple[str, bytes]]:
 
     root = Export.read(honest).note.split(b"\n")[2]
     yield "a: a middle event is called outside", with_line(paid, label)
+    first_label = left_out("outside", int(plain["sequence"]), truth.entries[int(plain["sequence"])])
+    yield "a: the period's first event is called outside", with_line(plain, members_of(first_label))
     yield (
         "b: a rewritten event has its leaf at the end",
         with_line(paid, paid | {"notes": '["paid 999"]'} | label),
@@ -115,6 +118,38 @@ def check_signatures(suite: Suite, trial: Trial, truth: Truth) -> None:
             expect(trial, 1, "another log", script=script)
 
 
+def check_early_exports(suite: Suite, trial: Trial, truth: Truth) -> None:
+    """Released gateways export a period that has not begun, with the events that come meanwhile."""
+    sample = truth.sample("period")
+    first = int(members_of(Export.read(sample.archive).lines[0])["sequence"])
+    since, far = time_text(truth.recorded_at(first + 2) + 1), "2999-01-01T00:00:00Z"
+
+    def write(count: int, request: dict[str, str]) -> bytes:
+        export = Export.read(sample.archive)
+        export.lines[:3] = [left_out("outside", n, truth.entries[n]) for n in range(first, first + 3)]
+        export.lines = export.lines[:count]
+        export.proof = run_proof(truth.entries, range(first, first + count), export.note)
+        export.manifest["request"] = json.dumps(request, separators=(",", ":"))
+        trial.path.write_bytes(archive := pack(export.files()))
+        return archive
+
+    with suite.check("an export that ends before its period begins verifies, and covers nothing"):
+        for count in (1, 2, 3):
+            for end in ({}, {"recorded_until": far}):
+                equal(trial.export(write(count, {"recorded_since": since} | end), sample), [], "mistakes")
+                expect(trial, 0, "0 events, and it covers no sequence; the end is not proven\n")
+        expect(trial, 0, "\ncovers: nothing\n")
+        expect(trial, 1, "it covers nothing", "--recorded-since", since)
+    with suite.check("an export covers nothing of its leading outside lines"):
+        equal(trial.export(write(5, {"recorded_since": since}), sample), [], "mistakes")
+        expect(trial, 0, f" from sequence {first + 3} to {first + 4};")
+        expect(trial, 0, f"covers: what was recorded after {time_text(truth.recorded_at(first + 2))} and")
+        expect(trial, 1, "does not cover", "--recorded-since", time_text(truth.recorded_at(first + 2)))
+        for count in (3, 5):
+            write(count, {})
+            expect(trial, 1, "the period in manifest.json")
+
+
 def check(suite: Suite, trial: Trial, truth: Truth) -> None:
     sample = truth.sample("period")
     for name, archive in false_exports(truth):
@@ -154,4 +189,14 @@ def check(suite: Suite, trial: Trial, truth: Truth) -> None:
         expect(trial, 1, "does not cover", "--recorded-until", time_text(after + 1))
         expect(trial, 1, "does not cover", "--recorded-since", "2020-01-01")
         expect(trial, 2, "", "--recorded-since", "11/01/2026")
+    with suite.check("an export of sequences says which it covers"):
+        trial.path.write_bytes(truth.sample("sequences").archive)
+        first = int(members_of(Export.read(truth.sample("sequences").archive).lines[0])["sequence"])
+        expect(trial, 0, f"\ncovers: sequences {first} to {first + 2}, and so what was recorded after ")
+    with suite.check("the Python verifiers end with 1 for a malformed key, as released"):
+        for script, contents in (("verify_export", sample.archive), ("verify_proof", truth.proofs[0])):
+            trial.path.write_bytes(contents)
+            verdict = trial.python(script, str(trial.path), "no key")
+            holds(verdict.code == 1 and "is not the public key of a log" in verdict.output, verdict)
+    check_early_exports(suite, trial, truth)
     check_signatures(suite, trial, truth)
