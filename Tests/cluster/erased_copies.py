@@ -13,6 +13,7 @@ import threading
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
+from urllib.parse import quote
 
 from support.files import holds_text
 from support.harness import BINARY, ROOT, Cluster, Daybook, Suite, is_ready, until
@@ -51,6 +52,12 @@ def quoting(cluster: Cluster, text: str) -> list[dict[str, Any]]:
 def erase(cluster: Cluster, text: str, *flags: str) -> str:
     words = ("erase", "--search", text, "--at-most", "5", "--reason", "request 12", "--wait")
     return str(daybook(cluster, *words, *flags))
+
+
+def warnings(cluster: Cluster, words: list[str]) -> str:
+    """The standard error of a command that succeeds."""
+    where = ["--to", f"http://127.0.0.1:{PORT}", "--token-file", f"{cluster.directory}/admin-token"]
+    return subprocess.run([BINARY, *words, *where], capture_output=True, text=True, check=True).stderr
 
 
 def check_gone(cluster: Cluster, text: str, scratch: Path) -> None:
@@ -154,9 +161,8 @@ def limits(suite: Suite, cluster: Cluster) -> None:
         equal(records(cluster)[: len(before)], before, "the records")
     with suite.check("a reason that has the text gets a warning"):
         words = ["erase", "--search", "nobody", "--dry-run", "--reason", "Nobody asked"]
-        where = ["--to", f"http://127.0.0.1:{PORT}", "--token-file", f"{cluster.directory}/admin-token"]
-        done = subprocess.run([BINARY, *words, *where], capture_output=True, text=True, check=True)
-        holds("--reason contains the text" in done.stderr, done.stderr)
+        said = warnings(cluster, words)
+        holds("--reason contains the text" in said, said)
     with suite.check("records about a held event stay"):
         append(cluster, [event("held-1", notes=["gustav"])])
         daybook(cluster, "hold", "add", "held-1", "--reason", "case 4711")
@@ -186,6 +192,64 @@ def limits(suite: Suite, cluster: Cluster) -> None:
         entries = [row for row in records(cluster) if "aaaa" in json.dumps(row["details"].get("records"))]
         equal(len(entries), 2, "entries that erased them")
         equal(quoting(cluster, "ingrid"), [], "records with the term")
+
+
+def requests(suite: Suite, cluster: Cluster) -> None:
+    with suite.check("the secret of a token reaches no record and no tar"):
+        token, secret = cluster.token, cluster.token[-43:]
+        for path in ("events?until=1", "events/order-2?history=true", "export?format=tar&until=1"):
+            for more in (f"&token={token}", f"&search.term=x?token={token}", f"&{token}"):
+                body = succeed(cluster, "GET", f"/v1/{path}{more}").body
+                holds(secret.encode() not in body, f"the response to {path} has no secret")
+        search = {"token": token, "search": {"term": token}, "filters": [f"host_name:{token}"]}
+        succeed(cluster, "POST", "/api/v1/audit_events_fmp/index", search, token)
+        holds(secret not in json.dumps(records(cluster)), "no record has the secret")
+        equal(len(quoting(cluster, f"{token[:-43]}[redacted]")), 3, "records with the token's id")
+    with suite.check("ignored parameters are not recorded, and a mistaken application is erased"):
+        for path in ("export", "events"):
+            for name in ("q", "application", "not_application"):
+                succeed(cluster, "GET", f"/v1/{path}?until=1&{name}=jutta")
+        succeed(cluster, "GET", "/v1/export?until=1&application=planox2")
+        equal(len(quoting(cluster, "jutta")), 4, "records with the text")
+        report = json.loads(erase(cluster, "jutta", "--json"))
+        equal((report["records_erased"], report["remaining"]), (4, []), "erased and remaining records")
+        preview = json.loads(daybook(cluster, "erase", "--search", "planox2", "--dry-run", "--json"))
+        equal(preview["records"], [], "erasable records with the name of an application")
+
+
+def holders(suite: Suite, cluster: Cluster, scratch: Path) -> None:
+    with suite.check("an alert rule is named whatever it escapes"):
+        for text in (r"C:\Users\pmoser", 'Sepp "Seppi" Z'):
+            set_alert(cluster, json.dumps(text)[1:-1])
+            said = daybook(cluster, "erase", "--search", text, "--dry-run")
+            holds("the text stays in the alert rules" in said, said)
+        set_alert(cluster, "other")
+    with suite.check("the name of a role is named, also after the role is deleted"):
+        daybook(cluster, "role", "create", "planox2/r", "--name", "Xanthos", "--permission", "events/replay")
+        said = erase(cluster, "xanthos")
+        holds("the role planox2/r" in said and "no file" not in said, said)
+        daybook(cluster, "role", "delete", "planox2/r")
+        said = erase(cluster, "xanthos")
+        holds("record of roles/create" in said and "no file" not in said, said)
+    with suite.check("a user is named until deleted"):
+        user = {"email": "karla@example.com", "records": ["employee"]}
+        user_id = succeed(cluster, "POST", "/api/v1/users/create", user).json["data"]["id"]
+        said = erase(cluster, "karla@example.com")
+        holds(f"daybook user delete {user_id}" in said and "no file" not in said, said)
+        daybook(cluster, "user", "delete", user_id, "--wait")
+        holds("no file" in erase(cluster, "karla@example.com"), "the repeated command")
+    with suite.check("JSON text inside a note is erased by its own spelling"):
+        spelling = r"j\u00fcrgen@example.de"
+        append(cluster, [event("nested", notes=[f'{{"m": "{spelling}"}}'])])
+        succeed(cluster, "GET", f"/v1/export?search.term={quote(spelling)}")
+        report = json.loads(erase(cluster, spelling, "--json"))
+        equal((report["erased"], report["records_erased"]), (1, 1), "erased events and records")
+        holds(not any(holds_text(cluster.data(node), "rgen@example.de") for node in (1, 2, 3)), "the files")
+    with suite.check("--receipt says that there is none if nothing matched"):
+        receipt = scratch / "none.tar"
+        words = ["erase", "--search", "nobody", "--at-most", "1", "--reason", "r", "--receipt", str(receipt)]
+        said = warnings(cluster, words)
+        holds("no receipt was written" in said and not receipt.exists(), said)
 
 
 def buffered(suite: Suite, cluster: Cluster, hook: Receiver) -> None:
@@ -233,7 +297,7 @@ def older_rules(suite: Suite, scratch: Path) -> None:
             store.run("export", "--search", TERM, "--format", "ndjson")
             said = store.run(*words).stdout
             holds("record of events/export" in said and "upgrade finish" in said, said)
-            holds("no file" not in said, said)
+            holds("no file" not in said and "cannot be erased" not in said, said)
             store.request("POST", "/v1/subscriptions", {"name": "other", "search.term": "kept"})
             store.run("upgrade", "finish")
             said = store.run(*words).stdout
@@ -253,6 +317,8 @@ def main() -> int:
         own_records(suite, cluster, scratch)
         host_names(suite, cluster, scratch)
         limits(suite, cluster)
+        requests(suite, cluster)
+        holders(suite, cluster, scratch)
         (scratch / "hook").write_text(f"127.0.0.1\n{SECRET}\n")
         hook = Receiver(HOOK, lambda _, body: [body.decode()])
         hook.start()

@@ -68,6 +68,13 @@ def check_filing(suite, server):
         equal(seen("planox2", root), [*own, ("roles/create", None)], "what the login's application sees")
         (export,) = (row for row in administration(server, server.token) if row["action"] == "events/export")
         equal(export["application"], "", "the application of the export")
+    with suite.check("erasures and holds by an administrator's token belong to no application"):
+        server.append([event(name, application="planox2") for name in ("token-gone", "token-held")])
+        server.call("POST", "/v1/erasures", {"unique_id": "token-gone", "reason": "by token"})
+        server.call("POST", "/v1/holds", {"unique_id": "token-held", "reason": "by token"})
+        for token, expected in ((server.token, ["", ""]), (readers["planox2"], [])):
+            rows = [row for row in administration(server, token) if "by token" in row["details"].values()]
+            equal([row["application"] for row in rows], expected, "the applications of the records")
     with suite.check("records that are stored under the login's application stay hidden"):
         # Earlier releases filed every session's records like those of a user who is promoted later.
         user = create_user(server, "promoted", roles=["planox2/administrator"])

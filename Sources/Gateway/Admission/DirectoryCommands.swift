@@ -41,10 +41,13 @@ extension GatewayCore {
             change = .updateRole(role, name: name, permissions: permissions, reach: reach)
         default: change = .deleteRole(role)
         }
+        // The command keeps the name for good, so a search of the records has to find it.
+        let granted: String = permissions?.joined(separator: ",") ?? ""
+        let details: KeyValuePairs<String, String> =
+            if let name { ["permissions": granted, "name": name] } else { ["permissions": granted] }
         return .command(
             command(
-                change, route.label, "\(role.application)/\(slug)",
-                ["permissions": permissions?.joined(separator: ",") ?? ""], credential, request,
+                change, route.label, "\(role.application)/\(slug)", details, credential, request,
                 reveal: route.action == .deleteRole ? .nothing : .role(role)))
     }
 

@@ -83,7 +83,7 @@ extension GatewayCore {
             }
         }
         object.close(to: &json)
-        return json
+        return TokenRedaction.redact(json)
     }
 
     private func appendFilters(_ node: Int, _ bytes: Span<UInt8>, to json: inout [UInt8]) {

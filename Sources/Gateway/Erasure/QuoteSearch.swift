@@ -34,6 +34,8 @@ package struct QuotePage: Sendable {
         let name: String
         var application: String = ""
         var sequence: Sequence?
+        /// Whether only the log's older rules keep it.
+        var awaitsUpgrade: Bool = false
     }
 
     fileprivate var erasable: [QuotingRecord] = []
@@ -45,11 +47,15 @@ package struct QuotePage: Sendable {
     fileprivate let canErase: Bool
 
     /// Takes the rows that fit into one order. `live` are the subscriptions that have the text.
-    fileprivate mutating func take(_ slice: Slice, _ text: TextCondition, live: [SubscriptionRow]) {
+    fileprivate mutating func take(
+        _ slice: Slice, _ text: TextCondition, live: [SubscriptionRow], applications: Set<String>
+    ) {
         next = slice.head.next < slice.head.end ? slice.head.next : nil
         var byteCount: Int = 0
         for row in slice.rows.split(separator: 0x0A) {
-            guard let record = QuotingRecord(Array(row), containing: text) else { continue }
+            guard
+                let record = QuotingRecord(Array(row), containing: text, applications: applications)
+            else { continue }
             // The record of a live subscription stays as long as the subscription.
             let isLive: Bool = live.contains {
                 $0.name == record.subject && RFC3339.text($0.createdAt) == record.recordedAt
@@ -57,7 +63,9 @@ package struct QuotePage: Sendable {
             if isLive { continue }
             guard record.isErasable, canErase else {
                 remaining.append(
-                    Holder(kind: "record", name: record.action, sequence: record.sequence))
+                    Holder(
+                        kind: "record", name: record.action, sequence: record.sequence,
+                        awaitsUpgrade: record.isErasable))
                 continue
             }
             guard byteCount < RecordErasure.summaryBytes, erasable.count < RecordErasure.limit
@@ -69,16 +77,26 @@ package struct QuotePage: Sendable {
 
     /// Adds what the directory has of the text.
     fileprivate mutating func take(
-        _ directory: Directory, _ text: TextCondition, live: [SubscriptionRow]
+        _ directory: Directory, _ text: TextCondition, live: [SubscriptionRow], showsUsers: Bool
     ) {
+        func has(_ texts: [String]) -> Bool { texts.contains { text.isFound(in: Array($0.utf8)) } }
         for row in live {
             remaining.append(
                 row.sink == nil
                     ? Holder(kind: "subscription", name: row.name, application: row.application)
                     : Holder(kind: "sink", name: row.name))
         }
-        if text.isFound(in: Array(directory.mail.rules.source.utf8)) {
+        if has(Self.texts(of: directory.mail.rules)) {
             remaining.append(Holder(kind: "alert-rules", name: "rules"))
+        }
+        // Records of release 0.2.0 lack the names of roles.
+        for role in directory.roles where has([role.slug, role.name]) {
+            remaining.append(Holder(kind: "role", name: role.slug, application: role.application))
+        }
+        for user in showsUsers ? directory.users : [] {
+            let name: String = "\(user.firstName) \(user.lastName)"
+            guard has([user.email, name, user.phone, user.companyName]) else { continue }
+            remaining.append(Holder(kind: "user", name: user.id.description))
         }
         let standing: Set<UInt64> = Set(directory.doubts.map(\.notification))
         // Once a setting is fixed, only the notification's sentence has the host.
@@ -94,6 +112,18 @@ package struct QuotePage: Sendable {
         remaining += ids.dropFirst(notifications.count).map {
             Holder(kind: "notification", name: "\($0)")
         }
+    }
+
+    /// The source of the rules, and what is quoted in it without its escapes.
+    private static func texts(of rules: MailRules) -> [String] {
+        var texts: [String] = [rules.source, rules.senderName]
+        for condition in rules.alerts.flatMap(\.conditions) {
+            switch condition {
+            case .contains(_, let sought), .equals(_, let sought): texts.append(sought.text)
+            case .longerThan, .unstopped: break
+            }
+        }
+        return texts
     }
 
     /// `erased`: how many records the leader erased; nil in a dry run.
@@ -119,6 +149,7 @@ package struct QuotePage: Sendable {
             if let sequence = holder.sequence {
                 member.member("sequence", sequence.value, to: &output)
             }
+            if holder.awaitsUpgrade { member.member("awaits_upgrade", true, to: &output) }
             member.close(to: &output)
         }
         array.close(to: &output)
@@ -161,13 +192,20 @@ extension GatewayCore {
     /// The response to the search, or the command that erases what it found. The last page always
     /// has a command, which also takes the text out of earlier commands and state tables.
     package func finish(_ search: QuoteSearch, with slice: Slice) -> Admission {
+        let applications: Set<String> = Set((directory?.applications ?? []).map(\.slug))
         let live: [SubscriptionRow] = (directory?.subscriptions ?? []).filter { row in
-            let texts: [String] = [row.term] + QuotingRecord.quotations(inFilters: row.filters)
+            let texts: [String] =
+                [row.term] + QuotingRecord.quotations(inFilters: row.filters, applications)
             return texts.contains { search.text.isFound(in: Array($0.utf8)) }
         }
         var page: QuotePage = QuotePage(canErase: logRules >= .v4)
-        page.take(slice, search.text, live: live)
-        if page.next == nil, let directory { page.take(directory, search.text, live: live) }
+        page.take(slice, search.text, live: live, applications: applications)
+        if page.next == nil, let directory {
+            let authority: Authority = search.access.credential.authority
+            let showsUsers: Bool =
+                authority.administersCluster && authority.permits("users", "index")
+            page.take(directory, search.text, live: live, showsUsers: showsUsers)
+        }
         guard let reason = search.reason, page.canErase, page.next == nil || !page.erasable.isEmpty
         else {
             let erased: UInt64? = search.reason == nil ? nil : 0

@@ -10,17 +10,34 @@ struct QuotingRecord: Sendable {
         "subscriptions/create", "sinks/create",
     ]
 
+    /// The parameters of reads, by action. Release 0.2.0 also recorded any others, which it ignored.
+    private static let knownParameters: [String: Set<String>] = [
+        "events/export": names(NativeParameters.export),
+        "events/replay": names(NativeParameters.replay),
+        "cluster/backup": names(NativeParameters.files),
+        "audit_events_fmp/read": names(NativeParameters.event).union([
+            "view", "application", ParameterName.applicationView.text,
+            ParameterName.sessionView.text,
+        ]),
+    ]
+
+    private static func names(_ parameters: [NativeParameter]) -> Set<String> {
+        Set(parameters.filter { $0.place == .query }.map { "\($0.name)" })
+    }
+
     let sequence: Sequence
     let action: String
     let subject: String
     let recordedAt: String
-    /// Whether the text is in a search term, or in a value that events were compared with.
+    /// Whether the text is in a search term, a value that events were compared with, or an ignored
+    /// parameter.
     let isErasable: Bool
     /// A JSON object without the text: who did what, and when.
     let summary: String
 
     /// Reads a row of a replay; nil if neither its subject nor a value of its details has the text.
-    init?(_ row: [UInt8], containing text: TextCondition) {
+    /// `applications` are the slugs of those that exist.
+    init?(_ row: [UInt8], containing text: TextCondition, applications: Set<String>) {
         var document: JSONDocument = JSONDocument()
         guard (try? document.parse(row.span)) != nil,
             let details = document.member("details", of: document.root, in: row.span)
@@ -33,12 +50,17 @@ struct QuotingRecord: Sendable {
         sequence = Sequence(RowSequence(row.span).value)
         // Marks and the records of removals consist of digests, which quote nothing.
         let isNamed: Bool = subject.utf8.count != 2 * Digest.byteCount && has(subject)
+        let isIgnored: Bool =
+            Self.knownParameters[action].map {
+                json.members(of: details, except: $0).contains(where: has)
+            } ?? false
         guard action != "audit_events_fmp/remove",
-            isNamed || json.strings(in: details).contains(where: has)
+            isNamed || isIgnored || json.strings(in: details).contains(where: has)
         else { return nil }
         isErasable =
-            Self.erasableActions.contains(action)
-            && json.quotations(in: details).contains(where: has)
+            isIgnored
+            || Self.erasableActions.contains(action)
+                && json.quotations(in: details, applications).contains(where: has)
         let address: String = json.string("address", of: details)
         summary = Self.summary(
             sequence,
@@ -62,11 +84,13 @@ struct QuotingRecord: Sendable {
         return String(decoding: output, as: UTF8.self)
     }
 
-    /// The texts of events among a search's `filters`. Times and applications are none.
-    static func quotations(inFilters filters: [String]) -> [String] {
-        filters.compactMap { filter in
-            guard let (condition, value) = EventCondition.named(in: filter) else { return nil }
-            return condition.quotesEvents ? value : nil
+    /// The compared texts among a search's `filters`. Times and existing `applications` are none.
+    static func quotations(inFilters filters: [String], _ applications: Set<String>) -> [String] {
+        filters.compactMap { filter -> String? in
+            guard let (condition, given) = EventCondition.named(in: filter), let value = given,
+                case .value = condition.meaning
+            else { return nil }
+            return condition.quotesEvents || !applications.contains(value) ? value : nil
         }
     }
 
@@ -102,20 +126,28 @@ struct QuotingRecord: Sendable {
             return found
         }
 
-        /// The search term and the compared values of a request. A parameter may be repeated.
-        func quotations(in details: Int) -> [String] {
+        /// The search term and the compared values of a request.
+        func quotations(in details: Int, _ applications: Set<String>) -> [String] {
+            parameters(in: details).flatMap { (name, values) -> [String] in
+                if name == "search.term" { return values }
+                let filters: [String] = name == "filters" ? values : values.map { "\(name):\($0)" }
+                return QuotingRecord.quotations(inFilters: filters, applications)
+            }
+        }
+
+        /// The names and values of a request's other parameters.
+        func members(of details: Int, except known: Set<String>) -> [String] {
+            parameters(in: details).filter { !known.contains($0.name) }
+                .flatMap { [$0.name] + $0.values }
+        }
+
+        private func parameters(in details: Int) -> [(name: String, values: [String])] {
             guard document.kind(details) == .object else { return [] }
-            var found: [String] = []
+            var found: [(name: String, values: [String])] = []
             var child: Int? = document.firstChild(of: details)
             while let current = child {
                 let name: String = document.string(current, from: bytes.span) ?? ""
-                let values: [String] = strings(in: document.value(of: current))
-                switch name {
-                case "search.term": found += values
-                case "filters": found += QuotingRecord.quotations(inFilters: values)
-                default:
-                    found += QuotingRecord.quotations(inFilters: values.map { "\(name):\($0)" })
-                }
+                found.append((name, strings(in: document.value(of: current))))
                 child = document.nextName(after: current, in: details)
             }
             return found

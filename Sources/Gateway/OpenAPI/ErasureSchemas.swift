@@ -15,8 +15,11 @@ extension QuotePage {
 
     private static let holder: Schema = .object([
         .required(
-            "kind", .words(["record", "subscription", "sink", "alert-rules", "notification"])),
+            "kind",
+            .words([
+                "record", "subscription", "sink", "alert-rules", "notification", "role", "user",
+            ])),
         .required("name", .text()), .optional("application", .text()),
-        .optional("sequence", .integer()),
+        .optional("sequence", .integer()), .optional("awaits_upgrade", .flag),
     ])
 }

@@ -83,6 +83,7 @@ enum NativeParameters {
             .query(
                 "complete", .flag,
                 "with format=tar: everything of a period, and the proof that nothing is missing"),
+            .query("omit_names", .flag, "without written_by_name, which no proof covers"),
         ]
 
     static let event: [NativeParameter] = [
@@ -175,17 +176,19 @@ struct NativeQuery {
         text(name).map { String(decoding: $0, as: UTF8.self) }
     }
 
-    /// What was asked, as a JSON object without one of the parameters.
+    /// What was asked, as a JSON object without one of the parameters. Those that the route ignores
+    /// are left out, and so are the secrets of tokens.
     func json(without left: String) -> [UInt8] {
         var json: [UInt8] = []
         var object = JSONObjectWriter(to: &json)
+        let known: [String] = route.query.filter { $0.place == .query }.map { "\($0.name)" }
         for parameter in query.parameters {
             let name = String(decoding: query.text[parameter.name], as: UTF8.self)
-            guard name != left else { continue }
+            guard name != left, known.contains(name) else { continue }
             object.name(name, to: &json)
             JSONWriter.append(query.text.span, in: parameter.value, to: &json)
         }
         object.close(to: &json)
-        return json
+        return TokenRedaction.redact(json)
     }
 }

@@ -19,6 +19,8 @@ struct ErasedQuotes {
     /// The same for people; records by their action.
     private var notes: [String] = []
     private var keptRecords: [String: [String]] = [:]
+    /// Records that can be erased once the upgrade is finished.
+    private var waitingRecords: [String: [String]] = [:]
     /// Why the records were not searched.
     private var unchecked: String?
     private var canErase: Bool = true
@@ -90,6 +92,8 @@ struct ErasedQuotes {
         remaining.append(page.raw(holder))
         let name: String = page.text("name", holder)
         switch page.text("kind", holder) {
+        case "record" where page.isTrue("awaits_upgrade", holder):
+            waitingRecords[name, default: []].append(page.text("sequence", holder))
         case "record": keptRecords[name, default: []].append(page.text("sequence", holder))
         case "sink": notes.append("the sink \(name): delete it, then repeat this command")
         case "subscription":
@@ -99,6 +103,11 @@ struct ErasedQuotes {
                 } ?? ""
             notes.append("the subscription \(name)\(owner): delete it, then repeat this command")
         case "alert-rules": notes.append("the alert rules: change them, then repeat this command")
+        case "role":
+            notes.append(
+                "the name of the role \(page.text("application", holder))/\(name), "
+                    + "which cannot be erased")
+        case "user": notes.append("the user \(name), until `daybook user delete \(name)`")
         case let kind: notes.append("\(kind) \(name)")
         }
     }
@@ -136,13 +145,11 @@ struct ErasedQuotes {
     /// A line for everything that keeps the text.
     var warnings: String {
         var lines: [String] = notes.map { "the text stays in \($0)" }
-        for (action, sequences) in keptRecords.sorted(by: { $0.key < $1.key }) {
-            let more: String = sequences.count > Self.namedLimit ? ", ..." : ""
-            lines.append(
-                "the text stays in \(Counted.text(sequences.count, "record")) of \(action) "
-                    + "(\(sequences.prefix(Self.namedLimit).joined(separator: ", "))\(more)), "
-                    + "which cannot be erased")
-        }
+        lines += Self.lines(about: keptRecords, ending: "which cannot be erased")
+        lines += Self.lines(
+            about: waitingRecords,
+            ending: "which this command erases after `daybook upgrade finish`"
+        )
         if !canErase {
             lines.append(
                 "until `daybook upgrade finish`, the text stays in any administrative record, "
@@ -152,6 +159,14 @@ struct ErasedQuotes {
             lines.append("the text may stay in the cluster's own records: \(unchecked)")
         }
         return lines.map { Printable.text($0) + "\n" }.joined()
+    }
+
+    private static func lines(about records: [String: [String]], ending: String) -> [String] {
+        records.sorted { $0.key < $1.key }.map { (action, sequences) -> String in
+            let more: String = sequences.count > namedLimit ? ", ..." : ""
+            return "the text stays in \(Counted.text(sequences.count, "record")) of \(action) "
+                + "(\(sequences.prefix(namedLimit).joined(separator: ", "))\(more)), \(ending)"
+        }
     }
 
     func append(_ object: inout JSONObjectWriter, to output: inout [UInt8]) {
