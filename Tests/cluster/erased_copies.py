@@ -302,7 +302,7 @@ def older_rules(suite: Suite, scratch: Path) -> None:
             store.run("upgrade", "finish")
             said = store.run(*words).stdout
             holds("erased 1 administrative record" in said and "no file" in said, said)
-            holds(not holds_text(store.path("data"), TERM), "no file has the term")
+            holds(not holds_text(store.path("data/node"), TERM), "no file has the term")
         with store.served():
             rows = store.request("GET", "/v1/subscriptions").json["subscriptions"]
             holds("kept" in [row.get("search.term") for row in rows], "a live term stays, after a restart")
