@@ -150,5 +150,6 @@ def erasure_text(line: Line) -> str | None:
         return None
     reason = (_details(line, ERASURE) or {}).get("reason")
     events = ("event" if len(erased) == 1 else "events") + ",".join(f" {sequence}" for sequence in erased)
+    events = events if erased else "no named event"
     writer = line.record.fields["written_by"] if line.record else ""
     return f"erased: {events} at {time_text(line.recorded_at)} by {writer}: {reason if isinstance(reason, str) else '-'}"

@@ -12,7 +12,8 @@ enum ErasureLine {
         else { return nil }
         let events: String = erased.map { " \($0.value)" }.joined(separator: ",")
         let writer: String = String(decoding: line.bytes[record.writtenBy], as: UTF8.self)
-        return "erased: \(erased.count == 1 ? "event" : "events")\(events) "
+        let noun: String = erased.count == 1 ? "event" : "events"
+        return "erased: \(erased.isEmpty ? "no named event" : noun + events) "
             + "at \(RFC3339.text(line.recordedAt)) by \(writer): "
             + (reason(in: Array(line.bytes[notes])) ?? "-")
     }

@@ -152,7 +152,7 @@ def check_exports(suite, store):
         note = store.sign(2**64 - 1)
         (checkpoint := store.box.root / "checkpoint").write_bytes(note)
         store.box.run("verify", store.backup, "--key", store.key, "--checkpoint", checkpoint).expect(
-            1, "CHANGED"
+            1, "MISSING"
         )
         proof = b"daybook/run-proof@v1\nfirst 0\ncount %d\n\n" % lines.count(b"\n") + note
         store.verify_export(store.export | {"proof.txt": proof}).expect(1, "not those that were signed")

@@ -2,6 +2,7 @@
 """A store of each release, compacted and erased before and after its upgrade, passes `verify --strict`."""
 
 import json
+import re
 import shutil
 import sys
 import tempfile
@@ -72,9 +73,14 @@ def check_release(suite: Suite, release: Path, store: Store) -> None:
         store.request("GET", f"/tlog/proof?sequence={log_end(store) - 1}", headers={"Prefer": "wait=90"})
         Path(store.path("checkpoint")).write_bytes(store.request("GET", "/tlog/checkpoint").body)
     with suite.check(f"{release.name}: the data directory passes --strict"):
-        store.run(
+        said = store.run(
             "verify", store.path("data"), "--key", key, "--checkpoint", store.path("checkpoint"), "--strict"
-        )
+        ).stdout
+    with suite.check(f"{release.name}: later removals do not make the earlier ones look ordered"):
+        unordered = sum(map(int, re.findall(r"(\d+) (?:compacted or )?before-upgrade", said)))
+        earlier, later = (labels(store.directory / name) for name in ("upgraded.tar", "later.tar"))
+        compacted = sum(label == later[sequence] == "compacted" for sequence, label in earlier.items())
+        holds("compacted or before-upgrade" in said and unordered >= compacted, f"{compacted}: {said}")
 
 
 def main() -> int:

@@ -14,6 +14,7 @@ from collections import Counter
 from support import store_mutants
 from support.forged_store import AUDIT, COMPACTED, ERASED, ForgedStore
 from support.harness import Suite, until
+from support.known_forgeries import Signer
 from support.sandbox import Sandbox
 from support.wire import ask, bearer, equal, event, holds, json_lines
 
@@ -46,7 +47,8 @@ class Stores:
 
     def post(self, names):
         times = (store_mutants.ZONED.decode() + "Z", store_mutants.UNZONED.decode())
-        notes = [self.get("/v1/cluster").json["next_sequence"]]
+        # Not in the canonical form of the content digest.
+        notes = [self.get("/v1/cluster").json["next_sequence"], {"z": "\xfc\n", "a": 1.50}]
         events = (
             event(name, application="planox2", start_time=times[number % 2], notes=notes)
             for number, name in enumerate(names)
@@ -100,10 +102,25 @@ def check_honest(suite, box, stores):
             box.run("verify", path, "--strict").expect(1, "not proven: any event")
         early = ("--checkpoint", stores.early / "checkpoint")
         stores.verify(stores.backup, *early).expect(0, "after the checkpoint").expect(
-            0, "its record is not signed"
+            0, "no checked checkpoint covers its record"
         )
-        stores.verify(stores.backup, *early, "--strict").expect(1, "0 compacted, 0 erased")
+        stores.verify(stores.backup, *early, "--strict").expect(1, "0 compacted, 0 erased").expect(
+            1, "fails --strict"
+        )
         box.run("verify", stores.backup, "--recorded-since", "2026-01-01").expect(2, "only to exports")
+    with suite.check("a copy that is older than the checkpoint fails, and is not called changed"):
+        for flags, text in (
+            (("--tree", stores.backup), "The events that it has are those that were signed"),
+            (("--checkpoint", stores.backup / "checkpoint"), "Its events were not compared"),
+        ):
+            result = stores.verify(stores.early, *flags).expect(1, text)
+            result.expect(1, f"it lacks {len(ForgedStore(stores.early).events())} to ")
+            holds("MISSING" in result.output and "CHANGED" not in result.output, result)
+        forged = forge(box, stores.early, lambda store: held(store).overwrite(60, b"forged"))
+        stores.verify(forged, "--tree", stores.backup).expect(1, "CHANGED")
+    with suite.check("a backup that a witness has not signed fails, and is not called changed"):
+        witness = Signer(box.root, "witness.example/w1", 4, bytes(32))
+        stores.verify(stores.backup, "--witness", witness.key).expect(1, "\nUNWITNESSED  ")
     with suite.check("a restored log, also one that is cut short, is not taken for a forged one"):
         end = honest.events(COMPACTED)[-1].sequence
         for flags in ((), ("--until", str(end))):
@@ -120,6 +137,10 @@ def check_known_forgeries(suite, box, stores):
         store.write_tree(levels=1)
         (store.directory / "tree").unlink()
         stores.verify(store.directory, "--checkpoint", stores.backup / "checkpoint").expect(1, "CHANGED")
+    with suite.check("a forged content digest fails verify and restore"):
+        forged = forge(box, stores.backup, lambda store: held(store).overwrite(24, bytes(32)))
+        stores.verify(forged).expect(1, "the stored digests of these events")
+        box.run("restore", forged, "--data", box.fresh("restored")).expect(1, "the stored digests")
     with suite.check("a held event that became a stub fails verify and restore"):
         for source in (stores.node, stores.backup):
             forged = forge(box, source, lambda store: held(store).stub(ERASED))

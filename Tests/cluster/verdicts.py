@@ -55,6 +55,11 @@ def check_released(suite, verify, period):
         verify(period, since, "12/25/2026").expect(2, "takes a time")
         verify(released("event.tlog-proof"), since, "2026-12-25").expect(2, "only to exports")
 
+    with suite.check("a checkpoint or tree that would not be compared is refused"):
+        for contents in (period, released("event.tlog-proof")):
+            for flag in ("--checkpoint", "--tree"):
+                verify(contents, flag, "other").expect(2, "only to backups")
+
 
 def check_damaged(suite, box, verify, period):
     with suite.check("a tar that was packed again gets advice, unless it has the same order"):

@@ -12,6 +12,7 @@ enum FileVerification {
             let start: [UInt8] = try file.start(byteCount: EventProof.byteLimit + 1)
             if EventProof.begins(start) {
                 try VerifyFlags.refusePeriod(arguments)
+                try VerifyFlags.refuseCheckpoint(arguments)
                 write(try EventProof.verify(start, keys: try VerifyFlags.keys(arguments)))
                 return .done
             }
@@ -28,6 +29,7 @@ enum FileVerification {
     private static func verifyExport(
         _ file: RegularFile, _ path: String, _ arguments: Arguments
     ) throws -> ExitCode {
+        try VerifyFlags.refuseCheckpoint(arguments)
         let keys: TrustedKeys = try VerifyFlags.keys(arguments)
         let since: Timestamp? = try VerifyFlags.time("recorded-since", arguments)
         let until: Timestamp? = try VerifyFlags.time("recorded-until", arguments)

@@ -27,8 +27,11 @@ struct StoreAudit {
     /// Events whose UTC times depend on their application's settings.
     private(set) var unzonedCount: UInt64 = 0
     private(set) var implausibleTimes: SequenceList = SequenceList()
-    private var wrongTimes: [Finding] = []
+    /// Unsigned fields that contradict the signed ones.
+    private var wrongFields: [Finding] = []
     private var wrongTimesHere: SequenceList = SequenceList()
+    private var wrongDigestsHere: SequenceList = SequenceList()
+    private var digests: ContentDigestCheck = ContentDigestCheck()
     private var hasBaseline: Bool
     /// The newest compaction whose end is in this copy of the log.
     private var lastCompaction: LogIndex = .zero
@@ -76,7 +79,7 @@ struct StoreAudit {
     /// In log order. Stubs are judged only if all records after them were read.
     var findings: [Finding] {
         let removals: [Finding] = unreadable == nil ? stubs.segments.compactMap(tampering) : []
-        return (wrongTimes + removals).sorted { $0.firstSequence < $1.firstSequence }
+        return (wrongFields + removals).sorted { $0.firstSequence < $1.firstSequence }
     }
 
     /// Whether this copy of the log must have a record for the segment's stubs. A backup can hold a
@@ -120,14 +123,14 @@ struct StoreAudit {
             unreadable = Finding(file: file.name, firstSequence: start, reason: error.withoutFile)
         }
         stubs.endSegment()
-        if let first = wrongTimesHere.first {
+        for (field, wrong) in [("UTC times", wrongTimesHere), ("digests", wrongDigestsHere)] {
+            guard let first = wrong.first else { continue }
             let reason: String =
-                "the stored UTC times of these events are not those of their signed text: "
-            wrongTimes.append(
-                Finding(file: file.name, firstSequence: first, reason: reason + wrongTimesHere.text)
-            )
+                "the stored \(field) of these events are not those of their signed text: "
+            wrongFields.append(
+                Finding(file: file.name, firstSequence: first, reason: reason + wrong.text))
         }
-        wrongTimesHere = SequenceList()
+        (wrongTimesHere, wrongDigestsHere) = (SequenceList(), SequenceList())
     }
 
     private mutating func read(
@@ -201,6 +204,7 @@ struct StoreAudit {
 
     private mutating func add(_ record: RecordView, in bytes: Span<UInt8>, at sequence: Sequence) {
         if record.resource == .administration { stubs.add(record, in: bytes, at: sequence) }
+        if !digests.matches(record, in: bytes) { wrongDigestsHere.append(sequence.value) }
         switch times.check(record, in: bytes) {
         case .exact: break
         case .possible: unzonedCount += 1

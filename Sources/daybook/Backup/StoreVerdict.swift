@@ -74,7 +74,8 @@ struct StoreVerdict {
 
     private mutating func addStubs(_ audit: StoreAudit) {
         let reasons: [(StubAccount.Evidence, String)] = [
-            (.missing, "this copy has no record of it"), (.unsigned, "its record is not signed"),
+            (.missing, "this copy has no record of it"),
+            (.unsigned, "no checked checkpoint covers its record"),
         ]
         for (evidence, reason) in reasons {
             var count: UInt64 = 0

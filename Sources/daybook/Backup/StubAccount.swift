@@ -20,6 +20,16 @@ struct StubAccount {
         var evidence: Evidence = .missing
         /// The cause of the first signed record, if that only found the stubs already there.
         var baselineCause: String?
+        /// The cause of an earlier record that found some of them already there. Records have only
+        /// digests, so it is unknown which.
+        var earlierBaselineCause: String?
+        /// What the previous record of the segment says.
+        var previousDigest: Digest?
+
+        /// How a verdict names the cause of stubs that the log calls `label`.
+        func cause(_ label: String) -> String {
+            baselineCause ?? earlierBaselineCause.map { "\(label) or \($0)" } ?? label
+        }
     }
 
     struct Segment {
@@ -83,18 +93,25 @@ struct StubAccount {
             erasures[erased.value] = erasures[erased.value].map { max($0, evidence) }
         }
         guard let removal = RemovalRecord(record, in: bytes, sequence: sequence) else { return }
-        func accept(_ group: inout Group) {
+        func take(_ digest: Digest, own: Digest, empty: Digest?, _ group: inout Group) {
             guard evidence > group.evidence else { return }
-            group.evidence = evidence
-            group.baselineCause = removal.isBaseline ? removal.cause : nil
+            if digest == own {
+                group.evidence = evidence
+                group.baselineCause = removal.isBaseline ? removal.cause : nil
+            } else if removal.isBaseline, digest != empty, digest != group.previousDigest {
+                group.earlierBaselineCause = group.earlierBaselineCause ?? removal.cause
+            }
+            group.previousDigest = digest
         }
         for range in removal.ranges {
             let index: Int = segments.firstPosition { $0.span.lowerBound >= range.first.value }
             guard index < segments.count, let own = segments[index].digests,
                 own.sequences == range.sequences
             else { continue }
-            if own.compacted == range.compacted { accept(&segments[index].compacted) }
-            if own.erased == range.erased { accept(&segments[index].erased) }
+            let empty: Digest? =
+                removal.isBaseline ? RemovalBitmaps(own.sequences).range.erased : nil
+            take(range.compacted, own: own.compacted, empty: empty, &segments[index].compacted)
+            take(range.erased, own: own.erased, empty: empty, &segments[index].erased)
         }
     }
 
@@ -112,18 +129,17 @@ struct StubAccount {
         SequenceList(hidden.filter { erasures[$0] != .signed }.sorted().map { $0..<($0 + 1) })
     }
 
-    /// The numbers of proven removals, by `compacted`, `erased` or the cause of a baseline.
+    /// The numbers of proven removals, by `Group.cause`.
     var provenCounts: [String: UInt64] {
         var counts: [String: UInt64] = [:]
         for segment in segments {
             if segment.compacted.evidence == .signed {
-                counts[segment.compacted.baselineCause ?? "compacted", default: 0] +=
-                    segment.compacted.count
+                counts[segment.compacted.cause("compacted"), default: 0] += segment.compacted.count
             }
             for sequence in erased(in: segment, with: .signed) {
-                let cause: String? =
-                    erasures[sequence] == .signed ? nil : segment.erased.baselineCause
-                counts[cause ?? "erased", default: 0] += 1
+                let cause: String =
+                    erasures[sequence] == .signed ? "erased" : segment.erased.cause("erased")
+                counts[cause, default: 0] += 1
             }
         }
         return counts

@@ -60,13 +60,23 @@ enum TreeCheck {
 
     /// Says which events of `directory` keep it from leading to `root`. The leaves of `tree` serve only
     /// to name them, and only if they lead to that root themselves.
+    ///
+    /// `end`: the sequence after the directory's last event; nil if a file is damaged.
     static func differences(
-        of directory: InspectedDirectory, from root: TreeRoot, tree: OpenedBackup
+        of directory: InspectedDirectory, end: UInt64?, from root: TreeRoot, tree: OpenedBackup
     ) throws(CommandFailure) -> String {
         let events: String = Counted.text(Int(clamping: root.size), "event")
-        let unnamed: String = "the first \(events) are not those that were signed"
+        let unnamed: String = "CHANGED  the first \(events) are not those that were signed"
+        let missing: Range<UInt64> = min(end ?? root.size, root.size)..<root.size
+        let short: String =
+            "MISSING  of the checkpoint's \(events) it lacks \(SequenceList([missing]).text): "
+            + "it is older than the checkpoint, or was cut off\n         "
         let hashes: StoredHashes = StoredHashes(tree.directory.disk)
         guard EventHashes.leaves(of: hashes, leadTo: root) else {
+            guard missing.isEmpty else {
+                return short
+                    + "Its events were not compared: give a backup with that checkpoint as --tree"
+            }
             return unnamed + ", and the tree in \(tree.name) is not the one that was signed"
         }
         var comparison: TreeComparison = TreeComparison(size: root.size, hashes: hashes)
@@ -81,9 +91,12 @@ enum TreeCheck {
         } catch { throw directory.failure(error) }
         comparison.finish()
         guard !comparison.changed.isEmpty else {
-            return "the first \(events) cannot be proven, because their files are damaged"
+            return "CHANGED  the first \(events) cannot be proven, because their files are damaged"
         }
-        return "of the first \(events) these are not those that were signed:"
+        if comparison.changed == [missing] {
+            return short + "The events that it has are those that were signed"
+        }
+        return "CHANGED  of the first \(events) these are not those that were signed:"
             + SequenceList(comparison.changed).words.map { "\n  " + $0 }.joined()
     }
 }

@@ -22,7 +22,9 @@ enum VerifyCommand {
         if let keys {
             let note = try TreeCheck.note(arguments, of: other ?? backup)
             do throws(ProofError) { verified = try keys.verify(note: note.bytes) } catch {
-                change = "\(note.name): \(error.reason)"
+                let log = TrustedKeys(log: keys.log)
+                let isSigned = (try? log.verify(note: note.bytes)) != nil
+                change = "\(isSigned ? "UNWITNESSED" : "CHANGED")  \(note.name): \(error.reason)"
             }
         }
         let root = verified?.checkpoint.root
@@ -30,10 +32,11 @@ enum VerifyCommand {
         let found = try examine(backup.directory, trusted: root, isJSON: isJSON)
         if !isJSON { StandardStream.output.write(text(backup, found)) }
         if let root, found.validation.audit.contradicted.contains(root) {
+            let end = found.damaged.isEmpty ? found.validation.audit.nextSequence : nil
             change = try TreeCheck.differences(
-                of: backup.directory, from: root, tree: other ?? backup)
+                of: backup.directory, end: end, from: root, tree: other ?? backup)
         }
-        if let change { StandardStream.output.write("CHANGED  \(change)\n") }
+        if let change { StandardStream.output.write("\(change)\n") }
         guard change == nil, found.damaged.isEmpty else { return .refused }
         return conclude(found.validation, verified, foreignCount: backup.foreignCount, arguments)
     }
@@ -71,12 +74,14 @@ enum VerifyCommand {
             validation.audit, signature, otherSignatureCount: verified?.otherSignatureCount ?? 0,
             foreignCount: foreignCount)
         let isStrict = arguments.isSet("strict")
+        let fails = isStrict && !verdict.gaps.isEmpty
+        let text = verdict.text + (fails ? "It fails --strict: not all of it is proven.\n" : "")
         if !arguments.isSet("json") {
-            StandardStream.output.write(verdict.text)
+            StandardStream.output.write(text)
         } else if isStrict || verified != nil {
-            StandardStream.error.write(verdict.text)
+            StandardStream.error.write(text)
         }
-        return isStrict && !verdict.gaps.isEmpty ? .refused : .done
+        return fails ? .refused : .done
     }
 
     private struct Examination {

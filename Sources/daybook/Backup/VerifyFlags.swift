@@ -48,6 +48,13 @@ enum VerifyFlags {
         return time
     }
 
+    /// An export or a proof has its own checkpoint, and must not seem to be tied to another.
+    static func refuseCheckpoint(_ arguments: Arguments) throws(UsageError) {
+        for name in ["checkpoint", "tree"] where arguments.value(name) != nil {
+            throw UsageError("--\(name) applies only to backups and nodes' directories")
+        }
+    }
+
     /// Only an export has a period, and no other file may seem to have passed that check.
     static func refusePeriod(_ arguments: Arguments) throws(UsageError) {
         for name in ["recorded-since", "recorded-until"] where arguments.value(name) != nil {

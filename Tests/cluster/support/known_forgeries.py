@@ -12,6 +12,7 @@ from support.forged_export import Export, left_out, line_of, members_of, pack, r
 from support.forgery_trial import Trial
 from support.harness import Suite
 from support.honest_files import FAKE_VERDICT, Truth, microseconds, time_text
+from support.made_up_log import MadeUpLog
 from support.wire import equal, holds
 
 # PKCS #8 encoding of an Ed25519 key, up to its 32 bytes (RFC 8410).
@@ -150,6 +151,15 @@ def check_early_exports(suite: Suite, trial: Trial, truth: Truth) -> None:
             expect(trial, 1, "the period in manifest.json")
 
 
+def check_empty_erasure(suite: Suite, trial: Trial) -> None:
+    with suite.check("the record of an erasure that names no event says so"):
+        log = MadeUpLog()
+        log.add_administration("audit_events_fmp/erase", {"reason": "no match", "sequences": []})
+        path = str(log.write(trial.path))
+        own = trial.box.run("verify", path, "--key", log.key).expect(0, "\nerased: no named event at ")
+        equal(trial.python("verify_export", path, log.key).output, own.output, "the Python verdict")
+
+
 def check(suite: Suite, trial: Trial, truth: Truth) -> None:
     sample = truth.sample("period")
     for name, archive in false_exports(truth):
@@ -198,5 +208,6 @@ def check(suite: Suite, trial: Trial, truth: Truth) -> None:
             trial.path.write_bytes(contents)
             verdict = trial.python(script, str(trial.path), "no key")
             holds(verdict.code == 1 and "is not the public key of a log" in verdict.output, verdict)
+    check_empty_erasure(suite, trial)
     check_early_exports(suite, trial, truth)
     check_signatures(suite, trial, truth)

@@ -142,6 +142,11 @@ def move_unzoned_time(store: ForgedStore, source: random.Random) -> Change:
     return Change("UTC times", touches_events=abs(hours) > 16)
 
 
+def change_digest(store: ForgedStore, source: random.Random) -> Change:
+    source.choice(store.events(AUDIT)).overwrite(SALT - 32, source.randbytes(32))
+    return FALSE
+
+
 def rename_stub(store: ForgedStore, source: random.Random) -> Change:
     source.choice(store.events(COMPACTED)).overwrite(111, b"Z")
     return Change("ids, revisions and writers")
@@ -206,6 +211,7 @@ OF_EVENTS: tuple[Mutation, ...] = (
     stub_with_unsigned_erasure,
     move_exact_time,
     move_unzoned_time,
+    change_digest,
     rename_stub,
     change_owner,
     change_directory,
