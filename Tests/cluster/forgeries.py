@@ -38,7 +38,7 @@ def check_honest(suite, trial, log):
                 equal(trial.export(archive, sample), [], "mistakes")
                 for flags in ((), sample.period):
                     equal({verdict.code for verdict in trial.verdicts(*flags)}, {0}, f"exit codes of {flags}")
-            is_proven = sample.name.startswith(("complete", "empty"))
+            is_proven = sample.name.startswith(("complete", "empty", "receipt"))
             codes = {verdict.code for verdict in trial.verdicts("--strict", *sample.period)}
             equal(codes, {0 if is_proven else 1}, "the exit codes of --strict")
     with suite.check("honest proofs and rows verify"):

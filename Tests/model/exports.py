@@ -14,7 +14,10 @@ from violations import expect, expect_status
 
 TABLE_COLUMNS = ("unique_id", "script_name", "host_name", "file_name", "start_time", "stop_time", "leaf_hash")
 # What a complete export takes, besides `resource=all`.
-COMPLETE_PARAMETERS = ("complete", "format", "revisions", "from", "until", "recorded_since", "recorded_until")
+COMPLETE_PARAMETERS = (
+    *("complete", "format", "omit_names", "revisions"),
+    *("from", "until", "recorded_since", "recorded_until"),
+)
 
 
 def check_export(world, read):
@@ -61,6 +64,8 @@ def check_export(world, read):
         expect(required, [], "a period with events is refused as empty")
         return
     expect_status(response, 200)
+    if given.get("omit_names") is True:
+        expect(b'"written_by_name":' in response.body, False, "an export has names that it should omit")
     if is_complete:
         path = world.directory / "complete.tar"
         path.write_bytes(response.body)

@@ -84,7 +84,7 @@ PARAMETERS = {
     },
     "/v1/export": REPLAY
     | {"format": one_of("csv", "ndjson", "json", "tar"), "revisions": one_of("all", "newest")}
-    | {"complete": any_of(True, False, False)},
+    | {"complete": any_of(True, False, False), "omit_names": FLAG},
     "/v1/events/{unique_id}": CONSISTENCY | {"unique_id": UNIQUE_ID, "revision": REVISION, "history": FLAG},
     f"{EVENTS}/read": COMMON | {"unique_id": UNIQUE_ID, "revision": REVISION},
     f"{EVENTS}/history": COMMON | {"unique_id": UNIQUE_ID},

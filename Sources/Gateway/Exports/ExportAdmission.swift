@@ -35,15 +35,9 @@ extension GatewayCore {
             let detail = "a table has events or administration; all go with ndjson and json"
             faults.append(ParameterFault("resource", .notAllowed, detail))
         }
-        if isProof, let end = filter.recordedUntil, end > moment.wall {
-            faults.append(
-                ParameterFault("recorded_until", .notAllowed, "nothing proves a time to come"))
-        }
-        if isProof, let start = filter.recordedSince, start > moment.wall {
-            faults.append(
-                ParameterFault("recorded_since", .notAllowed, "nothing proves a time to come"))
-        }
+        if isProof { faults += futureFaults(filter) }
         let isComplete: Bool = flag(query, "complete", &faults)
+        let omitsNames: Bool = flag(query, "omit_names", &faults)
         if isComplete {
             faults += Self.faults(ofComplete: query, isProof: isProof)
             filter.resources = .all
@@ -57,8 +51,10 @@ extension GatewayCore {
             form: isComplete ? .signedEvidence : isProof ? .evidence : .rows,
             byteLimit: GatewayLimits.pageBytes, filter: filter)
         let export = EventExport(format, ofAdministration: filter.resources == .administration)
+        var form: StreamForm = StreamForm(export)
+        form.omitsNames = omitsNames || isComplete
         let replay = ReplayAdmission(
-            access: access, slice: slice, newest: nil, form: StreamForm(export), follow: false,
+            access: access, slice: slice, newest: nil, form: form, follow: false,
             stale: false, after: nil)
         let asked = query.json(without: "unique_id")
         let origin = ProofArchive.Origin(
@@ -72,6 +68,19 @@ extension GatewayCore {
             look(
                 "events/export", at: filter.uniqueID ?? [], asked, credential, request,
                 then: admission))
+    }
+
+    private func futureFaults(_ filter: EventFilter) -> [ParameterFault] {
+        var faults: [ParameterFault] = []
+        if let end = filter.recordedUntil, end > moment.wall {
+            faults.append(
+                ParameterFault("recorded_until", .notAllowed, "nothing proves a time to come"))
+        }
+        if let start = filter.recordedSince, start > moment.wall {
+            faults.append(
+                ParameterFault("recorded_since", .notAllowed, "nothing proves a time to come"))
+        }
+        return faults
     }
 
     /// A complete export takes a period and nothing else that selects events.

@@ -134,8 +134,10 @@ package struct PeriodAdmission: Sendable {
         let archive = ProofArchive(
             origin, ofAdministration: slice.filter.resources == .administration,
             proof: Array(run.text.utf8), removals: removals)
+        var form: StreamForm = StreamForm(archive)
+        form.omitsNames = replay.form.omitsNames || isComplete
         return ReplayAdmission(
-            access: replay.access, slice: slice, newest: nil, form: StreamForm(archive),
-            follow: false, stale: false, after: nil)
+            access: replay.access, slice: slice, newest: nil, form: form, follow: false,
+            stale: false, after: nil)
     }
 }

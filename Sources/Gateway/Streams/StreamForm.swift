@@ -24,6 +24,8 @@ package struct StreamForm: Sendable {
     let keepsAlive: Bool
     /// Whether rows are reduced to an `ErasureListing`.
     var isErasureListing: Bool = false
+    /// Whether the reader wants no `written_by_name`.
+    package var omitsNames: Bool = false
     private var content = Content.rows
 
     package init(_ page: EventPage) {
@@ -64,7 +66,7 @@ package struct StreamForm: Sendable {
         return 0
     }
 
-    /// Whether its rows have only what follows from signed bytes, and so no names of writers.
+    /// Whether its rows have only what follows from signed bytes.
     package var isCompleteExport: Bool {
         if case .archive(let archive) = content { archive.isComplete } else { false }
     }

@@ -280,7 +280,7 @@ extension GatewayServer {
                 replay.sentAt = now
             }
         }
-        if !replay.form.isCompleteExport { rows = core.named(rows, for: replay.access.credential) }
+        if !replay.form.omitsNames { rows = core.named(rows, for: replay.access.credential) }
         metrics.replayedBytes += UInt64(rows.count)
         if replay.hasBegun {
             rows = replay.form.written(rows, cluster: clusterName)

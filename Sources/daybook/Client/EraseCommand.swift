@@ -70,8 +70,9 @@ enum EraseCommand {
         of ids: [String], records: [UInt64] = [], _ files: CheckedNodes?, _ client: HTTPClient,
         _ arguments: Arguments
     ) throws {
-        guard let path = arguments.value("receipt"), !ids.isEmpty || !records.isEmpty else {
-            return
+        guard let path = arguments.value("receipt") else { return }
+        guard !ids.isEmpty || !records.isEmpty else {
+            return StandardStream.error.write("no receipt was written: nothing was erased\n")
         }
         try ErasureReceipt.save(of: ids, records: records, to: path, client)
         if let files { ErasureReceipt.save(files, beside: path) }

@@ -49,6 +49,8 @@ enum ErasureReceipt {
         (query.isExport, query.format, query.from, query.until) = (
             true, "tar", from, end.saturatingAdd(1)
         )
+        // Nobody signs them, so they would fail `verify --strict`.
+        query.omitsNames = true
         StandardStream.error.write("waits until the erasure is signed, up to a minute\n")
         var download = ProofDownload(
             client: client, target: query.target, path: path, patience: patience())

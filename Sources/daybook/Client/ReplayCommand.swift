@@ -50,6 +50,7 @@ struct ReplayQuery: Sendable {
     var format = "ndjson"
     var revisions: String?
     var isComplete: Bool = false
+    var omitsNames: Bool = false
     /// The sequence that comes next; nil from the beginning.
     var from: UInt64?
     var until: UInt64?
@@ -99,6 +100,7 @@ struct ReplayQuery: Sendable {
     var target: String {
         var parts = [isExport ? "format=\(format)" : "keep_alive=true"]
         if isComplete { parts.append("complete=true") }
+        if omitsNames { parts.append("omit_names=true") }
         if let revisions { parts.append("revisions=\(revisions)") }
         if let from { parts.append("from=\(from)") }
         if let until { parts.append("until=\(until)") }
