@@ -45,6 +45,8 @@ package struct Compactor {
     private(set) var tally = SegmentTally()
     /// The stubs of the output, old and new.
     private(set) var removals: RemovalBitmaps
+    /// Empty in a plan.
+    private(set) var leaves: OutputLeaves = OutputLeaves()
     /// Where the entries of the output are, as far as it is made; of no use in a plan.
     package private(set) var catalogue: SegmentCatalogue
 
@@ -162,11 +164,10 @@ package struct Compactor {
                 .discontinuity(found: entry.position, after: previous?.position ?? .zero))
         }
         let outputStart = output.count
-        let bodyByteCount: Int
-        do {
-            bodyByteCount = try takeBody(of: entry, bytes, at: start)
+        do throws(EntryDefect) {
+            let bodyByteCount: Int = try takeBody(of: entry, bytes, at: start)
+            try seal(entry, bodyByteCount: bodyByteCount, at: outputStart)
         } catch { throw corrupt(at: start, .entry(error)) }
-        seal(entry, bodyByteCount: bodyByteCount, at: outputStart)
         previous = entry
         if entry.kind == .seal {
             guard entry.index == input.lastIndex, input.generation > 0 || entry == input.seal
@@ -180,7 +181,9 @@ package struct Compactor {
     }
 
     /// Makes the entry that begins at `start` of the output whole: padding, lengths, checksums.
-    private mutating func seal(_ entry: EntryHeader, bodyByteCount: Int, at start: Int) {
+    private mutating func seal(
+        _ entry: EntryHeader, bodyByteCount: Int, at start: Int
+    ) throws(EntryDefect) {
         let byteCount = EntryHeader.paddedSize(bodyByteCount: bodyByteCount)
         tally.outputBytes += byteCount
         guard mode == .run else { return }
@@ -192,6 +195,8 @@ package struct Compactor {
         sealed.seal(into: &output, at: start)
         previousChecksum = sealed.checksum
         catalogue.append(sealed)
+        let written: [UInt8] = output
+        try leaves.append(sealed, in: written.span, at: start)
     }
 
     /// Copies the entry's header and body, with stubs for what goes; returns the new body's bytes.

@@ -1,4 +1,5 @@
-import Bytes
+package import Bytes
+import Crypto
 package import Records
 package import SegmentLog
 
@@ -23,6 +24,8 @@ package struct SegmentCompaction<D: Disk> {
         package let written: (digests: ChunkDigests, catalogue: SegmentCatalogue)?
         package let tally: SegmentTally
         package let removals: RemovalBitmaps
+        /// The leaf hashes of what was written.
+        package let leaves: [Digest]
     }
 
     private let disk: D
@@ -61,18 +64,21 @@ package struct SegmentCompaction<D: Disk> {
     }
 
     /// Writes the output, unless it would be the input. It is durable once its file is synced.
+    /// Throws `corrupt` unless the bytes that it has read have the input's digest.
     package func run() throws(ReadFailure) -> Output {
         var search = compactor(.plan)
-        try read(into: &search) { search throws(ReadFailure) in !search.changes }
+        try read(into: &search, checksDigest: true) { search throws(ReadFailure) in
+            !search.changes
+        }
         guard search.changes else {
             return Output(
                 descriptor: input, written: nil, tally: try search.finish(),
-                removals: search.removals)
+                removals: search.removals, leaves: [])
         }
         let file = FileName.segment(input.firstIndex, generation: rules.generation)
         try begin(file)
         var compactor = compactor(.run)
-        try read(into: &compactor) { compactor throws(ReadFailure) in
+        try read(into: &compactor, checksDigest: true) { compactor throws(ReadFailure) in
             if compactor.output.count >= Self.pieceBytes { try write(&compactor, to: file) }
             return true
         }
@@ -89,7 +95,8 @@ package struct SegmentCompaction<D: Disk> {
         }
         return Output(
             descriptor: compactor.descriptor(digests),
-            written: (digests, compactor.catalogue), tally: tally, removals: compactor.removals)
+            written: (digests, compactor.catalogue), tally: tally, removals: compactor.removals,
+            leaves: compactor.leaves.hashes)
     }
 
     private func begin(_ file: String) throws(ReadFailure) {
@@ -117,10 +124,11 @@ package struct SegmentCompaction<D: Disk> {
 
     /// Brings the file to `compactor`, piece by piece, as long as `goOn` says so behind each.
     private func read(
-        into compactor: inout Compactor, limit: Int = .max,
+        into compactor: inout Compactor, limit: Int = .max, checksDigest: Bool = false,
         goOn: (inout Compactor) throws(ReadFailure) -> Bool
     ) throws(ReadFailure) {
         var offset = 0
+        var hasher: ChunkHasher = ChunkHasher()
         while offset < input.byteCount {
             // With the head of the entry behind a long one, which says how much to read next.
             let count = max(
@@ -133,8 +141,13 @@ package struct SegmentCompaction<D: Disk> {
             guard piece.count >= compactor.neededByteCount else {
                 throw .corrupt(file: input.file, offset: offset, defect: .unsealed)
             }
-            offset += try compactor.take(piece.span)
+            let taken: Int = try compactor.take(piece.span)
+            if checksDigest { hasher.update(piece.span, in: 0..<taken) }
+            offset += taken
             guard try goOn(&compactor) else { return }
+        }
+        if checksDigest, hasher.finish().root(SHA256()) != input.digest {
+            throw .corrupt(file: input.file, offset: 0, defect: .digest)
         }
     }
 }

@@ -125,10 +125,14 @@ extension Maintainer {
         _ inputs: [CompactionInput], _ rules: CompactionRules, _ superseded: SupersededBits
     ) throws(ReadFailure) -> CompactionTaskReport {
         let recycled = try takeRecycled(atMost: inputs.count)
-        let makings = inputs.enumerated().map { place, input in
-            SegmentMaking(
-                input: input, rules: rules, superseded: superseded,
-                recycled: place < recycled.count ? recycled[place] : nil)
+        let known = KnownLeaves(tree: try openTree(), disk: disk)
+        var makings: [SegmentMaking] = []
+        for (place, input) in inputs.enumerated() {
+            makings.append(
+                SegmentMaking(
+                    input: input, rules: rules, superseded: superseded,
+                    recycled: place < recycled.count ? recycled[place] : nil,
+                    leaves: try known.leaves(of: input.segment)))
         }
         let results = try run(makings) { () throws(ReadFailure) in try removeFound(replacedFiles) }
         replacedFiles = []

@@ -66,6 +66,8 @@ package struct Maintainer<D: Disk> {
             try store(bytes, in: file, at: offset)
             return .stored(file: file)
         case .install(let manifest, let state, let erased):
+            let fetched: [SegmentDescriptor] = manifest.segments.filter { !self.manifest.names($0) }
+            if let refusal = try refusal(of: fetched) { return refusal }
             try install(manifest, state, erased)
             return .installed
         case .describe(let segment, let previous):
@@ -84,6 +86,7 @@ package struct Maintainer<D: Disk> {
         case .scrub(let segment, let previous, let chunks):
             return try scrub(segment, after: previous, chunks)
         case .audit(let segment): return .audited(try audit(segment, isSuspect: true))
+        case .findEdit(let segment): return .audited(try findEdit(in: segment))
         case .storeRepairs(let reports): return try store(repairs: reports)
         case .growTree(let entries, let roots, let anew):
             return .tree(try growTree(with: entries, roots: roots, anew: anew))
@@ -92,8 +95,24 @@ package struct Maintainer<D: Disk> {
             if var tree { try tree.store(on: disk) }
             try onDisk { disk throws(DiskError) in try DifferenceMark.store(root, on: disk) }
             return .installed
-        case .compaction(let task): return .compaction(try perform(task))
+        case .compaction(let task):
+            if case .takeOver(let fetched, _) = task, let refusal = try refusal(of: fetched) {
+                return refusal
+            }
+            return .compaction(try perform(task))
         }
+    }
+
+    /// Removes the fetched files if they contradict the tree. A node that replaces its log because
+    /// its tree is wrong has none open.
+    private func refusal(of fetched: [SegmentDescriptor]) throws(ReadFailure) -> MaintenanceReport?
+    {
+        guard let tree,
+            let found = try KnownLeaves(tree: tree, disk: disk).contradiction(
+                in: fetched, replacing: manifest)
+        else { return nil }
+        try removeFetched(except: [])
+        return .refusedFetched(found)
     }
 
     /// The manifest comes last: until it is there the segment is tail, and all of this is done again.

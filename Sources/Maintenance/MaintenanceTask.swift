@@ -36,6 +36,8 @@ package enum MaintenanceTask: Equatable, Sendable {
     /// The events of a segment, and the tree's files, are compared with the tree's root. nil: only
     /// the files' part after the archive.
     case audit(SegmentDescriptor?)
+    /// An audit of a file that is about to be repaired or replaced. It reports edits only.
+    case findEdit(SegmentDescriptor)
     /// These repairs are not in the log yet.
     case storeRepairs([IntegrityReport])
     /// Committed entries of the log go into the tree over all events; asked besides for the roots that it
@@ -77,6 +79,9 @@ package enum MaintenanceReport: Equatable, Sendable {
     case stored(file: String)
     /// The log on the disk is another one now, or has to become one: everything has to be opened anew.
     case installed
+    /// Fetched segments contradict the tree, first at this event. They are removed, and the archive
+    /// is unchanged.
+    case refusedFetched(Alteration)
     /// There are more steps of the merge.
     case merging
     /// A merge is finished, and its inputs are not removed yet; nil when there is none to do, or no

@@ -47,6 +47,13 @@ extension Maintainer {
         return .audited(SegmentAudit(segment, file, leaves))
     }
 
+    /// Skips a segment that is intact, or fails its checksums.
+    func findEdit(in segment: SegmentDescriptor) throws(ReadFailure) -> AuditResult {
+        let result: AuditResult = try audit(segment, isSuspect: true)
+        guard case .audited(let found) = result else { return result }
+        return found.alterations.listed.contains { $0.kind != .damaged } ? result : .skipped
+    }
+
     /// nil while the tree does not have the whole segment.
     private func verifiedLeaves(from segment: SegmentDescriptor?) throws(ReadFailure) -> [Digest]? {
         guard var tree, tree.size >= segment?.nextSequence.value ?? 0 else { return nil }

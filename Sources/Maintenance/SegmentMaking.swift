@@ -1,4 +1,5 @@
 import BugZoo
+import Bytes
 package import Compaction
 import Crypto
 package import Records
@@ -33,6 +34,8 @@ package struct SegmentMaking: Sendable {
     let superseded: SupersededBits
     /// A file that nobody needs any more, and no other making has.
     let recycled: String?
+    /// The tree's hashes of the input's events; nil if the tree lacks them.
+    let leaves: [Digest]?
 
     /// Makes the output and its places, durable on return. Memory is that of `SegmentCompaction`.
     package func run(on disk: some Disk) throws(ReadFailure) -> MadeSegment {
@@ -44,6 +47,9 @@ package struct SegmentMaking: Sendable {
             descriptor: output.descriptor, tally: output.tally,
             removals: output.removals.hasStubs ? output.removals.range : nil)
         guard let written = output.written else { return made }
+        if let leaves, leaves != output.leaves {
+            throw .corrupt(file: input.segment.file, offset: 0, defect: .otherEntries)
+        }
         let places: SegmentPlaces
         if let summary = try carriedSummary(output.tally, on: disk) {
             places = SegmentPlaces(

@@ -86,7 +86,7 @@ extension Maintainer {
         self.tree = tree
     }
 
-    private func openTree() throws(ReadFailure) -> EventTree {
+    func openTree() throws(ReadFailure) -> EventTree {
         if let tree { return tree }
         do { return try EventTree(on: disk, hash) } catch { throw .disk(error) }
     }

@@ -107,6 +107,9 @@ package struct Replica {
             }
         case .tree(let report): tree.grew(report, log, &turn)
         case .audited(let result): integrity.take(result, isUrgent: true, &tree, &log, &turn)
+        case .refusedFetched(let alteration):
+            archive.maintained(report, &log, &turn)
+            integrity.noteRefusal(alteration, log, &turn)
         case .scrubbed(_, _, _, _, let result):
             archive.maintained(report, &log, &turn)
             integrity.take(result, isUrgent: false, &tree, &log, &turn)
@@ -206,7 +209,6 @@ package struct Replica {
             integrity.suspect(events, log, &turn)
         case .unproven, .damagedTree: tree.rebuild(&turn)
         case .damaged(let name):
-            // Before its repair, which would leave no trace of an edit.
             guard let index = catalogue.archive.place(holding: name.firstIndex) else { break }
             let segment: SegmentDescriptor = catalogue.archive.segments[index]
             integrity.suspect(segment.firstSequence.value..<segment.nextSequence.value, log, &turn)
@@ -304,7 +306,8 @@ package struct Replica {
                 failQueries(ticket, &turn)
                 signing.fail(ticket, &turn)
             case .needsInstall(let hint):
-                if archive.takeOver(hint, log) { turn.notices.append(.needsInstall(hint)) }
+                guard turn.now >= archive.refusedUntil, archive.takeOver(hint, log) else { break }
+                turn.notices.append(.needsInstall(hint))
             case .notHandedOver(let node): administration.notHandedOver(to: node, log, &turn)
             }
         }

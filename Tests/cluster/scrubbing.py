@@ -96,9 +96,52 @@ def check_open_segment(cluster: Cluster) -> None:
     equal(difference["expected"], receipt["leaf_hash"], "the right leaf")
 
 
+def until_repaired(cluster: Cluster, nodes: list[int], sequence: int) -> None:
+    """Each of the nodes has a notification and a record of its repair, and none has the edit."""
+
+    def told() -> list[str]:
+        rows = altered.notifications(cluster, "files-repaired")
+        return sorted(row["reason"][:6] for row in rows if row["sequence"] == sequence)
+
+    until(lambda: told() == [f"node {node}" for node in sorted(nodes)], 60, "the repairs are told", 0.3)
+    repairs = altered.records(cluster, "nodes/repair")
+    found = [row["node"] for row in repairs if row["differences"][0]["sequence"] == sequence]
+    equal(sorted(found), sorted(nodes), "the records")
+    for node in (1, 2, 3):
+        until(lambda node=node: not holds_text(cluster.data(node), "paid 999"), 60, "the edit is gone")
+
+
+def ahead_of_scrubber(suite: Suite) -> None:
+    """The scrubber has its default period, so something else meets the edits."""
+    with Cluster(PORT, suite=suite) as cluster:
+        sequences = [receipt["sequence"] for receipt in altered.compacted_events(cluster, (1, 2, 3))]
+        until(lambda: leaves(cluster) > 300, 60, "all trees have the events")
+        with suite.check("a read meets an edit"):
+            node = cluster.leader()
+            edit_record(Path(cluster.data(node)), sequences[1], altered.pay_more)
+            holds("paid 999" not in daybook(cluster, "replay"), "the edit is served")
+            until_repaired(cluster, [node], sequences[1])
+        with suite.check("an erasure meets the same edit on both followers, and does not spread it"):
+            followers = [node for node in (1, 2, 3) if node != cluster.leader()]
+            for node in followers:
+                edit_record(Path(cluster.data(node)), sequences[2], altered.pay_more)
+            daybook(cluster, "erase", "invoice-30", "--reason", "test", "--wait")
+            cluster.until_equal()
+            holds("paid 999" not in daybook(cluster, "replay"), "the edit is served")
+            until_repaired(cluster, followers, sequences[2])
+        with suite.check("fetched outputs replace a segment that was edited with its manifest"):
+            node = follower(cluster)
+            cluster.kill(node)
+            edit_record(Path(cluster.data(node)), sequences[3], altered.pay_more)
+            cluster.restart(node)
+            daybook(cluster, "erase", "invoice-31", "--reason", "test", "--wait")
+            until_repaired(cluster, [node], sequences[3])
+
+
 def main() -> int:
-    altered.scrub_often()
     suite = Suite()
+    ahead_of_scrubber(suite)
+    altered.scrub_often()
     with Cluster(PORT, suite=suite) as cluster:
         receipts = altered.compacted_events(cluster, (1, 2, 3))
         sequences = [receipt["sequence"] for receipt in receipts]

@@ -30,6 +30,10 @@ struct Archive {
     var parkedReads: [ParkedRead] = []
     /// Chunks that were mended since the start.
     var repairedChunks: UInt64 = 0
+    /// When a segment that no peer can repair may be searched for edits again.
+    var editSearchDue: [LogIndex: Instant] = [:]
+    /// Until then no archive is fetched: the last one contradicted the tree.
+    var refusedUntil: Instant = .zero
     var scrub: Scrub
     var compacting = Compacting()
     /// The maintainer is at a merge of index tables, or will be.
@@ -99,6 +103,7 @@ struct Archive {
                 wall: turn.wall)
             if !isGood { log.note(damaged: segment.firstIndex) }
         case .installed: turn.wantsReopening = true
+        case .refusedFetched: endRefusedTransfer(log, &turn)
         case .merging:
             isMergingIndex = false
             mergeIndex(log, &turn)

@@ -28,6 +28,9 @@ struct ParkedRead {
 }
 
 extension Archive {
+    /// How often failing reads have a segment searched for edits, on a node without peers.
+    private static let editSearchNanoseconds: UInt64 = 10_000_000_000
+
     /// Where in `fetches` the repair of the segment is.
     func repair(of first: LogIndex) -> Int? {
         fetches.firstIndex { $0.cause != .transfer && $0.segment.firstIndex == first }
@@ -62,11 +65,17 @@ extension Archive {
     }
 
     /// Asks the peers for what is damaged of the segment. False when there are none.
-    private mutating func repair(
+    mutating func repair(
         _ segment: SegmentDescriptor, _ log: inout ReplicatedLog, _ turn: inout Turn
     ) -> Bool {
         guard repair(of: segment.firstIndex) == nil else { return true }
         let peers = log.peers
+        // Ahead of the repair, which leaves no trace of an edit.
+        if !peers.isEmpty || turn.now >= editSearchDue[segment.firstIndex] ?? .zero {
+            turn.maintenance.append(.findEdit(segment))
+            editSearchDue[segment.firstIndex] = turn.now.advanced(
+                byNanoseconds: Self.editSearchNanoseconds)
+        }
         guard !peers.isEmpty else { return false }
         let fetch = SegmentFetch(
             segment, for: .damage(progressedAt: turn.now), file: segment.file, peers: peers)

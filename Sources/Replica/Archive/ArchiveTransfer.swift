@@ -29,6 +29,9 @@ struct ArchiveTransfer {
     /// Events that the peer's archive has erased, and of which this node's index may have rows.
     var erased: [Sequence] = []
 
+    /// The pause after fetched files were refused.
+    static let refusalNanoseconds: UInt64 = 60_000_000_000
+
     var isSwapping: Bool { if case .swapping = phase { true } else { false } }
 }
 
@@ -70,6 +73,18 @@ extension Archive {
         for fetch in fetches where fetch.cause == .transfer { fetcher.forget(fetch.name) }
         fetches.removeAll { $0.cause == .transfer }
         fetcher.forgetStateTables()
+    }
+
+    /// The fetched files contradicted the tree and are gone. Resumes what rested for the swap.
+    mutating func endRefusedTransfer(_ log: ReplicatedLog, _ turn: inout Turn) {
+        let wasSwapping: Bool = isSwapping
+        endTransfer(log)
+        plan.forgetFiles()
+        refusedUntil = turn.now.advanced(byNanoseconds: ArchiveTransfer.refusalNanoseconds)
+        if wasSwapping, let work = compacting.forgetting {
+            continueForgetting(work.compaction, &turn)
+        }
+        mergeIndex(log, &turn)
     }
 
     /// Leaves out of this round what no peer has any more: their archives went on meanwhile.

@@ -40,6 +40,8 @@ struct Compacting {
         var isCollected = false
         /// It failed for want of room: there may be some later.
         var lackedRoom = false
+        /// The first indexes of inputs that it could not use. Each gets one repair and another try.
+        var damagedInputs: [LogIndex] = []
         /// The run that it is a step of; nil for erasures.
         var run: LogIndex?
 
@@ -204,6 +206,10 @@ extension Archive {
             compacting.parts[0].phase = .swapped
             return
         }
+        // Outputs that are being fetched meanwhile have the names of those that it would make.
+        guard part.damagedInputs.isEmpty || isSettled,
+            !part.damagedInputs.contains(where: log.damaged.contains)
+        else { return }
         // Behind the cut of the newest SEAL the index has no tables yet.
         guard inputs(of: part, log) != nil,
             log.catalogue.archive.compactedThrough >= part.open.follows,
@@ -295,7 +301,7 @@ extension Archive {
         continueForgetting(work.compaction, &turn)
     }
 
-    private mutating func continueForgetting(_ compaction: LogIndex, _ turn: inout Turn) {
+    mutating func continueForgetting(_ compaction: LogIndex, _ turn: inout Turn) {
         guard let work = compacting.forgetting, work.compaction == compaction,
             !isSwapping
         else { return }
@@ -343,6 +349,7 @@ extension Archive {
             compacting.parts[0].phase = .failed
             compacting.parts[0].lackedRoom = failure.isNoSpace
             turn.notices.append(.compactionFailed(index, "\(failure)"))
+            repairInput(after: failure, &log, &turn)
         case .swapped(let index, let manifest):
             log.adopt(manifest)
             for place in compacting.parts.indices
@@ -360,7 +367,7 @@ extension Archive {
         case .forgotten(let index):
             guard compacting.forgetting?.compaction == index else { return }
             compacting.forgetting = nil
-            if !swapOutputs(forgotten: index, &turn), let part = compacting.parts.first,
+            if !swapOutputs(forgotten: index, log, &turn), let part = compacting.parts.first,
                 part.open.index == index, part.phase == .swapping
             {
                 replaceInputs(&turn)
@@ -374,6 +381,21 @@ extension Archive {
         case .lookedForUsers, .planning, .planned, .unplanned, .searched, .listedRuns:
             preconditionFailure("\(report) is for the leader's questions")
         }
+    }
+
+    /// Lets the failed part wait for the repair of its input. A report of the failure would have
+    /// the leader abandon the compaction.
+    private mutating func repairInput(
+        after failure: ReadFailure, _ log: inout ReplicatedLog, _ turn: inout Turn
+    ) {
+        guard
+            let input = log.catalogue.archive.segments.first(where: {
+                failure.isDamage(of: $0.file)
+            }), !compacting.parts[0].damagedInputs.contains(input.firstIndex),
+            repair(input, &log, &turn)
+        else { return }
+        compacting.parts[0].damagedInputs.append(input.firstIndex)
+        compacting.parts[0].phase = .waiting
     }
 
     // MARK: - Reporting

@@ -81,7 +81,9 @@ extension Archive {
         }
         let own: LogIndex = log.catalogue.archive.compactedThrough
         // It waits only for its inputs to be archived.
-        if let part = compacting.parts.first, part.phase == .waiting, part.open.follows <= own {
+        if let part = compacting.parts.first, part.phase == .waiting, part.open.follows <= own,
+            part.damagedInputs.isEmpty
+        {
             return nil
         }
         return CompactionReport(

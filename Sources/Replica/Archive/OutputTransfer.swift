@@ -38,7 +38,7 @@ extension Archive {
 
     /// Asks a peer for what is lacking, or makes it again where only room was.
     mutating func takeOverOutputs(_ log: ReplicatedLog, now: Instant) {
-        guard lacksCompaction(log), isSettled, now >= compacting.takeOverAt,
+        guard lacksCompaction(log), isSettled, now >= max(compacting.takeOverAt, refusedUntil),
             log.consensus.leader != nil
         else { return }
         let peers = log.peers
@@ -114,13 +114,19 @@ extension Archive {
 
     /// The rows have left that go with `compaction`. False when that is not what the outputs wait for: this
     /// node's own part of an earlier one may go on while they come.
-    mutating func swapOutputs(forgotten compaction: LogIndex, _ turn: inout Turn) -> Bool {
+    mutating func swapOutputs(
+        forgotten compaction: LogIndex, _ log: ReplicatedLog, _ turn: inout Turn
+    ) -> Bool {
         guard !isFetching, case .segments(let segments, compaction) = outputs?.phase else {
             return false
         }
         outputs?.phase = .swapping
         // The maintainer uses up or removes every fetched file.
         plan.forgetFiles()
+        let archive: Manifest = log.catalogue.archive
+        for index in segments.compactMap({ archive.place(holding: $0.firstIndex) }) {
+            turn.maintenance.append(.findEdit(archive.segments[index]))
+        }
         turn.maintenance.append(.compaction(.takeOver(segments, through: compaction)))
         return true
     }

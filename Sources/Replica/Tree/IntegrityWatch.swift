@@ -20,6 +20,8 @@ package enum IntegrityNotice: Equatable, Sendable {
     case disputed
     /// A majority has another archive, which this node takes.
     case outvoted
+    /// A peer's files contradict the tree, so this node keeps its own.
+    case refused(Alteration)
     /// The tree's files are damaged, and are made again from the log.
     case rebuildsTree
 }
@@ -54,6 +56,8 @@ struct IntegrityWatch {
     private var urgent: [LogIndex] = []
     /// Segments whose stubs no removal record names.
     private var unrecorded = Alterations()
+    /// Why a peer's files were refused. It stands until the archive shows a later compaction.
+    private var refusal: (alteration: Alteration, compactedThrough: LogIndex)?
     private var stubCheckDue = Instant.zero
     /// Entries through here were applied before the start, so only audits see their records.
     private let appliedAtStart: LogIndex
@@ -73,6 +77,13 @@ struct IntegrityWatch {
     /// The first thing that is wrong with this node's files and not repaired.
     var alteration: Alteration? {
         findings.first?.alterations.listed.first ?? unrecorded.listed.first ?? comparison.objection
+            ?? refusal?.alteration
+    }
+
+    mutating func noteRefusal(_ alteration: Alteration, _ log: ReplicatedLog, _ turn: inout Turn) {
+        refusal = (alteration, log.catalogue.archive.compactedThrough)
+        turn.notices.append(.integrity(.refused(alteration)))
+        turn.hasNews = true
     }
 
     // MARK: Audits
@@ -271,6 +282,7 @@ struct IntegrityWatch {
 
     /// This node's next report for the leader: a repair, or an alarm that has waited long enough.
     mutating func nextReport(_ log: ReplicatedLog, _ turn: inout Turn) -> IntegrityReport? {
+        if refusal?.compactedThrough != log.catalogue.archive.compactedThrough { refusal = nil }
         switch alarm {
         case _ where alteration == nil: alarm = nil
         case .raised(let report) where report.first == alteration: break
@@ -291,6 +303,7 @@ struct IntegrityWatch {
         for audit in findings { all.append(contentsOf: audit.alterations) }
         all.append(contentsOf: unrecorded)
         if let objection = comparison.objection { all.append(objection) }
+        if let refusal { all.append(refusal.alteration) }
         alarm = .raised(report(all, repairedAt: nil, log))
         // Findings are logged as they come.
         if findings.isEmpty { turn.notices.append(.integrity(.altered(all))) }

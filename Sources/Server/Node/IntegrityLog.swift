@@ -14,6 +14,10 @@ extension IntegrityNotice {
             log.write(.warning, "a peer's archive differs: checks all events against the tree")
         case .outvoted:
             log.write(.error, "its archive is not the majority's: stops serving to replace it")
+        case .refused(let alteration):
+            log.write(
+                .error, "a peer's files contradict the tree: keeps its own",
+                Alterations(alteration).fields)
         case .rebuildsTree:
             log.write(.warning, "the tree's files are damaged: rebuilds them from the log")
         }
