@@ -91,17 +91,23 @@ struct EventTreeTests {
         var tree = try EventTree(on: disk, SHA256())
         try append(Self.entries(60, seed: 7)[...], to: &tree)
         try tree.store(on: disk)
-        var hash = TreeHash()
-        let hashes = StoredHashes(disk)
-        let known = tree.size >> 8
-        #expect(known > 1)
-        #expect(try hashes.tile(level: 0, 1, width: 256, known: known, &hash).count == 256)
-        let file = FileName.tree(level: 0)
-        let byte = try disk.read(file, at: 9_000, count: 1)[0]
-        try disk.write([[byte ^ 4]], to: file, at: 9_000)
-        #expect(throws: ReadFailure.self) {
-            try hashes.tile(level: 0, 1, width: 256, known: known, &hash)
+        let root = try tree.root(size: tree.size, on: disk)
+        func tile(_ range: Range<UInt64>) throws -> [Digest] {
+            try VerifiedHashes(StoredHashes(disk), root: root).hashes(level: 0, range)
         }
-        #expect(try hashes.tile(level: 0, 0, width: 256, known: known, &hash).count == 256)
+        let partial = (tree.size / 256 * 256)..<tree.size
+        #expect(tree.size > 512 && !partial.isEmpty)
+        #expect(try tile(256..<512).count == 256)
+        #expect(try tile(partial).count == partial.count)
+        let file = FileName.tree(level: 0)
+        func damage(at offset: Int) throws {
+            let byte = try disk.read(file, at: offset, count: 1)[0]
+            try disk.write([[byte ^ 4]], to: file, at: offset)
+        }
+        try damage(at: 9_000)
+        #expect(throws: ReadFailure.self) { try tile(256..<512) }
+        #expect(try tile(0..<256).count == 256)
+        try damage(at: Int(partial.lowerBound) * Digest.byteCount)
+        #expect(throws: ReadFailure.self) { try tile(partial) }
     }
 }
