@@ -76,7 +76,8 @@ struct InstallingTests {
         for _ in 0..<20 {
             try peer.write()
             peer.acknowledge()
-            guard let part = peer.replica.archive.compacting.parts.first, let stage = part.stage
+            guard let part = peer.replica.archive.compacting.parts.first,
+                let stage = part.stage(under: peer.replica.rules)
             else {
                 continue
             }
