@@ -9,7 +9,6 @@ import json
 import os
 import signal
 import sys
-import threading
 import time
 
 from support.harness import Cluster, Suite, until
@@ -99,14 +98,11 @@ def two_of_three(suite):
             roles = {node["id"]: node["role"] for node in cluster.status()["nodes"]}
             equal({node for node, role in roles.items() if role == "down"}, set(down), "down")
             holds(roles[left] in ("follower", "leader"), f"node {left} is {roles[left]}")
-        with suite.check("a create that waits is served when a node comes back by itself"):
-            answers = []
-            poster = threading.Thread(target=lambda: answers.append(
-                post(cluster.base, CREATE, event("waited", token=cluster.token))))
+        with suite.check("a create is served when a node comes back by itself"):
             cluster.restart(down[0])
-            poster.start()
-            poster.join(60)
-            equal([answer.status for answer in answers], [200], "the answers")
+            # After 10 s without a leader the gateway refuses at once, until it hears one again.
+            until(lambda: post(cluster.base, CREATE, event("waited", token=cluster.token)).status == 200,
+                  60, "the create is served")
             cluster.until_ready()
         with suite.check("what was refused may be sent again, and is there once"):
             answer = post(cluster.base, CREATE, event("minority-1", token=cluster.token))
