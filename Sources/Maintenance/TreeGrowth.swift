@@ -13,6 +13,8 @@ package struct TreeReport: Equatable, Sendable {
     package let roots: [TreeRoot]
     /// Why it has no more; nil when all that was handed over is in it.
     package let failure: ReadFailure?
+    /// The wrong hashes that a rebuild, which has just ended, found in the tree's files.
+    package let repaired: Alterations
 }
 
 extension Maintainer {
@@ -23,7 +25,11 @@ extension Maintainer {
         with entries: [Place], roots sizes: [UInt64], anew: Bool
     ) throws(ReadFailure) -> TreeReport {
         var failure: ReadFailure?
-        if anew { tree = EventTree(hash) }
+        if anew {
+            var former: EventTree = tree ?? EventTree(hash)
+            try former.beginRebuild(on: disk)
+            tree = former
+        }
         do throws(ReadFailure) {
             try grow(with: entries)
         } catch {
@@ -35,19 +41,24 @@ extension Maintainer {
         var tree = try openTree()
         self.tree = nil
         var roots: [TreeRoot] = []
+        var repaired: Alterations = Alterations()
         do throws(ReadFailure) {
             for size in sizes where size <= tree.size {
                 roots.append(try tree.root(size: size, on: disk))
             }
+            repaired = try tree.takeRepairs(on: disk)
         } catch {
             // The tree's own files are damaged: it is made again.
             guard error.isCorrupt || error.isUnreadable else { throw error }
             failure = error
-            (tree, roots) = (EventTree(hash), [])
+            try tree.beginRebuild(on: disk)
+            roots = []
         }
         let root = try tree.root(size: tree.size, on: disk)
         self.tree = tree
-        return TreeReport(lastIndex: tree.lastIndex, root: root, roots: roots, failure: failure)
+        return TreeReport(
+            lastIndex: tree.lastIndex, root: root, roots: roots, failure: failure,
+            repaired: repaired)
     }
 
     private mutating func grow(with entries: [Place]) throws(ReadFailure) {

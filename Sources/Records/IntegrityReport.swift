@@ -65,7 +65,7 @@ package struct Alteration: Equatable, Sendable {
         case .removed: "event \(sequence) was replaced by a stub without a removal" + edit
         case .metadata: "unsigned fields of event \(sequence) were changed" + edit
         case .segment: "the segment with the events from \(sequence) on was changed" + edit
-        case .tree: "the tree's hash of event \(sequence) was changed" + edit
+        case .tree: "the tree's hash of event \(sequence) was changed, by an edit or a disk fault"
         case .archive: "its archived segments differ from a peer's" + edit
         case .unrecorded:
             "the segment with the events from \(sequence) on has stubs that no removal record "

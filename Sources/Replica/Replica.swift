@@ -105,7 +105,9 @@ package struct Replica {
             default:
                 if administration.looked(report, &turn) { archive.compacting.sweepIsDue = true }
             }
-        case .tree(let report): tree.grew(report, log, &turn)
+        case .tree(let report):
+            tree.grew(report, log, &turn)
+            if !report.repaired.isEmpty { integrity.noteRepair(of: report.repaired, &log, &turn) }
         case .audited(let result): integrity.take(result, isUrgent: true, &tree, &log, &turn)
         case .refusedFetched(let alteration):
             archive.maintained(report, &log, &turn)

@@ -22,12 +22,32 @@ package struct EventTree {
     private var unwritten: [[UInt8]] = []
     private var leaf: Leaf
     private var hash: TreeHash
+    /// nil unless it is rebuilt in place of a tree whose root is known.
+    private var overwritten: OverwrittenHashes?
 
     /// A tree without leaves; what is in the files is written again.
     package init(_ hash: SHA256) {
         (lastIndex, size) = (.zero, 0)
         leaf = Leaf(hash: hash)
         self.hash = TreeHash(hash: hash)
+    }
+
+    /// Gives up all leaves, so that they are taken from the log again.
+    package mutating func beginRebuild(on disk: some Disk) throws(ReadFailure) {
+        let newest: TreeRoot = try root(size: size, on: disk)
+        let former: OverwrittenHashes = overwritten ?? OverwrittenHashes(root: newest)
+        self = EventTree(SHA256())
+        overwritten = former
+    }
+
+    /// The wrong hashes that a rebuild has replaced, once it has reached the former size. None if it
+    /// has led to another root: then the events differ, and the files may have been right.
+    package mutating func takeRepairs(on disk: some Disk) throws(ReadFailure) -> Alterations {
+        guard let former = overwritten, size >= former.root.size else { return Alterations() }
+        overwritten = nil
+        guard !former.wrong.isEmpty, try root(size: former.root.size, on: disk) == former.root
+        else { return Alterations() }
+        return former.wrong
     }
 
     /// Goes on with the files of `disk`; begins anew where they cannot be read, or are not what their head
@@ -39,6 +59,7 @@ package struct EventTree {
             let bytes: [UInt8]?
             do { bytes = try disk.smallFile(FileName.treeHead) } catch { throw .disk(error) }
             guard let head = bytes.flatMap({ TreeHead($0.span) }) else { return }
+            overwritten = OverwrittenHashes(root: head.root)
             var edge: [[Digest]] = []
             var count = head.root.size
             while count > 0 {
@@ -52,6 +73,7 @@ package struct EventTree {
             else { return }
             (lastIndex, size, self.edge) = (head.lastIndex, head.root.size, edge)
             unwritten = edge.map { _ in [] }
+            overwritten = nil
         } catch {
             if case .disk(let error) = error, !error.isUnreadable { throw error }
         }
@@ -136,6 +158,8 @@ package struct EventTree {
             let file = FileName.tree(level: level)
             let end = Int(size >> (8 * UInt64(level))) * Digest.byteCount
             if try disk.byteCount(of: file) == nil { try disk.createUnsynced(file) }
+            let new: [UInt8] = unwritten[level]
+            try overwritten?.compare(new, level: level, at: end - new.count, on: disk)
             try disk.writeUnsynced(
                 [unwritten[level]], to: file, at: end - unwritten[level].count)
             unwritten[level].removeAll(keepingCapacity: true)

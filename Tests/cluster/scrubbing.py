@@ -61,6 +61,16 @@ def paused(cluster: Cluster, node: int) -> Iterator[None]:
         os.kill(pid, signal.SIGCONT)
 
 
+def tree_repairs(cluster: Cluster) -> list[tuple[int, int, str]]:
+    """Node, sequence and right hash of each recorded difference in tree files."""
+    return sorted(
+        (row["node"], difference["sequence"], difference["expected"])
+        for row in altered.records(cluster, "nodes/repair")
+        for difference in row["differences"]
+        if difference["kind"] == "tree"
+    )
+
+
 def check_tree_files(cluster: Cluster) -> None:
     until(lambda: leaves(cluster) > 300, 60, "all trees have the events")
     paths = [Path(cluster.data(node)) / "tree.0" for node in (1, 2, 3)]
@@ -78,6 +88,18 @@ def check_tree_files(cluster: Cluster) -> None:
     until(lambda: paths[0].read_bytes().startswith(good), 60, "the scrubber repairs it unasked")
     for node in (1, 2, 3):
         holds("the tree's files are damaged" in cluster.log(node), cluster.log(node))
+    until(lambda: len(tree_repairs(cluster)) == 4, 60, "the repairs are recorded", 0.3)
+    cluster.kill(2)
+    flip(paths[1], 299 * 32)
+    cluster.restart(2)
+    until(lambda: len(tree_repairs(cluster)) == 5, 60, "the repair at a start is recorded", 0.3)
+    wrong = [(1, 10), (1, 11), (2, 10), (2, 299), (3, 10)]
+    expected = [(node, leaf, good[leaf * 32 :][:32].hex()) for node, leaf in wrong]
+    equal(tree_repairs(cluster), expected, "the records")
+    cluster.kill(3)
+    os.truncate(paths[2], 100 * 32)
+    cluster.restart(3)
+    until(lambda: paths[2].read_bytes().startswith(good), 60, "a short file is rebuilt")
 
 
 def check_open_segment(cluster: Cluster) -> None:
@@ -163,7 +185,7 @@ def main() -> int:
             node = follower(cluster)
             altered.forge(cluster, (node,), sequences[3], altered.hide(sequences[3]))
             until_recorded(cluster, node, sequences[3], "removed")
-        with suite.check("a flipped bit in tree files is never served, and is repaired and logged"):
+        with suite.check("a flipped bit in tree files is never served, and is repaired and recorded"):
             check_tree_files(cluster)
         with suite.check("a leader whose rebuilt tree differs is repaired without a post"):
             check_open_segment(cluster)
@@ -173,8 +195,8 @@ def main() -> int:
             daybook(cluster, "erase", "invoice-3", "--reason", "test", "--wait")
             told = [row["sequence"] for row in altered.notifications(cluster, "files-repaired")]
             recorded = [row["differences"][0]["sequence"] for row in altered.records(cluster, "nodes/repair")]
-            equal(sorted(told), recorded, "the notifications")
-            equal((recorded[:3], len(recorded)), (sequences[1:4], 4), "the repairs")
+            equal(sorted(told), sorted(recorded), "the notifications")
+            equal((recorded[:3], len(recorded)), (sequences[1:4], 9), "the repairs")
             holds("ALTERED" not in daybook(cluster, "status"), "an alarm is left")
     return int(suite.finish())
 

@@ -117,7 +117,8 @@ extension Replica {
         status.certificateEnd = certificateEnd
         status.logAhead = logAhead(now: now)
         status.differedFrom =
-            log.settings.differedFrom ?? integrity.recorder.repairs.first?.first.sequence
+            log.settings.differedFrom
+            ?? integrity.recorder.repairs.map(\.first).first(where: { $0.kind != .tree })?.sequence
         status.alteration = integrity.alteration
         status.treeSize = tree.report?.root.size ?? 0
         status.checkpointSize = log.ledger.checkpoint?.size ?? 0

@@ -123,7 +123,7 @@ struct IntegrityWatch {
             passed[first] = Passed(
                 digest: audit.segment.digest, stubCount: audit.stubCount, stubs: audit.stubs)
             log.removals.insert(audit.removals)
-            if let known { noteRepair(of: findings.remove(at: known), &log, &turn) }
+            if let known { noteRepair(of: findings.remove(at: known).alterations, &log, &turn) }
             return
         }
         passed[first] = nil
@@ -140,15 +140,15 @@ struct IntegrityWatch {
         findings.insert(audit, at: findings.count { $0.segment.firstIndex < first })
     }
 
-    private mutating func noteRepair(
-        of audit: SegmentAudit, _ log: inout ReplicatedLog, _ turn: inout Turn
+    mutating func noteRepair(
+        of alterations: Alterations, _ log: inout ReplicatedLog, _ turn: inout Turn
     ) {
-        if let first = audit.alterations.listed.first, first.kind != .damaged {
+        if let first = alterations.listed.first, first.kind != .damaged, first.kind != .tree {
             log.settings.differedFrom = first.sequence
         }
-        turn.notices.append(.integrity(.repaired(audit.alterations)))
+        turn.notices.append(.integrity(.repaired(alterations)))
         turn.hasNews = true
-        recorder.add(repair: report(audit.alterations, repairedAt: turn.wall, log), &turn)
+        recorder.add(repair: report(alterations, repairedAt: turn.wall, log), &turn)
     }
 
     private func report(
