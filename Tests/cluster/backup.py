@@ -16,6 +16,7 @@ from support.harness import BINARY, Cluster, Daybook, Suite, is_ready, until
 from support.load import Load, account_for
 from support.offline import daybook, listed, read_log
 from support.ports import allocate
+from support.removal_records import ACTION as REMOVAL_ACTION
 from support.wire import CREATE, ask, bearer, equal, event, holds, post, replay
 
 BASE = allocate(20)
@@ -50,6 +51,9 @@ def check_restored(data, port, expected):
     """The restored node has exactly these events, then one that names the parent."""
     with served(data, port) as token:
         rows = events(port, token)
+        # The new cluster records the removals that it has taken over.
+        while rows[-1].get("action") == REMOVAL_ACTION:
+            rows.pop()
         equal(rows[:-1], expected, "the events")
         last = rows[-1]
         equal(last["action"], "cluster-restored", "the first event of the new cluster")

@@ -37,7 +37,9 @@ def finish(path, backup):
     equal(backup.wait(300), 0, f"the exit code of backup, {backup.said()}")
     done = subprocess.run([BINARY, "verify", path], capture_output=True, text=True, timeout=300, check=False)
     equal(done.returncode, 0, f"the exit code of verify, {done.stdout}{done.stderr}")
-    return json.loads(backup.said())["bytes_copied"]
+    # A warning comes first if no checkpoint is signed yet.
+    report = next(line for line in backup.said().splitlines() if line.startswith("{"))
+    return json.loads(report)["bytes_copied"]
 
 
 def meter(cluster):

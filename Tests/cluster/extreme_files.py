@@ -136,7 +136,7 @@ def check_line_ends(suite, box):
                 member.size = len(content)
                 target.addfile(member, io.BytesIO(content))
         key = get(box, "/tlog/vkey").body.decode().strip()
-        capped(box, "verify", path, "--key", key).expect(1, "a line that is no event")
+        capped(box, "verify", path, "--key", key).expect(1, "its line for event 0 is damaged")
 
 
 def check_grown_files(suite, box):
