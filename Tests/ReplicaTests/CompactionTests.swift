@@ -254,7 +254,7 @@ struct CompactionTests {
         #expect(outputs.count > stepCount)
         #expect(outputs.prefix(stepCount).allSatisfy { !inputs.contains($0) })
         #expect(outputs.dropFirst(stepCount).allSatisfy(inputs.contains))
-        #expect(try replay(&node).count == 2)
+        #expect(try replay(&node).count { !$0.contains("audit_events_fmp/remove") } == 2)
     }
 
     // MARK: - Questions

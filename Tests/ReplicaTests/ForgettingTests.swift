@@ -91,7 +91,9 @@ struct ForgettingTests {
         var refusals = 0
         while !node.tasks.isEmpty || !node.maintenance.isEmpty {
             for report in try node.round() {
-                guard case .compaction(.forgetting) = report, refusals == 0 else { continue }
+                // The next operation has to be the maintainer's, not the log writer's.
+                guard case .compaction(.forgetting) = report, refusals == 0, node.tasks.isEmpty
+                else { continue }
                 refusals = 1
                 node.disk.plan(.noSpace, at: node.disk.operationCount)
             }
