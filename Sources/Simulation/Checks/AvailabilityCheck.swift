@@ -21,6 +21,8 @@ struct AvailabilityCheck {
     private static let handoverTime: UInt64 = 55_000_000_000
     /// How long the leader has to stay after that.
     private static let steadyTime: UInt64 = 20_000_000_000
+    /// How long healed links take to reconnect, and to count at the leader again.
+    private static let relinkTime: UInt64 = 3_000_000_000
     private static let importRounds = 4
     private static let eventsPerRound = 60
     private static let eventBytes = 8_000
@@ -46,9 +48,10 @@ struct AvailabilityCheck {
         voters.first { node in node.process?.look { $0.serves } ?? false }
     }
 
-    /// Lets a transfer that an operator ordered earlier end, so that the situation is not blamed for
-    /// its election, and opens the connections that no frame has needed yet.
+    /// Lets transfers and handovers that earlier faults have caused end, so that the situation is not
+    /// blamed for their elections, and opens the connections that no frame has needed yet.
     private func settle() throws {
+        try simulation.run(until: simulation.later(Self.relinkTime))
         let isSettled = try simulation.run(until: simulation.later(simulation.patience)) {
             leader != nil
         }
