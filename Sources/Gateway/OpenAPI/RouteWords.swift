@@ -9,7 +9,8 @@ enum RouteWords {
         case .eventHistory: "Read all revisions of an event"
         case .indexEvents: "Search the newest revisions of events"
         case .eraseEvent, .eraseNative: "Erase an event with all its revisions"
-        case .eraseRecords: "Erase the records of exports, reads and subscriptions that quote a text"
+        case .eraseRecords:
+            "Erase the records of exports, reads and subscriptions that quote a text"
         case .appendEvents: "Record many events: one answer a line, in order"
         case .dryRunEvents: "Read many events as they would be recorded, and record none"
         case .replayEvents: "Read the log in sequence order, as lines"
