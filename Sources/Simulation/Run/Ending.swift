@@ -97,7 +97,8 @@ extension Simulation {
             resting[place] = false
             queue.insert(.start(node: place), at: now)
         }
-        introduceGateways(to: members.voters)
+        // A voter without a disk stays down until an operator replaces it, through a gateway.
+        introduceGateways(to: members.voters.filter { node($0)?.isWiped == false })
         note("healed: all nodes")
     }
 
