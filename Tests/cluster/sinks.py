@@ -247,7 +247,8 @@ def guard(suite: Suite, place: Place) -> None:
     with suite.check("a gateway that does not allow the address connects to nothing"):
         place.gateways[1].end()
         place.gateways[1] = place.gateway(SECOND, "--sink-allow", "192.0.2.1")
-        posts = place.hook.posts
+        # The other gateway may still deliver the backlog.
+        tests = place.hook.tests
 
         def refusal() -> str:
             try:
@@ -256,7 +257,7 @@ def guard(suite: Suite, place: Place) -> None:
                 return str(error)
 
         until(lambda: "no public address" in refusal(), 60, f"the refusal: {refusal()}")
-        equal(place.hook.posts, posts, "posts")
+        equal(place.hook.tests, tests, "test events")
     with suite.check("what is no sink is refused by name"):
         for words, reason in (
             (("create", "x", "http://127.0.0.1", "--kind", "kafka"), "webhook, splunk, otlp, syslog"),

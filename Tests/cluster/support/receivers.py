@@ -68,6 +68,8 @@ class Receiver:
         # What came and was answered with a yes, in order; and how often anything came.
         self.taken: list[str] = []
         self.posts = 0
+        # Those of `sink test`.
+        self.tests = 0
         # Why a request could not be read.
         self.faults: list[str] = []
         # The status of the answer to these events; 0: half an answer.
@@ -113,6 +115,7 @@ class Receiver:
             handler.close_connection = True
             return
         self.posts += 1
+        self.tests += b"sinks/test" in body
         try:
             events = self.reading(dict(handler.headers.items()), body)
         except (
