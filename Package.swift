@@ -126,11 +126,19 @@ let package = Package(
                 "SegmentInspection", "SegmentLog", "Transparency",
             ]),
         module(
+            "ClusterClient",
+            imports: ["BugZoo", "Bytes", "Ledger", "PeerWire", "Records", "Transparency"]),
+        module(
+            "Delivery",
+            imports: [
+                "BugZoo", "Bytes", "ClusterClient", "Crypto", "HTTPWire", "JSON", "Ledger",
+                "PeerWire", "Records",
+            ]),
+        module(
             "Gateway",
             imports: [
-                "BugZoo", "Bytes", "Compression", "Crypto", "HTTPWire", "JSON", "Ledger",
-                "PeerWire",
-                "Records", "Transparency",
+                "BugZoo", "Bytes", "ClusterClient", "Compression", "Crypto", "Delivery", "HTTPWire",
+                "JSON", "Ledger", "PeerWire", "Records", "Transparency",
             ]),
         module(
             "ExportVerification",
@@ -142,7 +150,7 @@ let package = Package(
             "Server",
             imports: [
                 "Bytes", "CConsole", "Compression", "Consensus", "Crypto", "RevisionTables",
-                "Gateway", "HTTPWire",
+                "ClusterClient", "Delivery", "Gateway", "HTTPWire",
                 "Ledger", "Linux", "Maintenance", "PeerWire", "Reading", "Records", "Replica",
                 "SegmentLog", "Transparency",
             ]),
@@ -150,7 +158,8 @@ let package = Package(
         module(
             "Simulation",
             imports: [
-                "BugZoo", "Bytes", "Consensus", "Crypto", "RevisionTables", "Gateway", "Ledger",
+                "BugZoo", "Bytes", "ClusterClient", "Consensus", "Crypto", "Delivery",
+                "RevisionTables", "Ledger",
                 "Maintenance", "PeerWire", "Reading", "Records", "Replica", "SegmentLog",
                 "Transparency",
             ]),
@@ -160,7 +169,7 @@ let package = Package(
             "daybook",
             imports: [
                 "Bytes", "CCommit", "Consensus", "Crypto", "EventFiles", "ExportVerification",
-                "RevisionTables",
+                "ClusterClient", "Delivery", "RevisionTables",
                 "Gateway", "HTTPWire", "JSON", "Linux", "Maintenance", "Records", "Replica",
                 "Restoration", "SegmentInspection", "SegmentLog", "Server", "Transparency",
                 "TreeFiles",
@@ -223,8 +232,8 @@ let package = Package(
         tests(
             of: "Gateway",
             imports: [
-                "Bytes", "Compression", "Crypto", "HTTPWire", "JSON", "Ledger", "PeerWire",
-                "Records", "Transparency",
+                "Bytes", "ClusterClient", "Compression", "Crypto", "Delivery", "HTTPWire", "JSON",
+                "Ledger", "PeerWire", "Records", "Transparency",
             ],
             resources: [.copy("Data")]),
         tests(

@@ -1,3 +1,5 @@
+import HTTPWire
+
 /// Bounds of the gateway, with what happens at each.
 package enum GatewayLimits {
     /// Bytes of a body. A longer one is `payload-too-large`.
@@ -17,16 +19,10 @@ package enum GatewayLimits {
     /// Bytes that connections with bulk requests hold together. Beyond it the oldest request that waits
     /// for its client is closed; when none does, one more is `not-ready`, unread.
     package static let bulkBytesHeld = 256 * 1_024 * 1_024
-    /// Bytes of events in one submit. What waits beyond it is the next one.
-    package static let submitBytes = 768 * 1_024
-    /// Bytes of events that wait for an answer. Beyond it requests are `not-ready`.
-    package static let waitingBytes = 128 * 1_024 * 1_024
     /// Bytes of rows in one page of a replay.
     package static let pageBytes: UInt32 = 128 * 1_024
     /// Bytes of facts that nodes add up for one answer of a report.
     package static let factBytes: UInt32 = 4 * 1_024 * 1_024
-    /// The longest time that is for events alone after a page of a replay or a search.
-    package static let scanPauseNanoseconds: UInt64 = 10_000_000
     /// Bytes of output of one connection above which a replay asks for no further page, and a bulk request
     /// goes on with no further window.
     package static let replayOutputBytes = 256 * 1_024

@@ -1,4 +1,5 @@
 import Gateway
+import HTTPWire
 import Linux
 import PeerWire
 

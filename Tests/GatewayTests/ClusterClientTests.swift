@@ -3,6 +3,7 @@ import PeerWire
 import Records
 import Testing
 
+@testable import ClusterClient
 @testable import Gateway
 
 @Suite struct ClusterClientTests {
@@ -231,7 +232,7 @@ import Testing
         cluster.lead(1, term: 1)
         let frames = cluster.turn()
         #expect(frames.map(\.2.count) == [600_032, 600_032, 300_024])
-        let rest = GatewayLimits.waitingBytes / record.count - 4
+        let rest = ClusterLimits.waitingBytes / record.count - 4
         for item in 0..<rest {
             cluster.client.append(
                 record, 0..<record.count, expected: nil, exchange: ExchangeID(2), item: item,

@@ -3,6 +3,7 @@ import PeerWire
 import Records
 import Testing
 
+@testable import ClusterClient
 @testable import Gateway
 
 struct ClusterCommandTests {

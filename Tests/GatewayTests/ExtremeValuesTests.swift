@@ -5,6 +5,7 @@ import PeerWire
 import Records
 import Testing
 
+@testable import Delivery
 @testable import Gateway
 
 /// Values from files and frames at the ends of their types.

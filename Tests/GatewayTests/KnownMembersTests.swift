@@ -2,6 +2,7 @@ import PeerWire
 import Records
 import Testing
 
+@testable import ClusterClient
 @testable import Gateway
 
 @Suite struct KnownMembersTests {

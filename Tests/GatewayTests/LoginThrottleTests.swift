@@ -1,4 +1,5 @@
 import Crypto
+import HTTPWire
 import Ledger
 import Records
 import Testing

@@ -2,6 +2,7 @@ import Bytes
 import Records
 import Testing
 
+@testable import Delivery
 @testable import Gateway
 
 /// Mail as SMTP servers take it.

@@ -5,6 +5,8 @@ import PeerWire
 import Records
 import Testing
 
+@testable import ClusterClient
+@testable import Delivery
 @testable import Gateway
 
 /// Gateways that deliver, a log that they report to, and one clock that the test moves.
@@ -12,16 +14,16 @@ private struct Post {
     private static let rules = "from = Daybook <a@b.c>\nalert = notes contains \"x\" -> d@e.f"
 
     var directory = Directory()
-    var desks: [MailDesk]
+    var desks: [MailScheduler]
     var now = Instant(nanoseconds: 100_000_000_000)
     /// Of the leader, ahead of the gateways' by so much.
     var aheadMicroseconds = 0
     /// Attempts that are under way, by desk.
-    var attempts: [(desk: Int, attempt: MailDesk.Attempt)] = []
+    var attempts: [(desk: Int, attempt: MailScheduler.Attempt)] = []
 
     init(desks count: UInt64 = 2) throws {
         desks = (1...count).map {
-            MailDesk(gateway: Identifier(high: $0, low: $0), delivers: true)
+            MailScheduler(gateway: Identifier(high: $0, low: $0), delivers: true)
         }
         try make(.rules(Self.rules))
     }
@@ -68,11 +70,11 @@ private struct Post {
     }
 }
 
-@Suite struct MailDeskTests {
+@Suite struct MailSchedulerTests {
     @Test func `mail is claimed, tried and reported, and the answer waits until then`() throws {
         var post = try Post()
         try post.owe()
-        let owed = MailDesk.owed(for: UserID(1), in: post.directory.mail)
+        let owed = MailScheduler.owed(for: UserID(1), in: post.directory.mail)
         #expect(owed == [1])
         let answer = CommandReply.Outcome.done(.user(UserID(1)))
         post.desks[1].wait(
@@ -112,7 +114,7 @@ private struct Post {
         #expect(post.desks[0].settled.map(\.isLate) == [true])
         #expect(post.directory.mail.notifications.map(\.reason) == ["no"])
         // An answer that comes behind the failure, from the same read of the link, is late too.
-        let owed = MailDesk.owed(for: UserID(1), in: post.directory.mail)
+        let owed = MailScheduler.owed(for: UserID(1), in: post.directory.mail)
         post.desks[0].wait(
             for: owed, .command(.none), exchange: ExchangeID(2), item: 0, now: post.now)
         try post.turn([0])
@@ -204,7 +206,7 @@ private struct Post {
 
     @Test func `an answer waits no longer than its bound, and the log says so first`() throws {
         var post = try Post(desks: 1)
-        post.desks = [MailDesk(gateway: Identifier(high: 1, low: 1), delivers: false)]
+        post.desks = [MailScheduler(gateway: Identifier(high: 1, low: 1), delivers: false)]
         try post.owe()
         post.desks[0].wait(
             for: [1], .command(.none), exchange: ExchangeID(1), item: 0, now: post.now)

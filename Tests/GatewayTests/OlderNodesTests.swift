@@ -2,6 +2,7 @@ import PeerWire
 import Records
 import Testing
 
+@testable import ClusterClient
 @testable import Gateway
 
 /// What nodes are asked that know no slices. Goes with them.

@@ -5,6 +5,7 @@ import PeerWire
 import Records
 import Testing
 
+@testable import ClusterClient
 @testable import Gateway
 
 /// A cluster client and the nodes that it talks to, which do what the test says.

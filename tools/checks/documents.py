@@ -18,6 +18,7 @@ LIMITS = "docs/reference/limits.md"
 LIMIT_FILES = (
     "Sources/Records/Limits.swift",
     "Sources/Gateway/GatewayLimits.swift",
+    "Sources/ClusterClient/ClusterLimits.swift",
     "Sources/HTTPWire/HTTPLimits.swift",
 )
 METRICS = "docs/reference/metrics.md"
@@ -27,7 +28,7 @@ METRICS_FILES = (
     "Sources/Gateway/Answers/NodeMetrics.swift",
     "Sources/Gateway/Answers/NodeCondition.swift",
     "Sources/Gateway/Answers/CertificateRows.swift",
-    "Sources/Gateway/MailDelivery/MailMetrics.swift",
+    "Sources/Gateway/Answers/MailMetrics.swift",
     "Sources/Gateway/Sinks/SinkMetrics.swift",
     "Sources/Gateway/Witnesses/WitnessEncoder.swift",
     "Sources/Gateway/Answers/TopologyEncoder.swift",

@@ -1,3 +1,4 @@
+import ClusterClient
 import JSON
 package import Ledger
 import PeerWire

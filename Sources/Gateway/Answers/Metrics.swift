@@ -1,4 +1,5 @@
 import Bytes
+import ClusterClient
 import JSON
 import PeerWire
 package import Records

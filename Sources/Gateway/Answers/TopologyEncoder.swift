@@ -1,3 +1,4 @@
+import ClusterClient
 import JSON
 import PeerWire
 import Records

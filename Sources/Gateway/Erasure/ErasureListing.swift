@@ -1,5 +1,6 @@
 import Bytes
 import JSON
+import Records
 
 /// The rows of a replay with `purpose=erasure`. Its conditions are not recorded, so it shows only
 /// what an erasure needs, and is no way to read events unseen.

@@ -1,5 +1,6 @@
 import Bytes
 import JSON
+import Records
 
 /// Writes rows, as nodes tell them, into a file for people and other programs. Its end says what the file
 /// holds, so that one which broke off does not look whole.

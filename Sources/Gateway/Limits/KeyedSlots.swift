@@ -1,4 +1,5 @@
 import Bytes
+import HTTPWire
 import Records
 
 /// A name in a table of fixed size: an address, a token, the digest of an e-mail.

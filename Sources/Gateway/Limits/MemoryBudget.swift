@@ -1,3 +1,5 @@
+import ClusterClient
+
 /// What one loop of a gateway may hold: the bounds of `GatewayLimits`, lowered to fit a memory limit.
 package struct MemoryBudget: Equatable, Sendable {
     /// For the directory, rate limits, password hashes, the request being checked and the allocator.
@@ -17,7 +19,7 @@ package struct MemoryBudget: Equatable, Sendable {
         // The largest bulk request has to fit, with its buffers.
         bulkBytes = max(
             GatewayLimits.bulkBytesHeld / 16 * sixteenths, 4 * GatewayLimits.bulkBodyBytes)
-        waitingBytes = GatewayLimits.waitingBytes / 16 * sixteenths
+        waitingBytes = ClusterLimits.waitingBytes / 16 * sixteenths
     }
 
     /// The largest budget of which `loops` fit into `limitBytes`, or else the smallest that works.

@@ -1,3 +1,4 @@
+import HTTPWire
 import Records
 
 // Invariant: within any time t, no key gets more than `burst` + t × `rate` requests, unless the

@@ -1,4 +1,5 @@
 import Bytes
+import Delivery
 import HTTPWire
 import JSON
 import Ledger
@@ -90,11 +91,11 @@ extension GatewayCore {
     }
 
     /// What to read next for a sink.
-    package mutating func slice(for question: SinkDesk.Question) -> SliceRequest {
+    package mutating func slice(for question: SinkScheduler.Question) -> SliceRequest {
         var filter = filter(of: question.row)
         if question.row.sink?.options.contains(.administration) ?? false { filter.resources = .all }
         var slice = SliceRequest(
-            from: question.from, until: nil, form: .rows, byteLimit: SinkDesk.readBytes,
+            from: question.from, until: nil, form: .rows, byteLimit: SinkScheduler.readBytes,
             filter: filter)
         slice.waits = question.waits
         return slice

@@ -1,3 +1,4 @@
+import Delivery
 import Ledger
 package import Records
 

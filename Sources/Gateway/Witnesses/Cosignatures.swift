@@ -1,3 +1,5 @@
+import Transparency
+
 /// What witnesses have signed lately, and how they are doing. All loops of a gateway share it.
 package struct Cosignatures: Sendable {
     package enum Progress: Equatable, Sendable {

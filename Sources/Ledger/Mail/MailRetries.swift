@@ -1,4 +1,4 @@
-/// When mail is tried again. `MailBook` keeps that time, and a gateway's `MailDesk` makes the attempt.
+/// When mail is tried again. `MailBook` keeps that time, and a gateway's `MailScheduler` makes the attempt.
 enum MailRetries {
     /// Microseconds from a failed attempt to the next; doubles with each.
     static let firstPause = 5 * 1_000_000

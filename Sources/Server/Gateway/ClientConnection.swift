@@ -1,3 +1,4 @@
+import ClusterClient
 import Compression
 import Gateway
 import HTTPWire

@@ -1,3 +1,5 @@
+import ClusterClient
+import Delivery
 import Gateway
 import Ledger
 import PeerWire
@@ -10,7 +12,7 @@ extension GatewayServer {
     func deliverAll(now: Instant) {
         guard !cluster.deliveries.isEmpty, !awaitsNewStatus(now: now) else { return }
         // Others may come meanwhile: they get the room of the last ones.
-        var deliveries: [Delivery] = []
+        var deliveries: [ClusterResult] = []
         swap(&deliveries, &spareDeliveries)
         swap(&deliveries, &cluster.deliveries)
         for delivery in deliveries { deliver(delivery, now: now) }
@@ -26,7 +28,7 @@ extension GatewayServer {
         return connection
     }
 
-    private func deliver(_ delivery: Delivery, now: Instant) {
+    private func deliver(_ delivery: ClusterResult, now: Instant) {
         switch delivery {
         case .receipt(let exchange, let item, let receipt):
             count(receipt)
@@ -42,13 +44,13 @@ extension GatewayServer {
             }
             deliver(head, rows, connection, now: now)
         case .slice(let exchange, let slice):
-            if SinkDesk.isOfSink(exchange) {
+            if SinkScheduler.isOfSink(exchange) {
                 return sinks.desk.take(slice, of: exchange, now: now)
             }
             guard let connection = connection(exchange) else { return }
             deliver(slice, connection, now: now)
         case .noRows(let exchange):
-            if SinkDesk.isOfSink(exchange) { return sinks.desk.take(nil, of: exchange, now: now) }
+            if SinkScheduler.isOfSink(exchange) { return sinks.desk.take(nil, of: exchange, now: now) }
             guard let connection = connection(exchange) else { return }
             failRead(connection, Refusal(.notReady), now: now)
         case .readCrashed(let exchange, let node):
@@ -248,7 +250,7 @@ extension GatewayServer {
 
     /// Ends a read that is not to be sent again, even that of a client who follows.
     private func refuseRead(_ exchange: ExchangeID, _ refusal: Refusal, now: Instant) {
-        if SinkDesk.isOfSink(exchange) {
+        if SinkScheduler.isOfSink(exchange) {
             return sinks.desk.refuseRead(of: exchange, refusal.message, now: now)
         }
         guard let connection = connection(exchange) else { return }

@@ -1,3 +1,4 @@
+import ClusterClient
 import Crypto
 import Gateway
 import HTTPWire

@@ -1,5 +1,6 @@
 import Crypto
 import Gateway
+import HTTPWire
 import Linux
 import Records
 import Synchronization

@@ -1,4 +1,6 @@
+import ClusterClient
 import Crypto
+import Delivery
 import Gateway
 import HTTPWire
 import Ledger
@@ -12,7 +14,7 @@ package final class GatewayServer {
     enum Message: Sendable {
         case hashed(PasswordThreads.Result)
         case mailed(MailThreads.Result)
-        case delivered(SinkDesk.Attempt, SinkOutcome?)
+        case delivered(SinkScheduler.Attempt, SinkOutcome?)
         case tested(ExchangeID, SinkOutcome)
         case stop
         /// For connections to come; those that are there go on.
@@ -57,8 +59,8 @@ package final class GatewayServer {
     /// For connections to come; nil for plain HTTP.
     private var web: TLSContext?
     private var certificateWatch = CertificateWatch()
-    var mail: MailPost
-    var sinks: SinkPost
+    var mail: MailWorkers
+    var sinks: SinkWorkers
     var witnesses: WitnessPost
     var core: GatewayCore
     var cluster: ClusterClient
@@ -84,7 +86,7 @@ package final class GatewayServer {
     /// What others may know the cluster by.
     let clusterName: Identifier
     /// Empty: its room is used again.
-    var spareDeliveries: [Delivery] = []
+    var spareDeliveries: [ClusterResult] = []
     /// Requests that came before the directory was known.
     var awaitingDirectory: [ClientConnection] = []
     /// Of the directory that they were judged by last.
@@ -129,10 +131,10 @@ package final class GatewayServer {
         clusterName = name
         let random = RandomBytes.make(count: Identifier.encodedSize)
         let gateway = Identifier(random.span, at: 0)
-        mail = try MailPost(configuration.mail, gateway: gateway, cluster: name) {
+        mail = try MailWorkers(configuration.mail, gateway: gateway, cluster: name) {
             inbox.put(.mailed($0))
         }
-        sinks = SinkPost(
+        sinks = SinkWorkers(
             configuration.sinks, gateway: gateway, cluster: name, version: configuration.version
         ) { inbox.put(.delivered($0, $1)) }
         witnesses = try WitnessPost(
@@ -320,7 +322,7 @@ package final class GatewayServer {
                 mail.desk.close()
                 sinks.desk.close()
                 stopsBy =
-                    stopsBy ?? now.advanced(byNanoseconds: MailDesk.endingNanoseconds)
+                    stopsBy ?? now.advanced(byNanoseconds: MailScheduler.endingNanoseconds)
                 for case let connection? in slots { advanceProof(connection, now: now) }
             }
         }

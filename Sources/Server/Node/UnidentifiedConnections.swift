@@ -1,4 +1,5 @@
 import Gateway
+import HTTPWire
 import Records
 
 /// Connections to a node without a handshake so far, by token, oldest first.

@@ -1,5 +1,4 @@
 import Bytes
-import Gateway
 import PeerWire
 import Records
 import Replica

@@ -1,6 +1,6 @@
 import Bytes
+import ClusterClient
 import Crypto
-import Gateway
 import PeerWire
 import Records
 

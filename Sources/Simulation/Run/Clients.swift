@@ -1,5 +1,5 @@
 import Bytes
-import Gateway
+import ClusterClient
 import Ledger
 import PeerWire
 import Records

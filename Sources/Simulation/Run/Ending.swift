@@ -1,7 +1,6 @@
 import Bytes
 import Consensus
 import Crypto
-import Gateway
 import Ledger
 import PeerWire
 import Records

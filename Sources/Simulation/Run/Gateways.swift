@@ -1,5 +1,5 @@
 import Bytes
-import Gateway
+import ClusterClient
 import PeerWire
 import Records
 import Replica
@@ -224,7 +224,7 @@ extension Simulation {
         }
     }
 
-    private func answer(_ delivery: Delivery) -> (ExchangeID, History.Answer) {
+    private func answer(_ delivery: ClusterResult) -> (ExchangeID, History.Answer) {
         switch delivery {
         case .receipt(let exchange, _, let receipt): (exchange, .receipt(receipt))
         case .notAppended(let exchange, _, let why):

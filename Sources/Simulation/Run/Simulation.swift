@@ -2,7 +2,6 @@ import BugZoo
 import Bytes
 import Consensus
 import Crypto
-import Gateway
 import Ledger
 import PeerWire
 import Reading

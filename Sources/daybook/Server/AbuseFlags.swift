@@ -1,4 +1,5 @@
 import Gateway
+import HTTPWire
 
 /// Flags of a gateway about who asks, how often, and what is kept of it.
 enum AbuseFlags {

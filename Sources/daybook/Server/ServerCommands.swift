@@ -1,5 +1,6 @@
 import Bytes
 import Consensus
+import Delivery
 import Gateway
 import Linux
 import Records

@@ -1,3 +1,4 @@
+import Delivery
 package import Gateway
 package import Linux
 

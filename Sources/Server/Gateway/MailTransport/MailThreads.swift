@@ -1,3 +1,4 @@
+import Delivery
 import Gateway
 import Ledger
 import Linux
@@ -7,13 +8,13 @@ import Records
 /// under way.
 final class MailThreads: Sendable {
     struct Job: Sendable {
-        let attempt: MailDesk.Attempt
+        let attempt: MailScheduler.Attempt
         let letter: MailLetter
         let thread: Int
     }
 
     struct Result: Sendable {
-        let attempt: MailDesk.Attempt
+        let attempt: MailScheduler.Attempt
         /// nil: the mail was taken.
         let failure: MailFailure?
         let thread: Int
@@ -25,7 +26,7 @@ final class MailThreads: Sendable {
     init(
         _ delivery: MailDelivery, report: @escaping @Sendable (Result) -> Void
     ) throws(SystemError) {
-        threads = try WorkerThreads(count: MailDesk.attemptLimit, name: "mail") { job in
+        threads = try WorkerThreads(count: MailScheduler.attemptLimit, name: "mail") { job in
             report(Self.run(job, delivery))
         }
     }
@@ -46,7 +47,7 @@ final class MailThreads: Sendable {
             key: key, name: letter.name, recipient: letter.recipient, letter.text,
             from: letter.rules)
         let outcome = MailExchange.post(
-            body, by: delivery, nanoseconds: MailDesk.attemptNanoseconds,
+            body, by: delivery, nanoseconds: MailScheduler.attemptNanoseconds,
             answerBytes: Mandrill.answerBytes)
         return switch outcome {
         case .failed(let failure): failure

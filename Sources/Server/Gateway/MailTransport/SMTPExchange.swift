@@ -1,4 +1,5 @@
 import Bytes
+import Delivery
 import Gateway
 import Linux
 import Records
@@ -67,7 +68,7 @@ struct SMTPExchange: ~Copyable {
         try say("DATA", as: "DATA", expecting: 354)
         let time = Timestamp(microseconds: Clock.wallMicroseconds())
         try connection.send(letter.message(at: time) + Array(".\r\n".utf8))
-        connection.deadline = Clock.monotonicNanoseconds() + MailDesk.attemptNanoseconds
+        connection.deadline = Clock.monotonicNanoseconds() + MailScheduler.attemptNanoseconds
         do { try expect(250, after: "the mail") } catch let refusal as Refusal {
             throw refusal
         } catch {

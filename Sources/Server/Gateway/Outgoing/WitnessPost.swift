@@ -1,3 +1,5 @@
+import ClusterClient
+import Delivery
 package import Gateway
 import HTTPWire
 import Ledger

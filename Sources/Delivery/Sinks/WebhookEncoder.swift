@@ -3,7 +3,7 @@ import Crypto
 import Records
 
 /// CloudEvents 1.0.2 in the JSON format, signed by the rules of Standard Webhooks (August 2026).
-enum WebhookForm {
+enum WebhookEncoder {
     static func request(
         _ rows: Span<UInt8>, _ lines: [Range<Int>], _ events: inout CloudEventWriter,
         _ secret: SinkSecret, isBatch: Bool, cluster: Identifier, at time: Timestamp

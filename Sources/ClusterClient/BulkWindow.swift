@@ -8,7 +8,7 @@ package struct BulkWindow: Sendable {
     package static let minBytes: Int = 32 * 1_024
     package static let targetNanoseconds: UInt64 = 1_000_000_000
 
-    /// Between `minBytes` and `GatewayLimits.submitBytes`.
+    /// Between `minBytes` and `ClusterLimits.submitBytes`.
     package private(set) var bytes: Int = BulkWindow.minBytes
 
     package init() {}
@@ -19,6 +19,6 @@ package struct BulkWindow: Sendable {
         let elapsed: UInt64 = max(nanoseconds, Self.targetNanoseconds / 2)
         let fitting: Int = Int(UInt64(byteCount) * Self.targetNanoseconds / elapsed)
         let next: Int = elapsed > Self.targetNanoseconds ? min(bytes, fitting) : max(bytes, fitting)
-        bytes = min(max(next, Self.minBytes), GatewayLimits.submitBytes)
+        bytes = min(max(next, Self.minBytes), ClusterLimits.submitBytes)
     }
 }

@@ -1,15 +1,15 @@
 import Bytes
 
 /// The sequence in a row, as nodes write it.
-struct RowSequence {
+package struct RowSequence {
     private static let name = Array(",\"sequence\":".utf8)
 
     /// Where its digits are in the row.
-    let digits: Range<Int>
-    let value: UInt64
+    package let digits: Range<Int>
+    package let value: UInt64
 
     /// Looks from the end: notes stand in front of it, and may have a member of that name.
-    init(_ row: Span<UInt8>) {
+    package init(_ row: Span<UInt8>) {
         var place = row.count - Self.name.count
         while place > 0, !row.equals(Self.name.span, in: place..<(place + Self.name.count)) {
             place -= 1

@@ -1,5 +1,3 @@
-package import Records
-
 /// The `Date` of answers (RFC 9110 sections 5.6.7 and 6.6.1), written anew once a second.
 package struct HTTPDate: Sendable {
     private static let days = ["Thu", "Fri", "Sat", "Sun", "Mon", "Tue", "Wed"]

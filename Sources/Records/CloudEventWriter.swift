@@ -1,10 +1,9 @@
 import Bytes
 import JSON
-import Records
 
 /// Wraps rows, as nodes write them, in CloudEvents (version 1.0.2). `source` and `id` together name an event
 /// for ever, so that receivers can drop what comes twice.
-struct CloudEventWriter {
+package struct CloudEventWriter: Sendable {
     /// Digits of the extension `sequence`, so that it sorts as text.
     private static let sequenceDigits = 19
 
@@ -12,11 +11,11 @@ struct CloudEventWriter {
     private let source: [UInt8]
     private var document = JSONDocument()
 
-    init(cluster: Identifier) {
+    package init(cluster: Identifier) {
         source = Array("\"urn:daybook:cluster:\(cluster)\"".utf8)
     }
 
-    mutating func append(_ row: Range<Int>, of bytes: Span<UInt8>, to output: inout [UInt8]) {
+    package mutating func append(_ row: Range<Int>, of bytes: Span<UInt8>, to output: inout [UInt8]) {
         let whole = bytes.extracting(row)
         let sequence = whole.extracting(RowSequence(whole).digits)
         // Without it the event has what CloudEvents demand, and no more.

@@ -61,7 +61,7 @@ struct EventFacts {
     /// The rows without the notes of events.
     mutating func withoutNotes(_ rows: Span<UInt8>) -> [UInt8] {
         var output: [UInt8] = []
-        for line in SinkForm.lines(of: rows) {
+        for line in SinkEncoder.lines(of: rows) {
             read(line, of: rows)
             var start = line.lowerBound
             if let notes = raw("notes", rows) {

@@ -4,7 +4,7 @@ import JSON
 import Records
 
 /// Splunk's HTTP Event Collector: events one behind the other, without commas.
-enum SplunkForm {
+enum SplunkEncoder {
     /// What Splunk says of one event, and not of the token, its index or its channel.
     private static let codesOfEvents: [Int64] = [6, 12, 13, 15]
 

@@ -1,3 +1,5 @@
+import HTTPWire
+
 /// Which addresses a gateway hands events to.
 ///
 /// Administrators set the addresses of sinks; whoever runs a gateway decides what is reached from its machine. A name

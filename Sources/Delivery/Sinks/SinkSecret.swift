@@ -1,4 +1,5 @@
 import Bytes
+import HTTPWire
 package import Records
 
 /// What proves to a receiver that events come from this cluster: a file of the gateway, so that it is in no log.

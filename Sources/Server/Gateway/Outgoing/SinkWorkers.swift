@@ -1,3 +1,5 @@
+import ClusterClient
+import Delivery
 import Gateway
 import Ledger
 import Linux
@@ -5,18 +7,18 @@ import PeerWire
 import Records
 
 /// A gateway's sinks: what it decides, and who carries that out.
-struct SinkPost {
+struct SinkWorkers {
     /// How often it looks which secrets there are.
     private static let secretsNanoseconds: UInt64 = 5_000_000_000
 
-    var desk: SinkDesk
+    var desk: SinkScheduler
     var metrics = SinkMetrics()
     private let delivery: SinkDelivery?
     private let cluster: Identifier
     private let version: String
-    private let report: @Sendable (SinkDesk.Attempt, SinkOutcome?) -> Void
+    private let report: @Sendable (SinkScheduler.Attempt, SinkOutcome?) -> Void
     /// A thread for each sink that this gateway has delivered to.
-    private var threads: [SubscriptionID: Mailbox<SinkDesk.Attempt?>] = [:]
+    private var threads: [SubscriptionID: Mailbox<SinkScheduler.Attempt?>] = [:]
     private var nextSecrets = Instant.zero
     /// The desk's newest erasure, for the threads.
     private let erasedThrough: Locked<LogIndex> = Locked(.zero)
@@ -24,13 +26,13 @@ struct SinkPost {
     /// `report` is called on the threads, with nil if an erasure overtook the attempt.
     init(
         _ delivery: SinkDelivery?, gateway: Identifier, cluster: Identifier, version: String,
-        report: @escaping @Sendable (SinkDesk.Attempt, SinkOutcome?) -> Void
+        report: @escaping @Sendable (SinkScheduler.Attempt, SinkOutcome?) -> Void
     ) {
         self.delivery = delivery
         self.cluster = cluster
         self.version = version
         self.report = report
-        desk = SinkDesk(gateway: gateway)
+        desk = SinkScheduler(gateway: gateway)
     }
 
     /// Whether this gateway delivers at all.
@@ -66,12 +68,12 @@ struct SinkPost {
 
     private func thread(
         _ delivery: SinkDelivery
-    ) throws(SystemError) -> Mailbox<SinkDesk.Attempt?> {
-        let box = try Mailbox<SinkDesk.Attempt?>(isBlocking: true)
+    ) throws(SystemError) -> Mailbox<SinkScheduler.Attempt?> {
+        let box = try Mailbox<SinkScheduler.Attempt?>(isBlocking: true)
         let (cluster, version, report, erasedThrough) = (cluster, version, report, erasedThrough)
         let thread = try Thread.start(name: "sink") {
-            var courier = SinkCourier(delivery, cluster: cluster, version: version)
-            var attempts: [SinkDesk.Attempt?] = []
+            var courier = SinkClient(delivery, cluster: cluster, version: version)
+            var attempts: [SinkScheduler.Attempt?] = []
             while true {
                 attempts.removeAll(keepingCapacity: true)
                 box.waitAndTake(into: &attempts)
@@ -96,7 +98,7 @@ struct SinkPost {
         let (cluster, version) = (cluster, version)
         do throws(SystemError) {
             let thread = try Thread.start(name: "sink-test") {
-                var courier = SinkCourier(delivery, cluster: cluster, version: version)
+                var courier = SinkClient(delivery, cluster: cluster, version: version)
                 let time = RFC3339.text(Timestamp(microseconds: Clock.wallMicroseconds()))
                 let event =
                     "{\"action\":\"sinks/test\",\"subject\":\"\(row.name)\",\"details\":{},"
@@ -146,7 +148,7 @@ extension GatewayServer {
     }
 
     /// An attempt is over.
-    func note(_ attempt: SinkDesk.Attempt, _ outcome: SinkOutcome?, now: Instant) {
+    func note(_ attempt: SinkScheduler.Attempt, _ outcome: SinkOutcome?, now: Instant) {
         guard let outcome else { return sinks.desk.withdraw(attempt) }
         sinks.metrics.count(outcome, of: attempt.name)
         sinks.desk.finished(attempt, outcome, now: now)

@@ -1,3 +1,4 @@
+import ClusterClient
 package import Ledger
 package import PeerWire
 package import Records
@@ -29,7 +30,7 @@ package struct MailWait: Sendable {
 ///
 /// All it knows comes from the directory; it reports to the leader and looks there for what came of
 /// it.
-package struct MailDesk: Sendable {
+package struct MailScheduler: Sendable {
     /// Of an attempt: Mandrill's own clients wait so long for an answer. Then nobody knows whether the mail was
     /// taken.
     package static let attemptNanoseconds: UInt64 = 300_000_000_000

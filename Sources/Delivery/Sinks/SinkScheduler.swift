@@ -1,4 +1,5 @@
 import Bytes
+import ClusterClient
 package import Ledger
 package import PeerWire
 package import Records
@@ -15,7 +16,7 @@ package import Records
 ///
 /// Where a sink stands is in the directory. What was taken since then goes there once a second, so after a crash up to
 /// a second's worth comes twice.
-package struct SinkDesk: Sendable {
+package struct SinkScheduler: Sendable {
     /// From the look-up of the receiver's name to the last byte of a request.
     package static let sendingNanoseconds: UInt64 = 8_000_000_000
     /// Standard Webhooks ask for 15 to 30 seconds.
@@ -254,7 +255,7 @@ package struct SinkDesk: Sendable {
     }
 }
 
-extension SinkDesk {
+extension SinkScheduler {
     /// One sink as this gateway sees it.
     fileprivate struct Line: Sendable {
         var round: UInt32
@@ -293,7 +294,7 @@ extension SinkDesk {
         init(_ row: SubscriptionRow) {
             round = row.sink?.round ?? 0
             (position, next, known) = (row.position, row.position, row.position)
-            eventLimit = row.sink.map(SinkForm.eventLimit) ?? 1
+            eventLimit = row.sink.map(SinkEncoder.eventLimit) ?? 1
         }
 
         /// A lease that this gateway asked for counts from when it asked, never from when it heard.
@@ -316,7 +317,7 @@ extension SinkDesk {
             if holdsUntil == .zero {
                 (position, next, known) = (row.position, row.position, row.position)
             }
-            let length = UInt64(SubscriptionRow.lease) * 1_000 - SinkDesk.clockNanoseconds
+            let length = UInt64(SubscriptionRow.lease) * 1_000 - SinkScheduler.clockNanoseconds
             holdsUntil = asked.advanced(byNanoseconds: length)
         }
 
@@ -362,7 +363,7 @@ extension SinkDesk {
             case .taken:
                 pass(attempt.end, last: attempt.last)
                 (failures, failingSince, hasDelivered) = (0, nil, true)
-                eventLimit = min(eventLimit * 2, SinkForm.eventLimit(attempt.form))
+                eventLimit = min(eventLimit * 2, SinkEncoder.eventLimit(attempt.form))
             case .takenInPart(let reason): refusal = (attempt.last, reason, attempt.end)
             case .refused(let reason, let event):
                 guard attempt.count > 1 else {
@@ -381,9 +382,9 @@ extension SinkDesk {
             failingSince = failingSince ?? now
             self.reason = reason
             let pause = min(
-                1_000_000_000 << UInt64(min(failures, 10)), SinkDesk.longestPauseNanoseconds)
+                1_000_000_000 << UInt64(min(failures, 10)), SinkScheduler.longestPauseNanoseconds)
             failures += 1
-            let asked = min(seconds ?? 0, SinkDesk.longestPatienceSeconds) * 1_000_000_000
+            let asked = min(seconds ?? 0, SinkScheduler.longestPatienceSeconds) * 1_000_000_000
             pausesUntil = now.advanced(byNanoseconds: max(pause, asked))
         }
     }

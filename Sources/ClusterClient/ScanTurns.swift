@@ -21,7 +21,7 @@ struct ScanTurns: Sendable {
     mutating func note(isScanning: Bool, now: Instant) {
         if let begun = since, !isScanning {
             since = nil
-            let took = min(now.nanoseconds(since: begun), GatewayLimits.scanPauseNanoseconds)
+            let took = min(now.nanoseconds(since: begun), ClusterLimits.scanPauseNanoseconds)
             if hasEvents { pausesUntil = now.advanced(byNanoseconds: took) }
         }
         if let end = pausesUntil, now >= end { pausesUntil = nil }

@@ -41,7 +41,7 @@ package struct ClusterClient {
 
     package internal(set) var nodes: [Node]
     package var frames: [Frames] = []
-    package var deliveries: [Delivery] = []
+    package var deliveries: [ClusterResult] = []
     /// Who this loop is, for the nodes that it hears; nil: it does not tell them.
     package var presence: GatewayPresence?
     var nextPresence: Instant = .zero
@@ -70,7 +70,7 @@ package struct ClusterClient {
         didSet { hasRoom = waitingBytes < waitingLimitBytes }
     }
     /// Lower than the default under a memory limit.
-    package var waitingLimitBytes = GatewayLimits.waitingBytes
+    package var waitingLimitBytes = ClusterLimits.waitingBytes
 
     /// `key`: 32 random bytes, others for each process.
     package init(nodes: [NodeID], deadlineNanoseconds: UInt64, key: [UInt8]) {
@@ -122,7 +122,7 @@ package struct ClusterClient {
         _ drafts: [UInt8], _ range: Range<Int>, expected: Revision?, exchange: ExchangeID,
         item: Int, now: Instant
     ) {
-        if let batch = open, batch.payload.count + range.count > GatewayLimits.submitBytes {
+        if let batch = open, batch.payload.count + range.count > ClusterLimits.submitBytes {
             closeBatch()
         }
         if open == nil {

@@ -1,4 +1,6 @@
+import Delivery
 package import Gateway
+import HTTPWire
 package import Linux
 import Records
 
@@ -18,7 +20,7 @@ package struct SinkDelivery: Sendable {
 }
 
 /// Hands the events of one sink over, one attempt after the other. It waits, so it has a thread of its own.
-struct SinkCourier: ~Copyable {
+struct SinkClient: ~Copyable {
     /// Bytes of an answer that are read. A longer one is no answer.
     private static let answerBytes = 64 * 1_024
 
@@ -26,7 +28,7 @@ struct SinkCourier: ~Copyable {
     private let cluster: Identifier
     private let version: String
     /// Of the sink as it was last, and a connection that its receiver keeps open.
-    private var form: (of: Sink, form: SinkForm)?
+    private var form: (of: Sink, form: SinkEncoder)?
     private var connection: OutgoingConnection?
 
     init(_ delivery: SinkDelivery, cluster: Identifier, version: String) {
@@ -49,7 +51,7 @@ struct SinkCourier: ~Copyable {
                 return .later("the file of its secret is for \(secret.host), not \(address.host)")
             }
             if form?.of != sink {
-                form = (sink, SinkForm(sink, cluster: cluster, version: version))
+                form = (sink, SinkEncoder(sink, cluster: cluster, version: version))
                 connection = nil
             }
             let wall = Timestamp(microseconds: Clock.wallMicroseconds())
@@ -66,7 +68,7 @@ struct SinkCourier: ~Copyable {
     private func opened(_ address: ServiceAddress) throws -> OutgoingConnection {
         try OutgoingConnection.open(
             address, by: address.isSecure ? delivery.security : nil, delivery.names,
-            until: Clock.monotonicNanoseconds() + SinkDesk.sendingNanoseconds
+            until: Clock.monotonicNanoseconds() + SinkScheduler.sendingNanoseconds
         ) { found in
             let (high, low) = found.number
             return delivery.reach.refusal(
@@ -76,7 +78,7 @@ struct SinkCourier: ~Copyable {
     }
 
     private mutating func post(
-        _ request: SinkRequest, to address: ServiceAddress, _ form: SinkForm,
+        _ request: SinkRequest, to address: ServiceAddress, _ form: SinkEncoder,
         _ isCurrent: () -> Bool
     ) throws -> SinkOutcome? {
         let lines =
@@ -99,11 +101,11 @@ struct SinkCourier: ~Copyable {
     }
 
     private mutating func exchange(
-        _ bytes: [UInt8], on connection: consuming OutgoingConnection, _ form: SinkForm
+        _ bytes: [UInt8], on connection: consuming OutgoingConnection, _ form: SinkEncoder
     ) throws -> SinkOutcome {
-        connection.deadline = Clock.monotonicNanoseconds() + SinkDesk.sendingNanoseconds
+        connection.deadline = Clock.monotonicNanoseconds() + SinkScheduler.sendingNanoseconds
         try connection.send(bytes)
-        connection.deadline = Clock.monotonicNanoseconds() + SinkDesk.answerNanoseconds
+        connection.deadline = Clock.monotonicNanoseconds() + SinkScheduler.answerNanoseconds
         let response = try connection.response(limit: Self.answerBytes)
         if connection.isReusable {
             self.connection = consume connection
@@ -121,7 +123,7 @@ struct SinkCourier: ~Copyable {
         var connection = try opened(address)
         guard isCurrent() else { return nil }
         try connection.send(messages)
-        connection.deadline = Clock.monotonicNanoseconds() + SinkDesk.answerNanoseconds
+        connection.deadline = Clock.monotonicNanoseconds() + SinkScheduler.answerNanoseconds
         try connection.finish()
         return .taken
     }

@@ -3,10 +3,11 @@ import HTTPWire
 import Records
 import Testing
 
+@testable import Delivery
 @testable import Gateway
 
 /// What receivers of sinks get, and what their answers mean.
-@Suite struct SinkFormTests {
+@Suite struct SinkEncoderTests {
     private static let cluster = Identifier(high: 0x0706_0504_0302_0100, low: 0x0f0e_0d0c_0b0a_0908)
     private static let row =
         #"{"unique_id":"CASE-a1","script_name":"Startup","host_name":"fms-01","#
@@ -24,9 +25,9 @@ import Testing
 
     private func request(
         _ kind: Sink.Kind, _ secret: String, _ options: Sink.Options = [],
-        rows: [String] = [SinkFormTests.row]
+        rows: [String] = [SinkEncoderTests.row]
     ) throws -> SinkRequest {
-        var form = SinkForm(
+        var form = SinkEncoder(
             Sink(kind, address: "", options: options), cluster: Self.cluster, version: "0.2")
         return form.request(
             Array(rows.map { $0 + "\n" }.joined().utf8),
@@ -39,7 +40,7 @@ import Testing
             + #""data":{"unique_id":"CASE-a1","sequence":1,"revision":2}}"#
         let secret = try SinkSecret("example.com\n" + Self.key, of: .webhook)
         #expect(
-            WebhookForm.signatures(
+            WebhookEncoder.signatures(
                 "evt_000102030405060708090a0b0c0d0e0f_1", 1_795_515_145, Array(body.utf8),
                 secret.keys) == ["v1,A5isz84qH7RFA6diT7By6zqyqh3Rmasqm8v2WphgBFU="])
     }
@@ -112,7 +113,7 @@ import Testing
         let cut = String(decoding: try request(.syslog, "", rows: [long]).body, as: UTF8.self)
         #expect(cut.hasSuffix(#"66aa","daybook_log":"\#(Self.cluster)","notes_cut":true}"#))
         #expect(cut.contains("Z - daybook - event - {") && !cut.contains("ü"))
-        #expect(cut.utf8.count < SyslogForm.messageBytes)
+        #expect(cut.utf8.count < SyslogEncoder.messageBytes)
     }
 
     @Test func `rows that nobody can read are passed on`() throws {
@@ -137,14 +138,14 @@ import Testing
         var head = HTTPResponseHead(status: status)
         if !patience.isEmpty { head.headers = [("retry-after", patience)] }
         for kind in [Sink.Kind.webhook, .splunk, .otlp] where status != 204 || kind == .webhook {
-            let form = SinkForm(Sink(kind, address: ""), cluster: Self.cluster, version: "")
+            let form = SinkEncoder(Sink(kind, address: ""), cluster: Self.cluster, version: "")
             #expect(form.outcome(head, []) == outcome)
         }
     }
 
     @Test func `Splunk and OTLP say more in the body`() {
         func outcome(_ kind: Sink.Kind, _ status: Int, _ body: [UInt8]) -> SinkOutcome {
-            SinkForm(Sink(kind, address: ""), cluster: Self.cluster, version: "")
+            SinkEncoder(Sink(kind, address: ""), cluster: Self.cluster, version: "")
                 .outcome(HTTPResponseHead(status: status), body)
         }
         func splunk(_ body: String) -> SinkOutcome { outcome(.splunk, 400, Array(body.utf8)) }

@@ -1,6 +1,7 @@
 import Bytes
 import PeerWire
 import Records
+import Transparency
 
 // Invariants:
 // - a response has no older checkpoint than any that a gateway had returned when the request began

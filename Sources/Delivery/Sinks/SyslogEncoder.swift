@@ -5,7 +5,7 @@ import Records
 /// Syslog messages (RFC 5424), each behind its length (RFC 6587 section 3.4.1, RFC 5425): notes hold line breaks.
 ///
 /// The message is the row. It has no structured data: names in that need an enterprise number of IANA's.
-enum SyslogForm {
+enum SyslogEncoder {
     /// Bytes that receivers should take (RFC 5425 section 4.3.1); rsyslog cuts longer ones. Notes that do not fit are
     /// left out, and `notes_cut` says so.
     static let messageBytes = 8_192

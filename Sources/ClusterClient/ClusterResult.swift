@@ -9,7 +9,7 @@ package struct ExchangeID: Hashable, Sendable {
 }
 
 /// What came of a request that went to the cluster.
-package enum Delivery: Sendable {
+package enum ClusterResult: Sendable {
     case receipt(ExchangeID, item: Int, Receipt)
     case notAppended(ExchangeID, item: Int, NotAppended)
     case rows(ExchangeID, RowsHead, rows: [UInt8])

@@ -4,7 +4,7 @@ import Records
 
 /// OpenTelemetry's logs by HTTP in protobuf: `ExportLogsServiceRequest` of opentelemetry-proto 1.11.0. Numbers of
 /// fields are those of its `logs.proto`, `common.proto` and `resource.proto`.
-enum OTLPForm {
+enum OTLPEncoder {
     private static let kinds: [(attribute: String, member: StaticString)] = [
         ("daybook.unique_id", "unique_id"), ("daybook.script_name", "script_name"),
         ("daybook.file_name", "file_name"), ("daybook.start_time", "start_time"),

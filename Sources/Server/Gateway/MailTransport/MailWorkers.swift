@@ -1,3 +1,4 @@
+import Delivery
 import Gateway
 import Ledger
 import Linux
@@ -5,11 +6,11 @@ import PeerWire
 import Records
 
 /// A gateway's mail: what it decides, and who carries that out.
-struct MailPost {
-    var desk: MailDesk
+struct MailWorkers {
+    var desk: MailScheduler
     var metrics = MailMetrics()
     private let threads: MailThreads?
-    private var idle = Array(0..<MailDesk.attemptLimit)
+    private var idle = Array(0..<MailScheduler.attemptLimit)
     /// What the cluster is called in mail.
     private let cluster: Identifier
 
@@ -23,7 +24,7 @@ struct MailPost {
         } else {
             threads = nil
         }
-        desk = MailDesk(gateway: gateway, delivers: delivery != nil)
+        desk = MailScheduler(gateway: gateway, delivers: delivery != nil)
     }
 
     func stop() { threads?.stop() }
@@ -33,7 +34,7 @@ struct MailPost {
         guard let threads, let directory = core.directory else { return }
         for attempt in desk.attempts {
             guard let thread = idle.popLast() else {
-                preconditionFailure("more than \(MailDesk.attemptLimit) attempts at once")
+                preconditionFailure("more than \(MailScheduler.attemptLimit) attempts at once")
             }
             let order = attempt.mail.order
             var user: UserRow?
@@ -100,7 +101,7 @@ extension GatewayServer {
         _ receipt: Receipt, item: Int, _ connection: ClientConnection, now: Instant
     ) -> Bool {
         guard receipt.verdict == .appended else { return false }
-        let owed = MailDesk.owed(for: receipt.sequence, in: core.directory?.mail)
+        let owed = MailScheduler.owed(for: receipt.sequence, in: core.directory?.mail)
         guard !owed.isEmpty else { return false }
         mail.desk.wait(
             for: owed, .receipt(receipt), exchange: connection.exchangeID, item: item, now: now)
@@ -113,7 +114,7 @@ extension GatewayServer {
         _ connection: ClientConnection, now: Instant
     ) -> Bool {
         guard command.owesMail, case .done(.user(let user)) = outcome else { return false }
-        let owed = MailDesk.owed(for: user, in: core.directory?.mail)
+        let owed = MailScheduler.owed(for: user, in: core.directory?.mail)
         guard !owed.isEmpty else { return false }
         mail.desk.wait(
             for: owed, .command(outcome), exchange: connection.exchangeID, item: 0, now: now)

@@ -38,7 +38,7 @@ package enum SinkOutcome: Equatable, Sendable {
 }
 
 /// Rows as one kind of receiver takes them, and what its answers mean. One is used for a sink again and again.
-package struct SinkForm: Sendable {
+package struct SinkEncoder: Sendable {
     /// Events in one request.
     package static let eventLimit = 500
 
@@ -81,15 +81,15 @@ package struct SinkForm: Sendable {
         let lines = Self.lines(of: rows.span)
         switch sink.kind {
         case .webhook:
-            return WebhookForm.request(
+            return WebhookEncoder.request(
                 rows.span, lines, &events, secret, isBatch: sink.options.contains(.batches),
                 cluster: cluster, at: time)
-        case .splunk: return SplunkForm.request(rows.span, lines, &facts, secret)
+        case .splunk: return SplunkEncoder.request(rows.span, lines, &facts, secret)
         case .otlp:
-            return OTLPForm.request(
+            return OTLPEncoder.request(
                 rows.span, lines, &facts, secret, version: version, logName: "\(cluster)")
         case .syslog:
-            return SinkRequest(headers: [], body: SyslogForm.messages(rows.span, lines, &facts))
+            return SinkRequest(headers: [], body: SyslogEncoder.messages(rows.span, lines, &facts))
         }
     }
 
@@ -111,8 +111,8 @@ package struct SinkForm: Sendable {
     package func outcome(_ head: HTTPResponseHead, _ body: [UInt8]) -> SinkOutcome {
         switch sink.kind {
         case .webhook, .syslog: SinkOutcome(head)
-        case .splunk: SplunkForm.outcome(head, body)
-        case .otlp: OTLPForm.outcome(head, body)
+        case .splunk: SplunkEncoder.outcome(head, body)
+        case .otlp: OTLPEncoder.outcome(head, body)
         }
     }
 

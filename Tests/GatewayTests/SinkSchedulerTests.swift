@@ -4,6 +4,7 @@ import PeerWire
 import Records
 import Testing
 
+@testable import Delivery
 @testable import Gateway
 
 /// Gateways with sinks, a log that they report to, and one clock that the test moves.
@@ -14,16 +15,16 @@ private struct Post {
         sink: Sink(.splunk, address: "https://example.com"))
 
     var directory = Directory()
-    var desks: [SinkDesk]
+    var desks: [SinkScheduler]
     var now = Instant(nanoseconds: 100_000_000_000)
     var hearsCluster = true
     /// What is under way, by desk.
-    var attempts: [(desk: Int, attempt: SinkDesk.Attempt)] = []
-    var questions: [(desk: Int, question: SinkDesk.Question)] = []
+    var attempts: [(desk: Int, attempt: SinkScheduler.Attempt)] = []
+    var questions: [(desk: Int, question: SinkScheduler.Question)] = []
 
     init(desks count: UInt64 = 2, _ row: SubscriptionRow = Post.row) {
         desks = (1...count).map { number in
-            var desk = SinkDesk(gateway: Identifier(high: number, low: number))
+            var desk = SinkScheduler(gateway: Identifier(high: number, low: number))
             desk.names = ["siem"]
             return desk
         }
@@ -82,11 +83,11 @@ private struct Post {
     /// The sequences that the last attempt has.
     var sent: [UInt64] {
         guard let rows = attempts.last?.attempt.rows else { return [] }
-        return SinkForm.lines(of: rows.span).map { RowSequence(rows.span.extracting($0)).value }
+        return SinkEncoder.lines(of: rows.span).map { RowSequence(rows.span.extracting($0)).value }
     }
 }
 
-@Suite struct SinkDeskTests {
+@Suite struct SinkSchedulerTests {
     @Test func `events go out in order, and the log knows what was taken`() {
         var post = Post()
         post.pass()

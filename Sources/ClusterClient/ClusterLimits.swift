@@ -1,0 +1,9 @@
+/// What a gateway sends to the cluster, and how much of it may wait.
+package enum ClusterLimits {
+    /// Bytes of events in one submit. What waits beyond it is the next one.
+    package static let submitBytes = 768 * 1_024
+    /// Bytes of events that wait for an answer. Beyond it requests are `not-ready`.
+    package static let waitingBytes = 128 * 1_024 * 1_024
+    /// The longest time that is for events alone after a page of a replay or a search.
+    package static let scanPauseNanoseconds: UInt64 = 10_000_000
+}
