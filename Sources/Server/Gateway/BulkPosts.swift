@@ -1,0 +1,137 @@
+import Bytes
+import ClusterClient
+import Gateway
+import HTTPWire
+import Linux
+import Records
+
+// Bulk posts, from their body to their lines.
+
+extension GatewayServer {
+    /// `isDryRun`: events are read, and none is recorded.
+    func beginBulk(
+        _ credential: Credential, dateOrder: TimeConventions.DateOrder?, isDryRun: Bool,
+        _ connection: ClientConnection, now: Instant
+    ) {
+        let isArray = core.isArray(connection.http.head, connection.http.bytes.span)
+        do throws(Refusal) {
+            let (bytes, body) = connection.http.takeBody()
+            let reading = try BulkParsing(
+                bytes, in: body, isArray: isArray, credential: credential, dateOrder: dateOrder)
+            let bulk: BulkExchange = BulkExchange(
+                reading: reading, isDryRun: isDryRun, window: cluster.bulkWindow)
+            begin(.bulk(bulk), connection)
+        } catch {
+            return respond(
+                core.refuse(error, on: .native, requestID: connection.requestID), on: connection,
+                now: now)
+        }
+        continueBulk(connection, now: now)
+    }
+
+    /// Writes the lines of a decided window, and reads a piece of the next one if the client takes its
+    /// answers. Further pieces come through the queue (`canGoOn`).
+    func continueBulk(_ connection: ClientConnection, now: Instant) {
+        guard case .bulk(let bulk) = connection.exchange, !bulk.awaitsReceipts else { return }
+        if !bulk.hasBegun {
+            guard judge(bulk, connection, now: now) else { return }
+            bulk.hasBegun = true
+            // Older gateways ignore the parameter, so clients look for this confirmation.
+            var headers = Answer.noStore
+            if let order = bulk.reading.dateOrder {
+                headers += [("Daybook-Date-Order", order.slug)]
+            }
+            beginStream(connection, headers, now: now)
+        }
+        if bulk.isFull {
+            write(bulk.lines, connection, now: now)
+            if let (since, byteCount) = bulk.submitted {
+                cluster.bulkWindow.completed(
+                    byteCount: byteCount, nanoseconds: now.nanoseconds(since: since))
+            }
+            bulk.beginWindow(cluster.bulkWindow)
+            if bulk.isAtEnd {
+                connection.exchange = .none
+                endStream(connection, now: now)
+                forgetHeld(connection)
+                queue(connection)
+                return drive(connection, now: now)
+            }
+            guard judgeAgain(connection, now: now) else { return }
+        }
+        if cluster.hasRoom, connection.http.pendingOutput < GatewayLimits.replayOutputBytes {
+            submitPiece(bulk, connection, now: now)
+        }
+        queue(connection)
+    }
+
+    /// Whether the whole body is well-formed. If not, it is refused, or has its next turn later.
+    private func judge(
+        _ bulk: BulkExchange, _ connection: ClientConnection, now: Instant
+    ) -> Bool {
+        do throws(Refusal) {
+            let end = Self.now.advanced(byNanoseconds: GatewayLimits.turnNanoseconds)
+            var isWhole = false
+            while !isWhole, Self.now < end {
+                isWhole = try bulk.reading.check(byteCount: GatewayLimits.searchedBytes)
+            }
+            if !isWhole { queue(connection) }
+            return isWhole
+        } catch {
+            respond(
+                core.refuse(error, on: .native, requestID: connection.requestID), on: connection,
+                now: now)
+            drive(connection, now: now)
+            return false
+        }
+    }
+
+    private func write(
+        _ lines: [BulkExchange.Line], _ connection: ClientConnection, now: Instant
+    ) {
+        var chunk: [UInt8] = []
+        for case .done(let line) in lines { chunk.append(contentsOf: line) }
+        writeChunk(chunk, connection, now: now)
+    }
+
+    /// Reads and submits events of the window, as many as fit into the request's part of a turn.
+    private func submitPiece(
+        _ bulk: BulkExchange, _ connection: ClientConnection, now: Instant
+    ) {
+        core.draft.removeAll(keepingCapacity: true)
+        let end = Self.now.advanced(byNanoseconds: GatewayLimits.bulkNanosecondsPerTurn)
+        while !bulk.isFull, Self.now < end {
+            let start = core.draft.count
+            switch core.nextEvent(&bulk.reading, isDryRun: bulk.isDryRun) {
+            case .end: bulk.isAtEnd = true
+            case .unfinished: continue
+            case .refused(let refusal): refuse(refusal, bulk)
+            case .event(let uniqueID, _, _) where bulk.holdsBack(uniqueID):
+                core.draft.removeLast(core.draft.count - start)
+                refuse(
+                    Refusal(
+                        .notReady,
+                        "An earlier event of this unique_id was not recorded. Send both again."),
+                    bulk)
+            case .event where bulk.isDryRun:
+                var line: [UInt8] = []
+                core.appendLine(ofDraftAt: start, to: &line)
+                bulk.add(line)
+            case .event(let uniqueID, let expected, let refusalOfNew):
+                cluster.append(
+                    core.draft, start..<core.draft.count, expected: expected,
+                    exchange: connection.exchangeID, item: bulk.lines.count, now: now)
+                bulk.add(
+                    waiting: uniqueID, refusalOfNew: refusalOfNew,
+                    byteCount: core.draft.count - start, now: now)
+            }
+        }
+    }
+
+    private func refuse(_ refusal: Refusal, _ bulk: BulkExchange) {
+        if !bulk.isDryRun { metrics.refusedEvents += 1 }
+        var line: [UInt8] = []
+        GatewayCore.appendLine(refusal, to: &line)
+        bulk.add(line)
+    }
+}
