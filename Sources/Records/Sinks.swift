@@ -27,6 +27,8 @@ package struct Sink: Equatable, Sendable {
         package static let withoutNotes = Options(rawValue: 2)
         /// Administrative events, too.
         package static let administration = Options(rawValue: 4)
+        /// Syslog messages end with a line feed and have no length in front. From `LogRules.v4` on.
+        package static let newlineFraming = Options(rawValue: 8)
     }
 
     /// Of the subscription. No application can have this slug, so applications never meet a sink.

@@ -1,6 +1,7 @@
 /// The parameters that routes know. A name with a dot may come as it stands, or as a member of an
 /// object: `{"page":{"size":10}}`.
 package enum ParameterName: UInt8, CaseIterable, Sendable {
+    case newlineFraming
     case uniqueID, scriptName, hostName, fileName, startTime, stopTime, notes, updatedIn, token
     case applicationView, application, sessionView, expectedRevision, revision, name, kind
     case permissions, id, node, reason, policy, dryRun, from, email, password, redirectURL, view
@@ -15,6 +16,7 @@ package enum ParameterName: UInt8, CaseIterable, Sendable {
     package var text: String { Self.texts[Int(rawValue)] }
 
     private static let texts = [
+        "newline_framing",
         "unique_id", "script_name", "host_name", "file_name", "start_time", "stop_time", "notes",
         "updated_in", "token", "application_view", "application", "session_view",
         "expected_revision", "revision", "name", "kind", "permissions", "id", "node", "reason",

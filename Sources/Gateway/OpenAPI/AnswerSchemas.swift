@@ -272,6 +272,7 @@ enum AnswerSchemas {
         .required("address", .text()), .required("filters", .array(.text())),
         .optional("search.term", .text()), .required("batch", .flag),
         .required("without_notes", .flag), .required("administration", .flag),
+        .required("newline_framing", .flag),
         .required("made_by", .text()), .required("created_at", .time),
         .required("next_sequence", .integer()), .required("behind", .integer()),
         .required("state", .words(["delivering", "waiting", "failing", "paused"])),

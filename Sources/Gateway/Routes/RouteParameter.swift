@@ -124,6 +124,7 @@ enum RouteParameters {
         .required(.address, .text(2_048, isName: true)), .optional(.filters, .texts),
         .optional(.searchTerm, .name), .optional(.from, .integer), .optional(.batch, .flag),
         .optional(.withoutNotes, .flag), .optional(.administration, .flag),
+        .optional(.newlineFraming, .flag),
     ]
     static let acknowledgement: [RouteParameter] = [
         .required(.sequence, .integer), .required(.lease, .slug),

@@ -1,5 +1,5 @@
 import Bytes
-import Delivery
+package import Delivery
 import HTTPWire
 import JSON
 import Ledger
@@ -68,6 +68,12 @@ extension GatewayCore {
         if options.contains(.batches), kind != .webhook {
             fault(.batch, .notAllowed, "of a webhook; others take batches anyway")
         }
+        if options.contains(.newlineFraming), kind != .syslog {
+            fault(.newlineFraming, .notAllowed, "only for a syslog sink")
+        } else if options.contains(.newlineFraming), logRules < .v4 {
+            // Older gateways would send the other framing.
+            fault(.newlineFraming, .notAllowed, "only after `daybook upgrade finish`")
+        }
         let (filters, term) = subscriptionFilters(route, bytes, credential.application)
         let from = number(.from, in: 0...Int64(Sequence.greatest.value), bytes)
         let sink = Sink(kind ?? .webhook, address: address, options: options)
@@ -126,6 +132,7 @@ extension Sink.Options {
     /// As parameters and members.
     static let named: [(name: ParameterName, option: Sink.Options)] = [
         (.batch, .batches), (.withoutNotes, .withoutNotes), (.administration, .administration),
+        (.newlineFraming, .newlineFraming),
     ]
 }
 

@@ -19,7 +19,7 @@ enum SinkCommand {
         }
         for (flag, name) in [
             ("batch", "batch"), ("without-notes", "without_notes"),
-            ("administration", "administration"),
+            ("administration", "administration"), ("newline-framing", "newline_framing"),
         ] where arguments.isSet(flag) {
             object.name(name, to: &body)
             JSONWriter.append(true, to: &body)
@@ -107,6 +107,7 @@ extension CommandTable {
                 .value("from", "SEQUENCE", "begin there; by default with what comes next"),
                 .toggle("batch", "several events in one request of a webhook"),
                 .toggle("without-notes", "leave out the notes"),
+                .toggle("newline-framing", "syslog: one message per line, without a length"),
                 .toggle("administration", "administrative events, too"), .json,
             ],
             examples: [
