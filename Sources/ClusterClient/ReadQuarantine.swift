@@ -1,5 +1,5 @@
 import PeerWire
-package import Records
+import Records
 
 // Invariants:
 // - a read that crashed a node is sent to no other while that node is down

@@ -1,4 +1,4 @@
-import HTTPWire
+package import HTTPWire
 
 /// Bounds of the gateway, with what happens at each.
 package enum GatewayLimits {

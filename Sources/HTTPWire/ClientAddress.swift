@@ -1,8 +1,8 @@
 /// Where a client is: an IPv4 or IPv6 address without a port. IPv4 is held as IPv4-mapped IPv6 (RFC
 /// 4291 section 2.5.5.2), so that both spellings of one address are equal.
 package struct ClientAddress: Hashable, Sendable, CustomStringConvertible {
-    let high: UInt64
-    let low: UInt64
+    package let high: UInt64
+    package let low: UInt64
 
     package init(high: UInt64, low: UInt64) {
         self.high = high

@@ -1,7 +1,7 @@
 import Bytes
 import Compression
 package import HTTPWire
-import Records
+package import Records
 
 /// A request's gzip body on its way to what it says, piece by piece.
 package final class BodyUnpacking {

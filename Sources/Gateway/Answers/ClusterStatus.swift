@@ -1,4 +1,4 @@
-import ClusterClient
+package import ClusterClient
 import JSON
 package import Ledger
 import PeerWire

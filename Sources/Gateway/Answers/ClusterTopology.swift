@@ -1,4 +1,4 @@
-import ClusterClient
+package import ClusterClient
 import PeerWire
 package import Records
 

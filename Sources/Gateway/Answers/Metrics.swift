@@ -1,5 +1,5 @@
 import Bytes
-import ClusterClient
+package import ClusterClient
 import JSON
 import PeerWire
 package import Records

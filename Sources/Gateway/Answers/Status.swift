@@ -1,4 +1,4 @@
-import ClusterClient
+package import ClusterClient
 
 /// What a request came to, in the words of docs/reference/errors.md. The order is the contract's.
 package enum Status: CaseIterable, Sendable {

@@ -1,4 +1,4 @@
-import Transparency
+package import Transparency
 
 /// What witnesses have signed lately, and how they are doing. All loops of a gateway share it.
 package struct Cosignatures: Sendable {

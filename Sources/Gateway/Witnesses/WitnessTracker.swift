@@ -1,5 +1,5 @@
 package import Records
-import Transparency
+package import Transparency
 
 // Invariants:
 // - one request to a witness is under way at a time, and no outcome stops the requests for good

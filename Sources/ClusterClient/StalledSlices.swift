@@ -1,4 +1,3 @@
-import ClusterClient
 import PeerWire
 import Records
 
