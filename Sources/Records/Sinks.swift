@@ -13,6 +13,11 @@ package struct Sink: Equatable, Sendable {
         /// OpenTelemetry's logs in protobuf.
         case otlp = 3
         case syslog = 4
+        /// These have no address: their URL is in the secret file. From `LogRules.v4` on.
+        case slack = 5
+        case teams = 6
+        /// Rows as they are.
+        case json = 7
 
         package var slug: String { "\(self)" }
     }

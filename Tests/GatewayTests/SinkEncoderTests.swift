@@ -31,7 +31,9 @@ import Testing
             Sink(kind, address: "", options: options), cluster: Self.cluster, version: "0.2")
         return form.request(
             Array(rows.map { $0 + "\n" }.joined().utf8),
-            try SinkSecret("example.com\n" + secret, of: kind), at: Self.time)
+            try SinkSecret(
+                (kind.hasSecretURL ? "https://" : "") + "example.com\n" + secret, of: kind),
+            at: Self.time)
     }
 
     @Test func `a webhook is signed as the library of Standard Webhooks says`() throws {

@@ -40,8 +40,13 @@ package struct MailText: Equatable, Sendable {
             body =
                 "An event matches the rule\n\n    \(MailText.oneLine(event.rule))\n\n"
                 + lines.joined()
-                + (console.map { "\n\($0)#/event/\(Self.encoded(event.uniqueID))\n" } ?? "")
+                + (console.map { "\n\(Self.link(to: event, console: $0))\n" } ?? "")
         }
+    }
+
+    /// The event's page in the web console at `console`.
+    static func link(to event: AlertedEvent, console: String) -> String {
+        "\(console)#/event/\(encoded(event.uniqueID))"
     }
 
     /// A unique_id within a link.

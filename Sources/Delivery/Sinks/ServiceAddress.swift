@@ -75,4 +75,20 @@ extension Sink.Kind {
     package var schemes: [ServiceAddress.Scheme] {
         self == .syslog ? [.tls, .tcp] : [.https, .http]
     }
+
+    /// Why a sink of this kind cannot have `address`; nil if it can. It never quotes a secret URL.
+    package func addressError(_ address: String) -> String? {
+        let advice: String =
+            "put the URL into the sink's file in --sink-secrets, and give no address"
+        if hasSecretURL { return address.isEmpty ? nil : "it is a secret: \(advice)" }
+        if address.lowercased().contains("//hooks.slack.com/services/") {
+            return "Slack needs the kind slack, and its URL is a secret: \(advice)"
+        }
+        do throws(ServiceAddress.Defect) {
+            _ = try ServiceAddress(address, schemes)
+            return nil
+        } catch {
+            return error.description
+        }
+    }
 }

@@ -58,14 +58,18 @@ package struct SinkEncoder: Sendable {
 
     /// How many events go into one request.
     package static func eventLimit(_ sink: Sink) -> Int {
-        sink.kind == .webhook && !sink.options.contains(.batches) ? 1 : eventLimit
+        switch sink.kind {
+        case .webhook, .json: sink.options.contains(.batches) ? eventLimit : 1
+        case .slack, .teams: ChatEntry.limit
+        case .splunk, .otlp, .syslog: eventLimit
+        }
     }
 
     /// Path and query of its requests.
     package func target(_ address: ServiceAddress) -> String {
         guard ["", "/"].contains(address.target) else { return address.target }
         return switch sink.kind {
-        case .webhook, .syslog: "/"
+        case .webhook, .syslog, .slack, .teams, .json: "/"
         case .splunk: "/services/collector/event"
         case .otlp: "/v1/logs"
         }
@@ -77,12 +81,18 @@ package struct SinkEncoder: Sendable {
     ) -> SinkRequest {
         var rows = rows
         if sink.options.contains(.withoutNotes) { rows = facts.withoutNotes(rows.span) }
-        if sink.kind == .splunk || sink.kind == .syslog { rows = withLogName(rows.span) }
+        if [.splunk, .syslog, .json].contains(sink.kind) { rows = withLogName(rows.span) }
         let lines = Self.lines(of: rows.span)
         switch sink.kind {
         case .webhook:
             return WebhookEncoder.request(
                 rows.span, lines, &events, secret, isBatch: sink.options.contains(.batches),
+                cluster: cluster, at: time)
+        case .slack, .teams:
+            return ChatEncoder.request(rows.span, lines, &facts, kind: sink.kind, secret)
+        case .json:
+            return ChatEncoder.request(
+                rows.span, lines, secret, isBatch: sink.options.contains(.batches),
                 cluster: cluster, at: time)
         case .splunk: return SplunkEncoder.request(rows.span, lines, &facts, secret)
         case .otlp:
@@ -111,6 +121,7 @@ package struct SinkEncoder: Sendable {
     package func outcome(_ head: HTTPResponseHead, _ body: [UInt8]) -> SinkOutcome {
         switch sink.kind {
         case .webhook, .syslog: SinkOutcome(head)
+        case .slack, .teams, .json: ChatEncoder.outcome(head, body, kind: sink.kind)
         case .splunk: SplunkEncoder.outcome(head, body)
         case .otlp: OTLPEncoder.outcome(head, body)
         }

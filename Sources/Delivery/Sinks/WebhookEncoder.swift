@@ -14,20 +14,30 @@ enum WebhookEncoder {
             events.append(line, of: rows, to: &body)
         }
         if isBatch { body.append(UInt8(ascii: "]")) }
-        let numbers = [lines[0], lines[lines.count - 1]].map {
-            RowSequence(rows.extracting($0)).value
+        return request(
+            body, id: id(rows, lines, cluster: cluster),
+            contentType: "Content-Type: application/cloudevents\(isBatch ? "-batch" : "")+json",
+            secret, at: time)
+    }
+
+    /// The same whenever these events are sent, and without the full stop that ends it in what is signed.
+    static func id(_ rows: Span<UInt8>, _ lines: [Range<Int>], cluster: Identifier) -> String {
+        let first: UInt64 = RowSequence(rows.extracting(lines[0])).value
+        let last: UInt64 = RowSequence(rows.extracting(lines[lines.count - 1])).value
+        return "evt_\(cluster)_\(first)" + (first == last ? "" : "_\(last)")
+    }
+
+    /// `body` with its id, a signature if the secret has keys, and the secret's headers.
+    static func request(
+        _ body: [UInt8], id: String, contentType: String, _ secret: SinkSecret, at time: Timestamp
+    ) -> SinkRequest {
+        let seconds: Int64 = time.microseconds / 1_000_000
+        var headers: [String] = [contentType, "webhook-id: \(id)", "webhook-timestamp: \(seconds)"]
+        if !secret.keys.isEmpty {
+            let all: [String] = signatures(id, seconds, body, secret.keys)
+            headers.append("webhook-signature: \(all.joined(separator: " "))")
         }
-        // The same whenever these events are sent, and without the full stop that ends it in what is signed.
-        let id =
-            "evt_\(cluster)_\(numbers[0])" + (numbers[0] == numbers[1] ? "" : "_\(numbers[1])")
-        let seconds = time.microseconds / 1_000_000
-        let signatures = signatures(id, seconds, body, secret.keys)
-        return SinkRequest(
-            headers: [
-                "Content-Type: application/cloudevents\(isBatch ? "-batch" : "")+json",
-                "webhook-id: \(id)", "webhook-timestamp: \(seconds)",
-                "webhook-signature: \(signatures.joined(separator: " "))",
-            ], body: body)
+        return SinkRequest(headers: secret.headers(addedTo: headers), body: body)
     }
 
     /// One for each key, so that a receiver can change its own at any time.

@@ -121,7 +121,7 @@ enum RouteParameters {
     ]
     static let sink: [RouteParameter] = [
         .required(.name, .slug), .required(.kind, .slug),
-        .required(.address, .text(2_048, isName: true)), .optional(.filters, .texts),
+        .optional(.address, .text(2_048, isName: true)), .optional(.filters, .texts),
         .optional(.searchTerm, .name), .optional(.from, .integer), .optional(.batch, .flag),
         .optional(.withoutNotes, .flag), .optional(.administration, .flag),
         .optional(.newlineFraming, .flag),

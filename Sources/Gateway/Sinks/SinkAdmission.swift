@@ -53,20 +53,27 @@ extension GatewayCore {
             let names = Sink.Kind.allCases.map(\.slug).joined(separator: ", ")
             fault(.kind, .unrecognized, names)
         }
+        let hasSecretURL: Bool = kind?.hasSecretURL ?? false
+        if hasSecretURL, logRules < .v4 {
+            fault(.kind, .notAllowed, "only after `daybook upgrade finish`")
+        }
         let address = text(.address, of: route) ?? ""
-        if let kind, !address.isEmpty {
-            do throws(ServiceAddress.Defect) {
-                _ = try ServiceAddress(address, kind.schemes)
-            } catch {
-                fault(.address, .unrecognized, "\(error)")
+        if !address.isEmpty {
+            if let error = kind?.addressError(address) { fault(.address, .unrecognized, error) }
+        } else if !hasSecretURL {
+            switch set[.address] {
+            case .absent: fault(.address, .missing, "it is required")
+            case .text(let range) where range.isEmpty:
+                fault(.address, .empty, "at least one character")
+            default: break
             }
         }
         var options: Sink.Options = []
         for (name, option) in Sink.Options.named where flag(name) ?? false {
             options.insert(option)
         }
-        if options.contains(.batches), kind != .webhook {
-            fault(.batch, .notAllowed, "of a webhook; others take batches anyway")
+        if options.contains(.batches), kind != .webhook, kind != .json {
+            fault(.batch, .notAllowed, "of the kinds webhook and json; others take batches anyway")
         }
         if options.contains(.newlineFraming), kind != .syslog {
             fault(.newlineFraming, .notAllowed, "only for a syslog sink")

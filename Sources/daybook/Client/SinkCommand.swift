@@ -10,7 +10,11 @@ enum SinkCommand {
         var body: [UInt8] = []
         var object = JSONObjectWriter(to: &body)
         object.member("name", arguments.positional[0], to: &body)
-        object.member("address", arguments.positional[1], to: &body)
+        if arguments.positional.count > 1 {
+            object.member("address", arguments.positional[1], to: &body)
+        } else if !Sink.Kind.allCases.contains(where: { $0.slug == kind && $0.hasSecretURL }) {
+            throw UsageError("ADDRESS is missing: only the kinds slack, teams and json have none")
+        }
         object.member("kind", kind, to: &body)
         object.member("filters", arguments.all("filter"), to: &body)
         if let term = arguments.value("search") { object.member("search.term", term, to: &body) }
@@ -95,17 +99,19 @@ extension CommandTable {
     /// Sinks: where gateways take events.
     static let sinkCommands: [Command] = [
         Command(
-            words: ["sink", "create"], operands: "NAME ADDRESS", operandCount: 2,
+            words: ["sink", "create"], operands: "NAME [ADDRESS]", operandCount: 2,
+            isLastOptional: true,
             summary: "have gateways hand events to a receiver, from now on",
             details:
-                "KIND is webhook, splunk, otlp or syslog. Its secret is a file NAME in the "
-                + "directory --sink-secrets\nof gateways. docs/guides/sinks.md has examples. Takes an "
+                "KIND is webhook, splunk, otlp, syslog, slack, teams or json. Its secret is a file "
+                + "NAME in the\ndirectory --sink-secrets of gateways. The last three kinds have no "
+                + "ADDRESS: their URL is in\nthat file. docs/guides/sinks.md has examples. Takes an "
                 + "administrator's token.",
             flags: Flag.connection + [
                 .value("kind", "KIND", "what kind of receiver it is", isRequired: true), .filter,
                 .value("search", "TEXT", "events with this text alone"),
                 .value("from", "SEQUENCE", "begin there; by default with what comes next"),
-                .toggle("batch", "several events in one request of a webhook"),
+                .toggle("batch", "several events in one request of a webhook or json sink"),
                 .toggle("without-notes", "leave out the notes"),
                 .toggle("newline-framing", "syslog: one message per line, without a length"),
                 .toggle("administration", "administrative events, too"), .json,

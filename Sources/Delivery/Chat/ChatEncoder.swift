@@ -1,0 +1,110 @@
+import Bytes
+package import HTTPWire
+import JSON
+package import Ledger
+package import Records
+
+extension Sink.Kind {
+    /// From the end of one request to the start of the next.
+    ///
+    /// Slack allows a webhook one message a second. A Teams workflow may post 25 cards in 300
+    /// seconds, and does not tell the sender when it is throttled.
+    package var pacingNanoseconds: UInt64 {
+        self == .slack ? 1_000_000_000 : self == .teams ? 12_000_000_000 : 0
+    }
+}
+
+/// Requests to receivers whose URL is a secret: Slack, Teams and plain JSON webhooks.
+package enum ChatEncoder {
+    private static let contentType: String = "Content-Type: application/json"
+
+    /// How many alerts go into one request.
+    static func alertLimit(_ kind: Sink.Kind) -> Int { kind == .json ? 1 : ChatEntry.limit }
+
+    /// The request for alerts to one target, `alertLimit` at most. `console`: where the web console
+    /// is. `time`: of this attempt.
+    package static func request(
+        _ alerts: [OwedMail], kind: Sink.Kind, _ secret: SinkSecret, cluster: Identifier,
+        console: String?, at time: Timestamp
+    ) -> SinkRequest {
+        let events: [AlertedEvent] = alerts.compactMap {
+            if case .alert(let event) = $0.order.subject { event } else { nil }
+        }
+        guard kind == .json, let mail = alerts.first, let event = events.first else {
+            return message(events.map { ChatEntry($0, console: console) }, kind: kind, secret)
+        }
+        let id: String = "alert_\(cluster)_\(mail.id)"
+        let body: [UInt8] = object(event, id: id, cluster: cluster, console: console)
+        return WebhookEncoder.request(body, id: id, contentType: contentType, secret, at: time)
+    }
+
+    /// The request of a Slack or Teams sink.
+    static func request(
+        _ rows: Span<UInt8>, _ lines: [Range<Int>], _ facts: inout EventFacts, kind: Sink.Kind,
+        _ secret: SinkSecret
+    ) -> SinkRequest {
+        var entries: [ChatEntry] = []
+        for line in lines {
+            facts.read(line, of: rows)
+            entries.append(ChatEntry(facts, rows))
+        }
+        return message(entries, kind: kind, secret)
+    }
+
+    /// The request of a JSON sink: a row, or an array of them.
+    static func request(
+        _ rows: Span<UInt8>, _ lines: [Range<Int>], _ secret: SinkSecret, isBatch: Bool,
+        cluster: Identifier, at time: Timestamp
+    ) -> SinkRequest {
+        var body: [UInt8] = isBatch ? [UInt8(ascii: "[")] : []
+        for line in lines {
+            if line.lowerBound > 0 { body.append(UInt8(ascii: ",")) }
+            body.append(rows.extracting(line))
+        }
+        if isBatch { body.append(UInt8(ascii: "]")) }
+        let id: String = WebhookEncoder.id(rows, lines, cluster: cluster)
+        return WebhookEncoder.request(body, id: id, contentType: contentType, secret, at: time)
+    }
+
+    package static func outcome(
+        _ head: HTTPResponseHead, _ body: [UInt8], kind: Sink.Kind
+    ) -> SinkOutcome {
+        switch kind {
+        case .slack: SlackEncoder.outcome(head, body)
+        case .teams: TeamsEncoder.outcome(head, body)
+        default: SinkOutcome(head)
+        }
+    }
+
+    private static func message(
+        _ entries: [ChatEntry], kind: Sink.Kind, _ secret: SinkSecret
+    ) -> SinkRequest {
+        SinkRequest(
+            headers: secret.headers(addedTo: [contentType]),
+            body: kind == .slack ? SlackEncoder.body(entries) : TeamsEncoder.body(entries))
+    }
+
+    /// It has no member `text`: a chat service would read that as markup.
+    private static func object(
+        _ event: AlertedEvent, id: String, cluster: Identifier, console: String?
+    ) -> [UInt8] {
+        var body: [UInt8] = []
+        var object: JSONObjectWriter = JSONObjectWriter(to: &body)
+        object.member("id", id, to: &body)
+        object.member("alert", event.rule, to: &body)
+        object.member("unique_id", event.uniqueID, to: &body)
+        object.member("script_name", event.scriptName, to: &body)
+        object.member("host_name", event.hostName, to: &body)
+        object.member("start_time", event.startTime, to: &body)
+        if !event.stopTime.isEmpty { object.member("stop_time", event.stopTime, to: &body) }
+        object.member("application", event.application, to: &body)
+        object.member("sequence", event.sequence.value, to: &body)
+        object.member("revision", UInt64(event.revision.value), to: &body)
+        object.member("daybook_log", "\(cluster)", to: &body)
+        if let console {
+            object.member("url", MailText.link(to: event, console: console), to: &body)
+        }
+        object.close(to: &body)
+        return body
+    }
+}

@@ -1,0 +1,118 @@
+import Bytes
+import Records
+
+/// One event or alert in a chat message. Clients wrote its title and values.
+struct ChatEntry: Equatable, Sendable {
+    /// Entries in one message. More wait for the next.
+    static let limit: Int = 10
+    /// Bytes of a title or value as it is sent. A longer one is cut, and ends with an ellipsis.
+    static let valueBytes: Int = 255
+    /// Bytes of a link. A longer one is left out.
+    private static let linkBytes: Int = 400
+
+    struct Field: Equatable, Sendable {
+        let name: String
+        let value: String
+    }
+
+    let title: String
+    let fields: [Field]
+    /// The event in the web console.
+    let link: String?
+
+    /// `console`: where the web console is.
+    init(_ event: AlertedEvent, console: String?) {
+        title = "\(event.scriptName.cut(toBytes: 120)) on \(event.hostName)"
+        fields = [
+            Field(name: "rule", value: event.rule),
+            Field(name: "start_time", value: event.startTime),
+            Field(name: "stop_time", value: event.stopTime.isEmpty ? "none yet" : event.stopTime),
+            Field(name: "unique_id", value: event.uniqueID),
+            Field(name: "application", value: event.application),
+            Field(name: "revision", value: "\(event.revision)"),
+            Field(name: "sequence", value: "\(event.sequence)"),
+        ]
+        let url: String? = console.map { MailText.link(to: event, console: $0) }
+        link = url.flatMap { $0.utf8.count <= Self.linkBytes ? $0 : nil }
+    }
+
+    /// The entry of the row that `facts` has read.
+    init(_ facts: EventFacts, _ rows: Span<UInt8>) {
+        title = facts.sentence(rows)
+        var fields: [Field] = []
+        let texts: [StaticString] = ["start_time", "stop_time", "unique_id", "application"]
+        for name in texts {
+            guard let value = facts.text(name, rows) else { continue }
+            fields.append(Field(name: "\(name)", value: value))
+        }
+        let values: [StaticString] = ["revision", "sequence", "notes", "details"]
+        for name in values {
+            guard let range = facts.raw(name, rows) else { continue }
+            // Enough to tell that it is cut.
+            let start: [UInt8] = rows.copy(range.prefix(Self.valueBytes + 8))
+            fields.append(Field(name: "\(name)", value: String(decoding: start, as: UTF8.self)))
+        }
+        self.fields = fields
+        link = nil
+    }
+}
+
+/// Makes text that clients wrote inert.
+///
+/// It goes only into elements for which the services document no markup. This is the second guard,
+/// against apps that detect links and mentions in any text.
+enum ChatText {
+    /// Invisible, and no line breaks at it.
+    private static let wordJoiner: String = "\u{2060}"
+
+    /// One line of at most `limit` bytes. `escapesEntities`: `&`, `<` and `>` are written as in HTML.
+    static func inert(_ text: String, limit: Int, escapesEntities: Bool = false) -> String {
+        var pieces: [String] = []
+        var size: Int = 0
+        var previous: Unicode.Scalar = " "
+        for scalar in text.unicodeScalars {
+            let separator: String = needsJoiner(previous, scalar) ? wordJoiner : ""
+            let piece: String = separator + spelling(of: scalar, escapesEntities: escapesEntities)
+            pieces.append(piece)
+            size += piece.utf8.count
+            previous = scalar
+            guard size > limit else { continue }
+            while size > limit - "…".utf8.count, let last = pieces.popLast() {
+                size -= last.utf8.count
+            }
+            return pieces.joined() + "…"
+        }
+        return pieces.joined()
+    }
+
+    /// Only the letters, digits and hyphens of `text`, for places where a service reads markup.
+    static func words(_ text: String) -> String {
+        text.unicodeScalars.split {
+            !$0.properties.isAlphabetic && !("0"..."9").contains($0) && $0 != "-"
+        }.map { String($0) }.joined(separator: " ")
+    }
+
+    /// Whether the pair could begin a mention, a tag, a link or a card's `{{DATE()}}` function.
+    private static func needsJoiner(_ first: Unicode.Scalar, _ second: Unicode.Scalar) -> Bool {
+        switch (first, second) {
+        case ("@", _), ("<", _), (":", "/"), ("]", "("), ("{", "{"), ("$", "{"), ("w", "."),
+            ("W", "."):
+            true
+        default: false
+        }
+    }
+
+    private static func spelling(of scalar: Unicode.Scalar, escapesEntities: Bool) -> String {
+        switch scalar {
+        case "&" where escapesEntities: return "&amp;"
+        case "<" where escapesEntities: return "&lt;"
+        case ">" where escapesEntities: return "&gt;"
+        default: break
+        }
+        // A line break could forge a field, and a change of direction could disguise one.
+        switch scalar.properties.generalCategory {
+        case .control, .lineSeparator, .paragraphSeparator: return " "
+        default: return scalar.properties.isBidiControl ? " " : String(scalar)
+        }
+    }
+}

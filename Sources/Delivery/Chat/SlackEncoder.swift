@@ -1,0 +1,86 @@
+import HTTPWire
+import JSON
+import Records
+
+/// Messages for Slack's incoming webhooks, in Block Kit.
+///
+/// Text of events stands in `plain_text` objects. The notification's `text` is always parsed, so it
+/// gets only words.
+enum SlackEncoder {
+    /// What Slack documents as the bodies of errors. No other part of a response is repeated,
+    /// because it could quote the URL.
+    private static let errorCodes: [String] = [
+        "action_prohibited", "channel_is_archived", "channel_not_found", "invalid_blocks",
+        "invalid_payload", "invalid_token", "no_active_hooks", "no_service", "no_service_id",
+        "no_team", "no_text", "posting_to_general_channel_denied", "rate_limited", "rollup_error",
+        "team_disabled", "user_not_found",
+    ]
+
+    /// A section has at most 9 lines of `ChatEntry.valueBytes`; Slack allows 3,000 characters.
+    static func body(_ entries: [ChatEntry]) -> [UInt8] {
+        var body: [UInt8] = []
+        var message: JSONObjectWriter = JSONObjectWriter(to: &body)
+        let first: String = ChatText.words(entries.first?.title ?? "").cut(toBytes: 150)
+        let others: String = entries.count > 1 ? ", and \(entries.count - 1) more" : ""
+        message.member("text", "Daybook: \(first)\(others)", to: &body)
+        message.member("mrkdwn", false, to: &body)
+        message.member("unfurl_links", false, to: &body)
+        message.member("unfurl_media", false, to: &body)
+        message.name("blocks", to: &body)
+        var blocks: JSONArrayWriter = JSONArrayWriter(to: &body)
+        for (offset, entry) in entries.enumerated() {
+            if offset > 0 {
+                blocks.element(to: &body)
+                JSONWriter.appendRaw(#"{"type":"divider"}"#, to: &body)
+            }
+            blocks.element(to: &body)
+            appendSection(entry, to: &body)
+            guard let link = entry.link else { continue }
+            blocks.element(to: &body)
+            appendLink(link, to: &body)
+        }
+        blocks.close(to: &body)
+        message.close(to: &body)
+        return body
+    }
+
+    private static func appendSection(_ entry: ChatEntry, to body: inout [UInt8]) {
+        func inert(_ text: String) -> String {
+            ChatText.inert(text, limit: ChatEntry.valueBytes, escapesEntities: true)
+        }
+        let lines: [String] =
+            [inert(entry.title)] + entry.fields.map { "\($0.name): \(inert($0.value))" }
+        JSONWriter.appendRaw(
+            #"{"type":"section","text":{"type":"plain_text","emoji":false,"text":"#, to: &body)
+        JSONWriter.append(lines.joined(separator: "\n"), to: &body)
+        JSONWriter.appendRaw("}}", to: &body)
+    }
+
+    /// The operator wrote the link, except for the percent-encoded unique_id.
+    private static func appendLink(_ link: String, to body: inout [UInt8]) {
+        JSONWriter.appendRaw(
+            #"{"type":"context","elements":[{"type":"mrkdwn","verbatim":true,"text":"#, to: &body)
+        JSONWriter.append("<\(link)|Open in Daybook>", to: &body)
+        JSONWriter.appendRaw("}]}", to: &body)
+    }
+
+    static func outcome(_ head: HTTPResponseHead, _ body: [UInt8]) -> SinkOutcome {
+        let word: String = String(decoding: body.prefix(64).filter { $0 > 0x20 }, as: UTF8.self)
+        guard (200..<300).contains(head.status) else {
+            return SinkOutcome(chat: head, detail: errorCodes.contains(word) ? " \(word)" : "")
+        }
+        return word == "ok" ? .taken : .paused("HTTP \(head.status) without Slack's \"ok\"")
+    }
+}
+
+extension SinkOutcome {
+    /// No event can make a chat message invalid, so a refusal is about the webhook: nothing is
+    /// skipped. `detail` is appended to the reason.
+    init(chat head: HTTPResponseHead, detail: String = "") {
+        switch SinkOutcome(head) {
+        case .taken: self = .taken
+        case .later(let reason, let seconds): self = .later(reason + detail, seconds: seconds)
+        default: self = .paused("HTTP \(head.status)\(detail)")
+        }
+    }
+}

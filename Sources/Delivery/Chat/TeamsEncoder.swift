@@ -1,0 +1,77 @@
+import HTTPWire
+import JSON
+
+/// Messages for the webhooks of Microsoft Teams Workflows: one Adaptive Card 1.2.
+///
+/// Text of events stands in `TextRun`s, which unlike `TextBlock`s and `FactSet`s have no Markdown.
+enum TeamsEncoder {
+    /// Teams takes 28 KB. Values of a larger message are cut further.
+    static let messageBytes: Int = 27_000
+
+    static func body(_ entries: [ChatEntry]) -> [UInt8] {
+        for valueBytes in [ChatEntry.valueBytes, 120, 60] {
+            let message: [UInt8] = body(entries, valueBytes: valueBytes)
+            if message.count <= messageBytes { return message }
+        }
+        return body(entries, valueBytes: 24)
+    }
+
+    private static func body(_ entries: [ChatEntry], valueBytes: Int) -> [UInt8] {
+        var body: [UInt8] = []
+        JSONWriter.appendRaw(#"{"type":"message","attachments":[{"contentUrl":null,"#, to: &body)
+        JSONWriter.appendRaw(
+            #""contentType":"application/vnd.microsoft.card.adaptive","content":{"#, to: &body)
+        JSONWriter.appendRaw(
+            #""$schema":"http://adaptivecards.io/schemas/adaptive-card.json","#, to: &body)
+        JSONWriter.appendRaw(#""type":"AdaptiveCard","version":"1.2","body":"#, to: &body)
+        var blocks: JSONArrayWriter = JSONArrayWriter(to: &body)
+        for entry in entries {
+            blocks.element(to: &body)
+            appendTitle(ChatText.inert(entry.title, limit: valueBytes), to: &body)
+            for field in entry.fields {
+                blocks.element(to: &body)
+                let value: String = ChatText.inert(field.value, limit: valueBytes)
+                appendLine("\(field.name): \(value)", link: nil, to: &body)
+            }
+            guard let link = entry.link else { continue }
+            blocks.element(to: &body)
+            appendLine("Open in Daybook", link: link, to: &body)
+        }
+        blocks.close(to: &body)
+        JSONWriter.appendRaw("}}]}", to: &body)
+        return body
+    }
+
+    private static func appendTitle(_ text: String, to body: inout [UInt8]) {
+        JSONWriter.appendRaw(#"{"type":"RichTextBlock","separator":true,"inlines":["#, to: &body)
+        JSONWriter.appendRaw(#"{"type":"TextRun","weight":"bolder","text":"#, to: &body)
+        JSONWriter.append(text, to: &body)
+        JSONWriter.appendRaw("}]}", to: &body)
+    }
+
+    private static func appendLine(_ text: String, link: String?, to body: inout [UInt8]) {
+        JSONWriter.appendRaw(#"{"type":"RichTextBlock","spacing":"none","inlines":["#, to: &body)
+        JSONWriter.appendRaw(#"{"type":"TextRun","text":"#, to: &body)
+        JSONWriter.append(text, to: &body)
+        if let link {
+            JSONWriter.appendRaw(#","selectAction":{"type":"Action.OpenUrl","url":"#, to: &body)
+            JSONWriter.append(link, to: &body)
+            JSONWriter.appendRaw("}", to: &body)
+        }
+        JSONWriter.appendRaw("}]}", to: &body)
+    }
+
+    /// Workflows answer 202. The older connectors answer 200 even to what they drop, and say so in
+    /// the body.
+    static func outcome(_ head: HTTPResponseHead, _ body: [UInt8]) -> SinkOutcome {
+        guard (200..<300).contains(head.status) else { return SinkOutcome(chat: head) }
+        let text: String = String(decoding: body.prefix(1_024), as: UTF8.self)
+        if text.contains("returned HTTP error 429") {
+            return .later("HTTP \(head.status) with Teams' error 429", seconds: 30)
+        }
+        guard text.isEmpty || text == "1" || head.status == 202 else {
+            return .paused("HTTP \(head.status) with a body that is no success of Teams")
+        }
+        return .taken
+    }
+}
