@@ -71,6 +71,7 @@ let package = Package(
         .target(name: "CLinux", linkerSettings: [.linkedLibrary("backtrace")]),
         .target(name: "CChecksum"),
         .target(name: "CCommit"),
+        .target(name: "CCurl"),
         .target(name: "CConsole", exclude: ["files"]),
         .systemLibrary(name: "COpenSSL", pkgConfig: "openssl", providers: [.apt(["libssl-dev"])]),
         .systemLibrary(name: "CIconv"),
@@ -145,7 +146,7 @@ let package = Package(
             imports: ["Bytes", "Crypto", "Gateway", "JSON", "Records", "Transparency"]),
 
         // Drivers.
-        module("Linux", imports: ["Bytes", "CLinux", "COpenSSL", "SegmentLog"]),
+        module("Linux", imports: ["Bytes", "CCurl", "CLinux", "COpenSSL", "SegmentLog"]),
         module(
             "Server",
             imports: [
@@ -158,7 +159,7 @@ let package = Package(
         module(
             "Simulation",
             imports: [
-                "BugZoo", "Bytes", "ClusterClient", "Consensus", "Crypto", "Delivery",
+                "BugZoo", "Bytes", "ClusterClient", "Consensus", "Crypto", "Delivery", "HTTPWire",
                 "RevisionTables", "Ledger",
                 "Maintenance", "PeerWire", "Reading", "Records", "Replica", "SegmentLog",
                 "Transparency",
