@@ -119,6 +119,13 @@ package enum PlantedBug: String, CaseIterable, Sendable {
     /// A gateway that sends a command again gives it another request id.
     case retryWithNewRequest = "retry-with-new-request"
 
+    // MARK: Leases
+
+    /// A gateway that was granted a lease relies on it after its term.
+    case leaseOutlivesTerm = "lease-outlives-term"
+    /// A late position counts for a sink that was rewound, or deleted and created again.
+    case positionIgnoresGeneration = "position-ignores-generation"
+
     // MARK: Disk
 
     /// Writes return before they are durable.

@@ -42,6 +42,8 @@ package struct ClusterClient {
     package internal(set) var nodes: [Node]
     package var frames: [Frames] = []
     package var deliveries: [ClusterResult] = []
+    /// The driver hands these to its schedulers, and clears them.
+    package var leaseGrants: [LeaseGrant] = []
     /// Who this loop is, for the nodes that it hears; nil: it does not tell them.
     package var presence: GatewayPresence?
     var nextPresence: Instant = .zero

@@ -64,6 +64,9 @@ package struct CompactionRules: Equatable, Sendable {
         if case .directory(.useSubscriptions(let uses)) = command.change {
             return index <= settled && !uses.isEmpty
         }
+        if case .directory(.leases(let changes)) = command.change {
+            return index <= settled && !changes.isEmpty
+        }
         if let mark = command.namedMark { return erased.covers(mark) }
         guard let knownUsers, let user = command.describedUser else { return false }
         return !knownUsers.contains(user)

@@ -77,7 +77,8 @@ extension CommandAnswer {
         case .directory(.registerClient(let change)), .directory(.updateUser(let change)):
             self = .user(change.id)
         case .directory(.createSession(let row, _)): self = .session(row.id)
-        case .directory(.useSessions), .directory(.mail(.reports)), .directory(.useSubscriptions):
+        case .directory(.useSessions), .directory(.mail(.reports)), .directory(.useSubscriptions),
+            .directory(.leases):
             return nil
         case .directory: self = .changed
         case .compact, .addHold, .removeHold, .erase, .eraseRecords, .look:

@@ -34,6 +34,8 @@ package enum FrameKind: UInt8, Sendable {
     case subscriptionUses = 38
     /// `PeerVersion.v6`.
     case gatewayPresence = 39
+    /// `PeerVersion.v6`.
+    case leaseRequests = 40
     // From a node to a gateway or tool.
     case receipts = 48
     case rows = 49
@@ -46,6 +48,8 @@ package enum FrameKind: UInt8, Sendable {
     case directoryPart = 55
     /// The node is crashing in the read with this `ReadFingerprint`; `PeerVersion.v6`.
     case readCrashed = 56
+    /// `PeerVersion.v6`.
+    case leaseGrants = 57
 
     /// Whether it says what the sender has, or grants: it counts from a known disk only.
     package var isAnswer: Bool {

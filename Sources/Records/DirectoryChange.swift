@@ -92,6 +92,8 @@ package enum DirectoryChange: Equatable, Sendable {
     case deleteSubscription(SubscriptionID)
     /// Bookkeeping, without an administrative event.
     case useSubscriptions([SubscriptionUse])
+    /// Bookkeeping. From `LogRules.v4` on, it replaces uses of subscriptions and claims of mail.
+    case leases([LeaseChange])
     /// Whether nothing is delivered to the sink of this subscription.
     case pauseSink(SubscriptionID, Bool)
 
@@ -141,6 +143,7 @@ package enum DirectoryChange: Equatable, Sendable {
         case 31:
             let row = try SessionRow(&cursor, bytes)
             self = .createSession(row, rehashed: try PasswordHash(&cursor, bytes))
+        case 32: self = .leases(try LeaseChange.list(&cursor, bytes))
         default: return nil
         }
     }
@@ -203,6 +206,9 @@ package enum DirectoryChange: Equatable, Sendable {
         case .useSubscriptions(let uses):
             bytes.append(28)
             SubscriptionUses.append(uses, to: &bytes)
+        case .leases(let changes):
+            bytes.append(32)
+            LeaseChange.append(changes, to: &bytes)
         case .recordReads(let isOn): bytes.append(contentsOf: [29, isOn ? 1 : 0])
         case .pauseSink(let id, let isPaused):
             bytes.append(30)

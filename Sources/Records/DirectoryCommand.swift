@@ -112,7 +112,8 @@ package struct DirectoryCommand: Equatable, Sendable {
     /// Whether it is a note for the record rather than somebody's act.
     package var isBookkeeping: Bool {
         switch change {
-        case .directory(.useSessions), .directory(.mail(.reports)), .directory(.useSubscriptions):
+        case .directory(.useSessions), .directory(.mail(.reports)), .directory(.useSubscriptions),
+            .directory(.leases):
             true
         default: false
         }

@@ -41,7 +41,7 @@ package struct SubscriptionRow: Equatable, Identifiable, Sendable {
     package var position: Sequence
     /// Who read last; zeros: nobody did.
     package var reader = Identifier(high: 0, low: 0)
-    /// Nobody else may read before this time.
+    /// Nobody else may read before this time; `.untilReleased` under rules 4.
     package var readUntil = Timestamp.absent
     /// Where gateways take its events; nil: readers of its application come for them.
     package var sink: Sink?

@@ -33,6 +33,7 @@ extension DirectoryChange {
         case .registerClient(let change): .registerClient(change.redacted)
         case .createSession(let row, _): .createSession(row)
         case .useSubscriptions: .useSubscriptions([])
+        case .leases: .leases([])
         default: self
         }
     }

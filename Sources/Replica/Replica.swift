@@ -33,6 +33,7 @@ package struct Replica {
     var sessionUses: [TokenID: Timestamp] = [:]
     var mailing = PendingMail()
     var subscribing = PendingSubscriptionUses()
+    var leases: LeaseKeeper = LeaseKeeper()
 
     var reads = PendingReads()
 
@@ -83,6 +84,7 @@ package struct Replica {
         if log.serves { deadline = min(deadline, administration.deadline) }
         if let mail = mailing.deadline { deadline = min(deadline, mail) }
         if let uses = subscribing.deadline { deadline = min(deadline, uses) }
+        if let expiry = leases.deadline { deadline = min(deadline, expiry) }
         return archive.isSwapping ? deadline : min(deadline, tree.deadline(log))
     }
 
@@ -242,6 +244,7 @@ package struct Replica {
         proposeSessionUses(&turn)
         proposeMail(&turn)
         proposeSubscriptionUses(&turn)
+        advanceLeases(&turn)
         heed(&turn)
         answerSubmits(&turn)
         administrate(&turn)
@@ -301,12 +304,14 @@ package struct Replica {
                 reads.confirm(read.ticket, at: read.index)
                 administration.confirm(read.ticket)
                 signing.confirm(read.ticket)
+                sendLeaseGrants(read.ticket, &turn)
                 for place in submits.indices where submits[place].ticket == read.ticket {
                     submits[place].ticket = nil
                 }
             case .notConfirmed(let ticket):
                 failQueries(ticket, &turn)
                 signing.fail(ticket, &turn)
+                leases.confirming[ticket] = nil
             case .needsInstall(let hint):
                 guard turn.now >= archive.refusedUntil, archive.takeOver(hint, log) else { break }
                 turn.notices.append(.needsInstall(hint))
@@ -328,6 +333,7 @@ package struct Replica {
         sessionUses.removeAll()
         mailing = PendingMail()
         subscribing = PendingSubscriptionUses()
+        leases = LeaseKeeper()
     }
 }
 

@@ -1,4 +1,4 @@
-import ClusterClient
+package import ClusterClient
 package import Ledger
 package import PeerWire
 package import Records
@@ -40,8 +40,6 @@ package struct MailScheduler: Sendable {
     package static let endingNanoseconds: UInt64 = 5_000_000_000
     /// How much of the lease is left when an attempt begins: time to renew it.
     static let renewalNanoseconds: UInt64 = 5_000_000_000
-    /// How far the clocks of two leaders may be apart: a lease counts for so much less.
-    static let clockNanoseconds: UInt64 = 5_000_000_000
     /// Attempts at once.
     package static let attemptLimit = 8
     /// How long an answer waits for mail: the attempt, and writing down what came of it.
@@ -55,8 +53,8 @@ package struct MailScheduler: Sendable {
         let startedAt: Instant
     }
 
-    /// Names this gateway in the lease.
-    let gateway: Identifier
+    /// The log's rules; the driver keeps them current.
+    package var rules: LogRules = .v1
     /// Whether it has what delivering needs: a key, and time.
     private var delivers: Bool
     /// Attempts that are under way.
@@ -64,16 +62,13 @@ package struct MailScheduler: Sendable {
     /// What came of attempts and is not in the directory yet.
     private var outcomes: [MailReport] = []
     private var waits: [MailWait] = []
-    /// When the oldest claim was sent of those whose answer has not been seen.
-    private var claimedAt: Instant?
-    private var lastClaim: Instant?
     private var lastReport: Instant?
-    /// The lease as it was seen last, and how long it counts.
-    private var lease: MailLease?
-    package private(set) var holdsUntil = Instant.zero
+    private var lease: Lease
+    private var retries: MailRetryTimes = MailRetryTimes()
 
-    /// For the leader, in this turn.
+    /// For the leader, in this turn: first the reports, then the requests.
     package var reports: [MailReport] = []
+    package var leaseRequests: [LeaseRequest] = []
     /// To be made now.
     package var attempts: [Attempt] = []
     /// Whose answers wait no more, and whether mail of theirs is late.
@@ -82,7 +77,7 @@ package struct MailScheduler: Sendable {
     package private(set) var deadline: Instant?
 
     package init(gateway: Identifier, delivers: Bool) {
-        self.gateway = gateway
+        lease = Lease(holder: gateway, record: MailBook().leaseRecord, now: .zero)
         self.delivers = delivers
     }
 
@@ -125,7 +120,9 @@ package struct MailScheduler: Sendable {
     }
 
     /// Whether this gateway is the one that delivers.
-    package func isDelivering(at now: Instant) -> Bool { now < holdsUntil }
+    package func isDelivering(at now: Instant) -> Bool { lease.isValid(now: now) }
+
+    package mutating func receive(_ grant: LeaseGrant) { lease.receive(grant) }
 
     /// This gateway is about to end: no further attempt begins.
     package mutating func close() { delivers = false }
@@ -133,20 +130,20 @@ package struct MailScheduler: Sendable {
     /// Whether an attempt is under way.
     package var isTrying: Bool { !inFlight.isEmpty }
 
-    /// What this gateway says to the leader last. Nobody will hear what becomes of attempts that are under
-    /// way.
+    /// The last reports of a gateway that ends; attempts under way count as unanswered. The release
+    /// of its lease is added to `leaseRequests`.
     package mutating func leave(at now: Instant) -> [MailReport] {
-        guard isDelivering(at: now) else { return [] }
-        holdsUntil = .zero
+        guard let release = lease.release(rules: rules) else { return [] }
+        leaseRequests.append(release)
         let failure = MailFailure(.unanswered, "the gateway ended before an answer came")
         let reports = inFlight.map { failure.report($0.mail) } + outcomes
-        return reports.prefix(MailReport.limit - 1) + [.release(gateway)]
+        return Array(reports.prefix(MailReport.limit - 1))
     }
 
     /// Decides what is to be done, by the directory as it is now.
     package mutating func advance(_ book: MailBook, now: Instant, wall: Timestamp) {
         deadline = nil
-        see(book.lease, now: now)
+        lease.observe(book.leaseRecord, now: now)
         settle(book, now: now)
         noteSlow(book, now: now)
         outcomes.removeAll { !book.isNews($0, at: wall) }
@@ -160,51 +157,21 @@ package struct MailScheduler: Sendable {
         if delivers { deliver(book, now: now, wall: wall) }
     }
 
-    /// A lease that this gateway asked for counts from when it asked, never from when it heard.
-    private mutating func see(_ found: MailLease?, now: Instant) {
-        guard found != lease else { return }
-        lease = found
-        // It was let go of: whoever waits for it asks at once.
-        if found == nil { lastClaim = nil }
-        guard let found, found.gateway == gateway else {
-            holdsUntil = .zero
-            // A claim that another gateway won must not date a later lease.
-            if found != nil { claimedAt = nil }
-            return
-        }
-        guard let asked = claimedAt else { return }
-        claimedAt = nil
-        let length = UInt64(MailLimits.lease) * 1_000 - Self.clockNanoseconds
-        holdsUntil = asked.advanced(byNanoseconds: length)
-    }
-
     private mutating func deliver(_ book: MailBook, now: Instant, wall: Timestamp) {
         let waiting = book.owed.filter { mail in
             !inFlight.contains { $0.mail.id == mail.id }
                 && !outcomes.contains { $0.mail == mail.id }
         }
-        // The first attempt is due at once, whatever the clocks say.
-        let due = waiting.filter { $0.attempts == 0 || $0.dueAt <= wall }
+        let moment: Moment = Moment(now: now, wall: wall)
+        retries.observe(book, now: now)
+        let due = waiting.filter { retries.dueTime(of: $0, at: moment) <= now }
             .sorted { ($0.attempts, $0.dueAt, $0.id) < ($1.attempts, $1.dueAt, $1.id) }
-        if let next = waiting.lazy.filter({ $0.dueAt > wall }).map(\.dueAt).min() {
-            let microseconds = UInt64(max(next.microseconds - wall.microseconds, 1_000))
-            wake(at: now.advanced(byNanoseconds: microseconds * 1_000))
-        }
-        guard !due.isEmpty || !inFlight.isEmpty else {
-            // A claim against a running lease is refused without any change that could be seen.
-            if lease?.gateway != gateway { claimedAt = nil }
-            return
-        }
-        let needed = now.advanced(byNanoseconds: 2 * Self.renewalNanoseconds)
-        if holdsUntil < needed {
-            if isDue(lastClaim, now) {
-                lastClaim = now
-                claimedAt = claimedAt ?? now
-                reports.append(.claim(gateway))
-            }
-            wake(lastClaim, now)
-        }
-        guard now.advanced(byNanoseconds: Self.renewalNanoseconds) <= holdsUntil else { return }
+        let later: [Instant] = waiting.map { retries.dueTime(of: $0, at: moment) }
+        if let next = later.filter({ $0 > now }).min() { wake(at: next) }
+        guard !due.isEmpty || !inFlight.isEmpty else { return }
+        if let request = lease.request(rules: rules, at: moment) { leaseRequests.append(request) }
+        wake(at: lease.nextRequest(now: now))
+        guard lease.isValid(forNanoseconds: Self.renewalNanoseconds, now: now) else { return }
         for mail in due.prefix(max(Self.attemptLimit - inFlight.count, 0)) {
             let attempt = Attempt(mail: mail, startedAt: now)
             inFlight.append(attempt)

@@ -60,9 +60,4 @@ extension GatewayCore {
         for id in waitingUses.keys { waitingUses[id]?.reportedAt = nil }
         subscriptionUses.reportAgain()
     }
-
-    /// The same of subscriptions.
-    package mutating func takeSubscriptionUses(at moment: Moment) -> [SubscriptionUse] {
-        subscriptionUses.isDue(now: moment.now) ? subscriptionUses.take(directory, at: moment) : []
-    }
 }

@@ -134,7 +134,7 @@ extension CommandAnswer {
         case (.changed, .directory(let change)):
             switch change {
             case .createUser, .updateUser, .registerClient, .createSession, .useSessions,
-                .useSubscriptions:
+                .useSubscriptions, .leases:
                 false
             default: true
             }

@@ -103,9 +103,6 @@ extension GatewayCore {
         return searchFilter(wanted, times(of: row.application))
     }
 
-    /// Has the log remember what a sink has taken.
-    package mutating func note(_ use: SubscriptionUse) { _ = subscriptionUses.add(use) }
-
     func change(
         _ change: DirectoryChange, _ action: String, _ name: String, _ details: [UInt8],
         _ credential: Credential, _ request: Identifier, then admission: Admission
@@ -146,13 +143,9 @@ extension GatewayCore {
         guard faults.isEmpty else { throw Refusal.judging(faults) }
         let reader = given ?? self.reader(requestID, credential)
         let access = try access(credential, to: .subscription(row.reach))
-        guard row.reader == reader || row.readUntil <= moment.wall else {
-            return .answer(inUse(row, requestID: requestID))
+        if let admission = try admit(reader: reader, to: row, credential, requestID: requestID) {
+            return admission
         }
-        let use = SubscriptionUse(subscription: row.id, reader: reader, position: .zero)
-        guard row.reader == reader else { return try record(use, credential) }
-        // It goes on while nobody else came, whatever the clocks say.
-        if directory?.isNews(use, at: moment.wall) ?? false { _ = subscriptionUses.add(use) }
         var filter = filter(of: row)
         filter.reach = access.reach
         let page = EventPage(
@@ -185,35 +178,7 @@ extension GatewayCore {
             return .subscription(row.name, of: row.application)
         }
         if let check = check(position: position, of: "sequence") { return check }
-        return try record(
-            SubscriptionUse(subscription: row.id, reader: reader, position: position), credential)
-    }
-
-    private mutating func record(
-        _ use: SubscriptionUse, _ credential: Credential
-    ) throws(Refusal) -> Admission {
-        guard subscriptionUses.add(use) else {
-            throw Refusal(
-                .notReady, "Too many subscriptions are read at the moment. Send it again.")
-        }
-        return .awaitUse(credential.id)
-    }
-
-    private func inUse(_ row: SubscriptionRow, requestID: String) -> Answer {
-        guard row.readUntil > moment.wall else {
-            var answer = problem(
-                409, "subscription-in-use",
-                "This is not the `lease` of its last page. Read a page to get one.", requestID)
-            answer.headers = [("Retry-After", "1")]
-            return answer
-        }
-        var answer = problem(
-            409, "subscription-in-use",
-            "Another reader has it until \(RFC3339.text(row.readUntil)). If that was you, send the `lease` "
-                + "of its last page.", requestID)
-        let microseconds = row.readUntil.microseconds - moment.wall.microseconds
-        answer.headers = [("Retry-After", "\(microseconds / 1_000_000 + 1)")]
-        return answer
+        return try record(row.lease.change(.hold, by: reader, position: position), credential)
     }
 
     // MARK: Answers
@@ -225,7 +190,7 @@ extension GatewayCore {
         var array = JSONArrayWriter(to: &body)
         for row in directory.subscriptions where row.application == credential.application {
             array.element(to: &body)
-            SubscriptionAnswer.append(row, to: &body)
+            SubscriptionAnswer.append(row, at: moment.wall, to: &body)
         }
         array.close(to: &body)
         object.close(to: &body)
@@ -241,7 +206,7 @@ extension GatewayCore {
         }
         var body: [UInt8] = []
         if row.sink == nil {
-            SubscriptionAnswer.append(row, to: &body)
+            SubscriptionAnswer.append(row, at: moment.wall, to: &body)
         } else {
             SinkAnswer.append(row, logEnd: logEnd, at: moment.wall, to: &body)
         }
@@ -251,7 +216,7 @@ extension GatewayCore {
 
 /// Subscriptions as JSON objects.
 enum SubscriptionAnswer {
-    static func append(_ row: SubscriptionRow, to output: inout [UInt8]) {
+    static func append(_ row: SubscriptionRow, at time: Timestamp, to output: inout [UInt8]) {
         var object = JSONObjectWriter(to: &output)
         object.member("name", row.name, to: &output)
         object.member("application", row.application, to: &output)
@@ -260,8 +225,8 @@ enum SubscriptionAnswer {
         object.member("made_by", row.maker, to: &output)
         object.member("created_at", RFC3339.text(row.createdAt), to: &output)
         object.member("next_sequence", row.position.value, to: &output)
-        if row.readUntil != .absent {
-            object.member("read_until", RFC3339.text(row.readUntil), to: &output)
+        if let end = row.readUntil(at: time) {
+            object.member("read_until", RFC3339.text(end), to: &output)
         }
         object.close(to: &output)
     }

@@ -79,6 +79,7 @@ extension Directory {
             subscriptionTable.remove(id)
             sinkIDs.removeAll { $0 == id }
         case .useSubscriptions(let uses): for use in uses { note(use, at: time) }
+        case .leases(let changes): for change in changes { note(change, at: time) }
         case .pauseSink(let id, let isPaused): pause(sink: id, isPaused, at: time)
         }
         return true

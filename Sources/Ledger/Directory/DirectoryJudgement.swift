@@ -160,7 +160,7 @@ extension Directory {
         case .deleteSubscription(let id): try judge(deletionOf: id, author)
         case .pauseSink(let id, _):
             guard subscription(id)?.sink != nil else { throw .unknownSubscription }
-        case .mail, .knowOwners, .useSubscriptions: throw .permission
+        case .mail, .knowOwners, .useSubscriptions, .leases: throw .permission
         default: preconditionFailure("\(change) is judged elsewhere")
         }
     }
@@ -260,7 +260,7 @@ extension DirectoryChange {
         case .createSubscription(let row) where row.sink != nil: ("sinks", "create")
         case .pauseSink: ("sinks", "update")
         // Applications' tokens may have them, too: judged by itself.
-        case .createSubscription, .deleteSubscription, .useSubscriptions: nil
+        case .createSubscription, .deleteSubscription, .useSubscriptions, .leases: nil
         }
     }
 }

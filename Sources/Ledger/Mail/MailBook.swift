@@ -21,7 +21,7 @@ package enum MailLimits {
     package static let watches = 10_000
     /// Microseconds after which mail that could not be handed over is given up.
     package static let lifetime = 86_400 * 1_000_000
-    /// Microseconds for which one gateway is the one that delivers.
+    /// Microseconds for which one gateway is the one that delivers, before rules 4.
     package static let lease = 20 * 1_000_000
 }
 
@@ -46,7 +46,7 @@ package struct OwedMail: Equatable, Identifiable, Sendable {
 /// Which gateway delivers.
 package struct MailLease: Equatable, Sendable {
     package let gateway: Identifier
-    /// Others may have it from then on.
+    /// Others may have it from then on; `.untilReleased` under rules 4.
     package let until: Timestamp
 }
 

@@ -72,7 +72,7 @@ extension ReplicatedLog {
         case .directory(let change):
             switch change {
             case .useSessions, .mail(.reports), .mail(.owe), .mail(.erase), .mail(.heldBack),
-                .mail(.eraseHosts), .knowOwners, .useSubscriptions:
+                .mail(.eraseHosts), .knowOwners, .useSubscriptions, .leases:
                 return .refused
             case .createSession(_, .some) where ledger.rules.version < .v4: return .refused
             default: return nil

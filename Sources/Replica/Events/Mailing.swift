@@ -38,6 +38,7 @@ extension Replica {
         mailing.deadline = nil
         guard log.serves, mailing.proposed <= log.ledger.applied else { return }
         let time = log.nextTimestamp(turn)
+        if keepsLeases { mailing.reports.removeAll(where: \.isAboutLease) }
         let news = mailing.reports.filter { log.ledger.directory.isNews($0, at: time) }
         let reports = Array(news.prefix(MailReport.limit))
         mailing.reports = Array(news.dropFirst(MailReport.limit))
@@ -50,5 +51,18 @@ extension Replica {
             return
         }
         mailing.proposed = log.propose(.mail(.reports(reports)), &turn)
+    }
+}
+
+extension MailReport {
+    /// Whether it claims or releases a lease as rules 3 do.
+    fileprivate var isAboutLease: Bool {
+        switch self {
+        case .claim, .release: return true
+        case .sink(let report):
+            if case .released = report.news { return true }
+            return false
+        default: return false
+        }
     }
 }

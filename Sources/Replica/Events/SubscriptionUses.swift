@@ -3,7 +3,7 @@ import Ledger
 package import Records
 import SegmentLog
 
-// Uses of subscriptions: bookkeeping that gateways report and the leader writes down, all of a second in one entry,
+// Uses of subscriptions under rules 3: gateways report them and the leader logs all of a second in one entry,
 // so that thousands of readers cost little. Gateways report again what the directory does not show.
 
 /// What a leader has yet to write down of subscriptions.
@@ -49,9 +49,15 @@ extension Replica {
     /// Uses of subscriptions, from a gateway.
     package mutating func noteUses(_ uses: [SubscriptionUse]) {
         guard log.serves else { return }
-        for use in uses where log.ledger.directory.subscription(use.subscription) != nil {
-            subscribing.add(use)
+        for use in uses where isCurrent(use) { subscribing.add(use) }
+    }
+
+    /// Only the holder has a position. One from anybody else may be for a deleted row of that name.
+    private func isCurrent(_ use: SubscriptionUse) -> Bool {
+        guard !keepsLeases, let row = log.ledger.directory.subscription(use.subscription) else {
+            return false
         }
+        return use.position == .zero || row.reader == use.reader
     }
 
     /// Proposes one entry for the uses that wait.
@@ -59,7 +65,7 @@ extension Replica {
         guard log.serves, !subscribing.isEmpty else { return }
         let time = log.nextTimestamp(turn)
         let uses = subscribing.take(now: turn.now).filter {
-            log.ledger.directory.isNews($0, at: time)
+            isCurrent($0) && log.ledger.directory.isNews($0, at: time)
         }
         if !uses.isEmpty { log.propose(.useSubscriptions(uses), &turn) }
     }

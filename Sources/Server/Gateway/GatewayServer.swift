@@ -235,6 +235,7 @@ package final class GatewayServer {
             deliverAll(now: now)
             advanceMail(now: now)
             advanceSinks(now: now)
+            cluster.leaseGrants.removeAll(keepingCapacity: true)
             reportUses(now: now)
             cluster.report(core.takeDoubts())
             cluster.endTurn(now: now)
@@ -281,6 +282,7 @@ package final class GatewayServer {
 
     private func stop(now: Instant) {
         cluster.report(mail.desk.leave(at: now))
+        cluster.report(mail.desk.leaseRequests)
         cluster.report(sinks.desk.leave())
         sendFrames(now: now)
         for case let connection? in slots where connection.http.isIdle {

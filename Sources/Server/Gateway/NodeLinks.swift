@@ -1,4 +1,5 @@
 import Bytes
+import ClusterClient
 import Gateway
 import Ledger
 package import Linux
@@ -151,6 +152,7 @@ extension GatewayServer {
         case .commandAnswer: try cluster.commandAnswer(payload, bytes.span, from: link.peer)
         case .clusterAnswer: try cluster.clusterAnswer(payload, bytes.span, from: link.peer)
         case .fetched: try cluster.fetched(payload, bytes.span, from: link.peer, now: now)
+        case .leaseGrants: try cluster.receiveLeaseGrants(payload, bytes.span)
         case .readCrashed:
             cluster.crashed(link.peer, in: try ReadFingerprint(payload, bytes.span))
             log.write(.error, "a read crashed a node", [("node", "\(link.peer)")])

@@ -56,6 +56,8 @@ extension NodeServer: NodeSpeaker {
         case .sessionUses: replica.noteUses(try SessionUsesFrame.uses(payload, bytes))
         case .subscriptionUses:
             replica.noteUses(try SubscriptionUsesFrame.uses(payload, bytes))
+        case .leaseRequests:
+            replica.noteLeases(try LeaseFrames.requests(payload, bytes), from: client, &turn)
         case .gatewayPresence:
             replica.notePresence(try GatewayPresence(payload, bytes), from: client, &turn)
         case .mailReports: replica.noteMail(try MailReportsFrame.reports(payload, bytes))

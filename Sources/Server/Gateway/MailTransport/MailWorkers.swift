@@ -1,3 +1,4 @@
+import ClusterClient
 import Delivery
 import Gateway
 import Ledger
@@ -60,10 +61,14 @@ extension GatewayServer {
     /// Does what is due about mail, and gives the answers that waited for it.
     func advanceMail(now: Instant) {
         guard let book = core.directory?.mail else { return }
+        mail.desk.rules = core.logRules
+        for grant in cluster.leaseGrants { mail.desk.receive(grant) }
         mail.desk.advance(book, now: now, wall: Self.wall)
         mail.perform(core)
         cluster.report(mail.desk.reports)
         mail.desk.reports.removeAll()
+        cluster.report(mail.desk.leaseRequests)
+        mail.desk.leaseRequests.removeAll()
         let settled = mail.desk.settled
         mail.desk.settled.removeAll()
         for (wait, isLate) in settled {

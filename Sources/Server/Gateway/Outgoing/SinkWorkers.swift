@@ -141,7 +141,7 @@ extension GatewayServer {
                 exchange: question.exchange, now: now)
         }
         sinks.desk.questions.removeAll(keepingCapacity: true)
-        for use in sinks.desk.uses { core.note(use) }
+        cluster.report(sinks.desk.uses)
         sinks.desk.uses.removeAll(keepingCapacity: true)
         cluster.report(sinks.desk.reports)
         sinks.desk.reports.removeAll(keepingCapacity: true)

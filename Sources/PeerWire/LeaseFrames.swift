@@ -1,0 +1,54 @@
+package import Bytes
+package import Records
+
+/// The payloads of `leaseRequests` and `leaseGrants`: items up to the end of the frame.
+package enum LeaseFrames {
+    package static func append(_ requests: ArraySlice<LeaseRequest>, to payload: inout [UInt8]) {
+        for request in requests {
+            request.change.append(to: &payload)
+            payload.append(littleEndian: request.sentAt.nanoseconds)
+        }
+    }
+
+    package static func requests(
+        _ payload: Range<Int>, _ bytes: Span<UInt8>
+    ) throws(ByteDefect) -> [LeaseRequest] {
+        var cursor: ByteCursor = ByteCursor(payload)
+        var requests: [LeaseRequest] = []
+        while cursor.remaining > 0 {
+            guard requests.count < LeaseChange.limit else {
+                throw ByteDefect(offset: cursor.offset)
+            }
+            let change: LeaseChange = try LeaseChange(&cursor, bytes)
+            let sentAt: Instant = Instant(nanoseconds: try cursor.integer(bytes))
+            requests.append(LeaseRequest(change, sentAt: sentAt, rules: .v4))
+        }
+        return requests
+    }
+
+    package static func append(_ grants: [LeaseGrant], to payload: inout [UInt8]) {
+        for grant in grants {
+            grant.subject.append(to: &payload)
+            payload.append(littleEndian: grant.createdAt.microseconds)
+            grant.holder.append(to: &payload)
+            payload.append(littleEndian: grant.sentAt.nanoseconds)
+        }
+    }
+
+    package static func grants(
+        _ payload: Range<Int>, _ bytes: Span<UInt8>
+    ) throws(ByteDefect) -> [LeaseGrant] {
+        var cursor: ByteCursor = ByteCursor(payload)
+        var grants: [LeaseGrant] = []
+        while cursor.remaining > 0 {
+            let subject: LeaseSubject = try LeaseSubject(&cursor, bytes)
+            let createdAt: Timestamp = Timestamp(microseconds: try cursor.integer(bytes))
+            let holder: Identifier = Identifier(
+                bytes, at: try cursor.take(Identifier.encodedSize).lowerBound)
+            let sentAt: Instant = Instant(nanoseconds: try cursor.integer(bytes))
+            grants.append(
+                LeaseGrant(subject: subject, createdAt: createdAt, holder: holder, sentAt: sentAt))
+        }
+        return grants
+    }
+}
