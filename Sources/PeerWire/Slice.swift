@@ -32,6 +32,8 @@ package struct SliceRequest: Equatable, Sendable {
         /// Of each removal or erasure record, its place with when it was recorded, and the stored
         /// record.
         case removalRecords = 10
+        /// Its place and its whole row, within an `ExportSlice` that counts removed revisions.
+        case export = 11
 
         /// Whether it has a row for every sequence, whatever the filter says.
         package var isEvidence: Bool { self == .evidence || self == .signedEvidence }
@@ -50,6 +52,8 @@ package struct SliceRequest: Equatable, Sendable {
     /// These events of the stretch alone, in ascending order; empty for all.
     package var named: [Sequence] = []
     package var form: Form
+    /// Sent only with the form `export`.
+    package var export: ExportOptions = ExportOptions()
     /// Matches after which the slice ends.
     package var matchLimit = UInt32.max
     /// Bytes of rows after which it ends.
@@ -77,6 +81,7 @@ package struct SliceRequest: Equatable, Sendable {
             throw ByteDefect(offset: cursor.offset - 1)
         }
         self.form = form
+        if form == .export { export = try ExportOptions(&cursor, bytes) }
         matchLimit = try cursor.integer(bytes)
         byteLimit = try cursor.integer(bytes)
         waits = try cursor.integer(bytes, as: UInt8.self) != 0
@@ -97,6 +102,7 @@ package struct SliceRequest: Equatable, Sendable {
         payload.append(littleEndian: until?.value ?? .max)
         payload.append(isFalling ? 1 : 0)
         payload.append(form.rawValue)
+        if form == .export { export.append(to: &payload) }
         payload.append(littleEndian: matchLimit)
         payload.append(littleEndian: byteLimit)
         payload.append(waits ? 1 : 0)

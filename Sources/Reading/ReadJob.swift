@@ -27,6 +27,8 @@ package struct ReadJob: Sendable {
     package static let namedRevisions = 1_024
     /// The same for its history, whose rows have no room in one answer before.
     package static let historyRevisions = 65_536
+    /// Events whose earlier revisions are looked up for one slice, on the node's loop. It ends there.
+    static let listedEvents: Int = 256
     /// Segments of the archive that a slice may pass by.
     package static let passedSegments = 32
 
@@ -134,6 +136,7 @@ package struct ReadJob: Sendable {
             client: client, request: request, layout: layout, head: head, indexed: indexed,
             found: reading.found, fingerprint: fingerprint)
         if let before = request.filter.newestBefore, before > indexed { return .unsettled(slice) }
+        if request.export.listsRevisions { return .unsettled(slice) }
         slice.append(to: &output)
         return .answered
     }

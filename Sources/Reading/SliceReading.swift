@@ -10,12 +10,25 @@ import SegmentLog
 
 /// Matches as a thread finds them.
 struct FoundMatches: Sendable {
+    enum Kind: Sendable {
+        case event
+        /// The row of an erased event.
+        case erased
+        /// An export counts these, and has no row for them.
+        case leftOutCompacted, leftOutErased
+    }
+
     struct Match: Sendable {
         let place: EventPlace
-        /// Of the unique_id, where it matters which revision is the newest.
-        let key: RevisionKey
+        /// Of an audit event's unique_id, where it matters which revision is the newest.
+        let key: RevisionKey?
         /// Of `rows`.
         let row: Range<Int>
+        var kind: Kind
+        /// Whether its unique_id has earlier revisions.
+        let hasEarlier: Bool
+
+        var isLeftOut: Bool { kind == .leftOutCompacted || kind == .leftOutErased }
     }
 
     var matches: [Match] = []
@@ -37,6 +50,7 @@ struct SliceReading {
     let job: ReadJob
     private let source: any EntrySource
     let filter: EventFilter
+    let options: ExportOptions
     private let isFalling: Bool
     private let matchLimit: Int
     private let byteLimit: Int
@@ -47,6 +61,8 @@ struct SliceReading {
     /// A record of an entry that a rising reading came to. The next one that is named may be behind it.
     private var reached: (entry: LogIndex, sequence: Sequence, offset: Int)?
     private var isIndexDamaged = false
+    /// Matches whose earlier revisions the node's loop will have to look up.
+    private var lookups: Int = 0
     var found = FoundMatches()
     /// Where the next slice goes on.
     private(set) var next: Sequence
@@ -55,6 +71,7 @@ struct SliceReading {
         self.job = job
         self.source = source
         filter = job.request.filter
+        options = job.request.export
         isFalling = job.request.isFalling
         let isSettled = filter.newestBefore != nil
         let settled = ReadJob.settledMatches / (job.isUnindexed ? 16 : 1)
@@ -88,6 +105,7 @@ struct SliceReading {
 
     private var hasRoom: Bool {
         found.matches.count < matchLimit && found.rows.count < byteLimit
+            && lookups < ReadJob.listedEvents
     }
 
     // MARK: Entries
@@ -123,12 +141,14 @@ struct SliceReading {
         guard case .sequences(let range) = records, !job.showsCompacted,
             !job.request.form.isEvidence
         else { return true }
-        let passes = ReadJob.passesSegments(filter)
+        let isExport: Bool = job.request.form == .export
+        let passes = isExport || ReadJob.passesSegments(filter)
         guard passes || filter.recordedSince != nil || filter.recordedUntil != nil else {
             return true
         }
         do throws(ReadFailure) {
             guard let summary = try source.summary(of: place, in: manifest) else { return true }
+            if isExport { return mayExport(range, summary) }
             if job.request.form == .removed {
                 return summary.compactedCount > 0 || summary.erasedCount > 0
                     || job.hidden.contains(where: range.contains)
@@ -252,7 +272,7 @@ struct SliceReading {
             return try takeEvidence(stored, of: entry, sequence, recordedAt, &leaf)
         case .removed: return takeRemoved(stored, sequence)
         case .removalRecords: return try takeRemovalRecord(stored, of: entry, sequence, recordedAt)
-        case .count, .places, .rows, .summaries, .sums, .moments, .listings: break
+        case .count, .places, .rows, .summaries, .sums, .moments, .listings, .export: break
         }
         guard filter.accepts(recordedAt: recordedAt) else { return }
         if job.request.form == .moments {
@@ -268,7 +288,7 @@ struct SliceReading {
                 let hash = leaf.hash(
                     of: record, in: bytes, sequence: sequence, recordedAt: recordedAt)
                 takeErased(sequence, recordedAt, hash, isNamed: isNamed)
-            } else if filter.accepts(record, in: bytes) {
+            } else if sequence >= options.rowsFrom, filter.accepts(record, in: bytes) {
                 take(record, bytes, sequence, recordedAt, &leaf)
             }
         case .stub, .erased:
@@ -276,6 +296,8 @@ struct SliceReading {
             if stored.resource == .erased || isHidden {
                 let hash = leaf.hash(entry: stub.leafEntry)
                 takeErased(sequence, recordedAt, hash, isNamed: isNamed)
+            } else if job.request.form == .export {
+                exportCompacted(stub, sequence, &leaf)
             } else if job.showsCompacted, filter.reach.accepts(stub) {
                 let start = found.rows.count
                 EventRow.appendCompacted(stub, leaf: &leaf, to: &found.rows)
@@ -289,6 +311,9 @@ struct SliceReading {
     private mutating func takeErased(
         _ sequence: Sequence, _ recordedAt: Timestamp, _ leafHash: Digest, isNamed: Bool
     ) {
+        if job.request.form == .export {
+            return exportErased(sequence, recordedAt, leafHash, isNamed: isNamed)
+        }
         // An erased event has nothing that could be summed.
         guard filter.acceptsErased(isNamed: isNamed), job.request.form != .sums else { return }
         let start = found.rows.count
@@ -303,15 +328,18 @@ struct SliceReading {
         _ record: RecordView, _ bytes: Span<UInt8>, _ sequence: Sequence, _ recordedAt: Timestamp,
         _ leaf: inout Leaf
     ) {
-        var key = RevisionKey(high: 0, low: 0)
-        if let before = filter.newestBefore {
-            key = RevisionKey(bytes, record.uniqueID, seed: job.tables.seed)
-            guard !isReplaced(key, sequence, before: before) else { return }
+        var key: RevisionKey?
+        // An administrative record has its action there, which an audit event may have as its id.
+        if let before = filter.newestBefore, record.resource == .auditEvent {
+            let own = RevisionKey(bytes, record.uniqueID, seed: job.tables.seed)
+            guard !isReplaced(own, sequence, before: before) else { return }
+            key = own
         }
         let start = found.rows.count
         switch job.request.form {
         case .count, .places, .moments, .evidence, .signedEvidence, .removed, .removalRecords: break
-        case .rows:
+        case .export where options.listsRevisions: break
+        case .rows, .export:
             EventRow.append(
                 record, in: bytes, sequence: sequence, recordedAt: recordedAt, leaf: &leaf,
                 to: &found.rows)
@@ -323,11 +351,13 @@ struct SliceReading {
                 noteBytes: 200, to: &found.rows)
         case .sums: EventSums.appendFacts(record, in: bytes, to: &found.rows)
         }
-        keep(sequence, startedAt: record.startedAt, key, rowFrom: start)
+        keep(
+            sequence, startedAt: record.startedAt, key, rowFrom: start,
+            hasEarlier: record.revision.value > 1)
     }
 
     /// Whether the archived revisions have a later one below `before`.
-    private mutating func isReplaced(
+    mutating func isReplaced(
         _ key: RevisionKey, _ sequence: Sequence, before: Sequence
     ) -> Bool {
         let end = min(before, job.indexed)
@@ -342,12 +372,14 @@ struct SliceReading {
 
     mutating func keep(
         _ sequence: Sequence, startedAt: Timestamp = .absent,
-        _ key: RevisionKey = RevisionKey(high: 0, low: 0), rowFrom start: Int
+        _ key: RevisionKey? = nil, rowFrom start: Int, as kind: FoundMatches.Kind = .event,
+        hasEarlier: Bool = false
     ) {
+        if hasEarlier, options.listsRevisions { lookups += 1 }
         found.matches.append(
             .init(
                 place: EventPlace(sequence: sequence, startedAt: startedAt), key: key,
-                row: start..<found.rows.count))
+                row: start..<found.rows.count, kind: kind, hasEarlier: hasEarlier))
     }
 }
 

@@ -14,9 +14,19 @@ package struct UnsettledSlice: Sendable {
     let indexed: Sequence
     var found: FoundMatches
     package let fingerprint: ReadFingerprint?
+    /// Of the matches and their earlier revisions, if these are asked for.
+    var revisions: [EventPlace] = []
+    /// As in `ExportSlice`.
+    var revisionsFrom: Sequence = .zero
 
     /// Leaves out what has a later revision, and what was erased meanwhile. Says how many look-ups that took.
     package mutating func settle(_ ledger: Ledger) throws(IndexDamage) -> Int {
+        let lookups: Int = try keepNewest(ledger)
+        guard request.export.listsRevisions else { return lookups }
+        return lookups + (try listRevisions(ledger))
+    }
+
+    private mutating func keepNewest(_ ledger: Ledger) throws(IndexDamage) -> Int {
         guard let before = request.filter.newestBefore, let first = found.matches.first,
             let last = found.matches.last
         else { return 0 }
@@ -25,19 +35,53 @@ package struct UnsettledSlice: Sendable {
         // Once for each unique_id: one may have thousands of revisions here.
         var newest: [RevisionKey: Sequence] = [:]
         var kept: [FoundMatches.Match] = []
-        for match in found.matches {
+        for var match in found.matches {
             let sequence = match.place.sequence
-            if newest[match.key] == nil, indexed < before {
-                let later = try ledger.index.revisions(
-                    of: match.key, in: indexed..<before, limit: .max)
-                newest[match.key] = later.last?.sequence ?? .zero
+            if let key = match.key {
+                if newest[key] == nil, indexed < before {
+                    let later = try ledger.index.revisions(
+                        of: key, in: indexed..<before, limit: .max)
+                    newest[key] = later.last?.sequence ?? .zero
+                }
+                guard newest[key, default: .zero] <= sequence else { continue }
             }
-            guard newest[match.key, default: .zero] <= sequence else { continue }
-            if !hidden.holds(sequence) { kept.append(match) }
+            if match.kind != .erased, hidden.holds(sequence) {
+                guard request.form == .export, request.filter.reach.acceptsErased else { continue }
+                match.kind = .leftOutErased
+            }
+            kept.append(match)
         }
         defer { found.matches = kept }
         cut(&kept)
         return found.matches.count
+    }
+
+    /// Lists as many earlier revisions as the byte limit has room for. The slice ends at the match
+    /// that has more.
+    private mutating func listRevisions(_ ledger: Ledger) throws(IndexDamage) -> Int {
+        var room: Int = min(max(Int(request.byteLimit) / 16, 1), ReadJob.historyRevisions)
+        var lookups: Int = 0
+        for (offset, match) in found.matches.enumerated() where !match.isLeftOut {
+            let sequence: Sequence = match.place.sequence
+            let resumed: Sequence = sequence == request.from ? request.export.revisionsFrom : .zero
+            let start: Sequence = max(request.export.rowsFrom, resumed)
+            if match.hasEarlier, start < sequence, let key = match.key {
+                let earlier = try ledger.index.revisions(
+                    of: key, in: start..<sequence, limit: room + 1)
+                lookups += 1
+                revisions += earlier.prefix(room).map {
+                    EventPlace(sequence: $0.sequence, startedAt: .absent)
+                }
+                guard earlier.count <= room else {
+                    (head.next, revisionsFrom) = (sequence, earlier[room].sequence)
+                    found.matches.removeSubrange(offset...)
+                    break
+                }
+                room -= earlier.count
+            }
+            revisions.append(match.place)
+        }
+        return lookups
     }
 
     /// Leaves what was not asked for to the next slice.
@@ -63,11 +107,22 @@ package struct UnsettledSlice: Sendable {
         return bytes
     }
 
+    private func export(_ rows: [UInt8]) -> [UInt8] {
+        var export: ExportSlice = ExportSlice()
+        export.compactedCount = UInt32(found.matches.count { $0.kind == .leftOutCompacted })
+        export.erasedCount = UInt32(found.matches.count { $0.kind == .leftOutErased })
+        export.revisionsFrom = revisionsFrom
+        export.rows = rows
+        return export.encoded
+    }
+
     /// Appends the answer's frame.
     package func append(to output: inout [UInt8]) {
+        let matches: [FoundMatches.Match] =
+            request.form == .export ? found.matches.filter { !$0.isLeftOut } : found.matches
         var rows = found.rows
-        if found.matches.reduce(0, { $0 + $1.row.count }) < rows.count {
-            rows = found.matches.flatMap { found.rows[$0.row] }
+        if matches.reduce(0, { $0 + $1.row.count }) < rows.count {
+            rows = matches.flatMap { found.rows[$0.row] }
         }
         Frame.append(.rows, to: &output) { payload in
             switch layout {
@@ -76,13 +131,16 @@ package struct UnsettledSlice: Sendable {
                 payload.append(contentsOf: rows)
             case .slice:
                 var slice = Slice(head: head)
-                slice.matchCount = UInt32(found.matches.count)
+                slice.matchCount = UInt32(matches.count)
                 switch request.form {
                 case .count: break
                 case .sums: rows = sums
                 case .places, .rows, .summaries, .moments, .listings, .evidence, .signedEvidence,
                     .removed, .removalRecords:
-                    slice.places = found.matches.map(\.place)
+                    slice.places = matches.map(\.place)
+                case .export:
+                    slice.places = request.export.listsRevisions ? revisions : matches.map(\.place)
+                    rows = export(rows)
                 }
                 slice.rows = rows
                 slice.append(to: &payload)

@@ -24,7 +24,7 @@ enum CommandTable {
     static let groups: [(title: String, commands: [Command])] = [
         ("Events", eventCommands + [ReportCommand.command]),
         ("Access", loginCommands + tokenCommands + directoryCommands + applicationCommands + [can]),
-        ("Alerts and sinks", mailCommands + sinkCommands),
+        ("Alerts and sinks", mailCommands + sinkCommands + [SubscriptionCommand.command]),
         ("Retention", retentionCommands),
         ("Backups, files and proofs", backupCommands + segmentCommands + treeCommands),
         ("The cluster", statusCommands + doctorCommands + memberCommands + upgradeCommands),
@@ -45,7 +45,8 @@ enum CommandTable {
                 requestDeadline, clientRegistration, consoleURL, consoleApplication,
                 electionTimeout, compactEvery, compactPolicy,
                 segmentBytes, scrubPeriod, fetchRate, checkpointPeriod,
-            ] + AbuseFlags.all + TLSFlags.web + MailFlags.all + SinkFlags.all + WitnessFlags.all,
+            ] + AbuseFlags.all + TLSFlags.web + MailFlags.all + SinkFlags.all + WitnessFlags.all
+                + OutboundFlags.all,
             examples: [
                 "daybook serve --data ./daybook-data",
                 "daybook serve --data /var/lib/daybook --listen 0.0.0.0:7400 \\\n"
@@ -88,7 +89,7 @@ enum CommandTable {
                     "where members are reached; from the genesis by default"),
                 .value("loops", "N", "threads that serve clients; half the cores by default"),
             ] + AbuseFlags.all + TLSFlags.web + TLSFlags.peers + MailFlags.all
-                + SinkFlags.all + WitnessFlags.all,
+                + SinkFlags.all + WitnessFlags.all + OutboundFlags.all,
             examples: [
                 "daybook gateway --genesis genesis --listen 127.0.0.1:7400",
                 "daybook gateway --genesis genesis --nodes a:7401,b:7401,c:7401",

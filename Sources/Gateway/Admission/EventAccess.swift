@@ -73,6 +73,12 @@ extension GatewayCore {
                 "A complete export has the events of all applications, so it needs the reach `all`."
             )
         }
+        if use == .subscription(.all), reaches.contains(.own) {
+            throw Refusal(
+                .permissionDenied,
+                "This subscription has the events of all applications, so its readers need the "
+                    + "reach `all`. With the reach `own` they would skip events unseen.")
+        }
         let isBounded = use == .subscription(.own)
         return EventReach(
             auditEvents: isBounded ? .own : reaches[0], administration: reaches[reaches.count - 1],

@@ -89,6 +89,8 @@ package struct ReplayAdmission: Sendable {
     package let after: Sequence?
     /// The sequence in `Last-Event-ID`.
     package var lastEvent: Sequence?
+    /// Of an export without a proof.
+    package var export: ExportRun?
 }
 
 /// A whole answer, ready to be sent.

@@ -34,6 +34,7 @@ extension GatewayCore {
             .acknowledge:
             return try admitSubscription(
                 route, query, head, body, bytes, credential, requestID: requestID, entropy)
+        case .indexAllSubscriptions: return .answer(listAllSubscriptions())
         case .aboutSelf: return .answer(answerSelf(credential))
         case .volume: return try admitVolume(credential, query)
         case .createSink, .indexSinks, .deleteSink, .pauseSink, .resumeSink, .testSink:
@@ -151,10 +152,12 @@ extension GatewayCore {
         }
         let access = try access(credential, to: .replay(filter.resources))
         filter.reach = access.reach
+        let includesRemoved: Bool = flag(query, "include_removed", &faults)
         guard faults.isEmpty else { throw Refusal.judging(faults) }
-        let slice = SliceRequest(
-            from: from, until: until, form: .rows, byteLimit: GatewayLimits.pageBytes,
-            filter: filter)
+        var slice = SliceRequest(
+            from: from, until: until, form: includesRemoved ? .export : .rows,
+            byteLimit: GatewayLimits.pageBytes, filter: filter)
+        slice.export.includesRemoved = includesRemoved
         return .replay(
             ReplayAdmission(
                 access: access, slice: slice, newest: resumed == nil ? newest : nil, form: form,
@@ -229,11 +232,8 @@ extension GatewayCore {
         if let format, !["ndjson", "cloudevents"].contains(format) {
             faults.append(ParameterFault("format", .unrecognized, "ndjson or cloudevents"))
         }
-        let accepted = head.list("accept", in: bytes).first {
-            $0.hasPrefix("text/event-stream") || $0.hasPrefix("application/x-ndjson")
-        }
         return StreamForm(
-            isEventStream: accepted?.hasPrefix("text") ?? false,
+            isEventStream: EventStream.isAccepted(head, bytes),
             isCloudEvents: format == "cloudevents", keepsAlive: flag(query, "keep_alive", &faults))
     }
 

@@ -20,6 +20,13 @@ package struct EventExport: Sendable {
     package private(set) var lastSequence: UInt64?
     /// The sequence of the first row that had no room: another file begins with it.
     package private(set) var next: UInt64?
+    /// What the end says of removed revisions. The tables of a tar say nothing: it has a line for each.
+    private var removals: Removals = .unmentioned
+
+    private enum Removals {
+        case unmentioned, uncounted
+        case counted(LeftOut)
+    }
 
     package init(_ format: Format, ofAdministration: Bool, rowLimit: UInt64? = nil) {
         self.format = format
@@ -49,6 +56,10 @@ package struct EventExport: Sendable {
         while start < rows.count {
             let end = rows.lineFeed(from: start, end: rows.count)
             let row = rows.extracting(start..<end)
+            guard row.count > 0 else {
+                start = end + 1
+                continue
+            }
             guard rowCount < rowLimit else {
                 next = RowSequence(row).value
                 break
@@ -85,6 +96,20 @@ package struct EventExport: Sendable {
         lastSequence = sequence
     }
 
+    /// Has the end say what is missing. nil: the servers could not count that.
+    package mutating func report(_ leftOut: LeftOut?) {
+        removals = leftOut.map(Removals.counted) ?? .uncounted
+    }
+
+    /// For people; nil if no row is missing.
+    package var warning: String? {
+        switch removals {
+        case .unmentioned: nil
+        case .uncounted: "servers of an older release did not count removed revisions"
+        case .counted(let leftOut): leftOut.isEmpty ? nil : leftOut.warning
+        }
+    }
+
     /// Appends the end.
     package mutating func finish(_ output: inout [UInt8]) {
         begin(&output)
@@ -108,6 +133,10 @@ package struct EventExport: Sendable {
             object.member("first_sequence", firstSequence, to: &output)
             object.member("last_sequence", lastSequence, to: &output)
         }
+        if case .counted(let leftOut) = removals {
+            object.name("left_out", to: &output)
+            leftOut.append(to: &output)
+        }
         object.close(to: &output)
     }
 
@@ -122,6 +151,7 @@ package struct EventExport: Sendable {
         if changed > 0 {
             text += "; texts changed for spreadsheets: \(changed), of these cut: \(cut)"
         }
+        if let warning { text += "; \(warning)" }
         if let next { text += "; the next file begins with from=\(next)" }
         return text
     }

@@ -23,13 +23,19 @@ extension GatewayCore {
             let detail = names.joined(separator: ", ")
             faults.append(ParameterFault("format", .unrecognized, detail))
         }
-        switch query.word("revisions") {
-        case nil, "all": break
-        case "newest" where isProof:
+        let revisions = ExportRun.Revisions(rawValue: query.word("revisions") ?? "all")
+        if revisions == nil {
+            faults.append(ParameterFault("revisions", .unrecognized, "all, newest or history"))
+        } else if isProof, revisions != .all {
             faults.append(
                 ParameterFault("revisions", .notAllowed, "a period is proven with all revisions"))
-        case "newest": filter.newestBefore = until ?? .greatest
-        default: faults.append(ParameterFault("revisions", .unrecognized, "all or newest"))
+        }
+        let includesRemoved: Bool = flag(query, "include_removed", &faults)
+        let countFrom: Sequence? = sequence(query, "count_from", &faults)
+        for (name, isGiven) in [
+            ("include_removed", includesRemoved), ("count_from", countFrom != nil),
+        ] where isGiven && isProof {
+            faults.append(ParameterFault(name, .notAllowed, "a tar has a line for each sequence"))
         }
         if filter.resources == .all, format == .csv, query.word("complete") != "true" {
             let detail = "a table has events or administration; all go with ndjson and json"
@@ -45,7 +51,7 @@ extension GatewayCore {
         let access = try access(
             credential, to: isComplete ? .completeExport : .export(filter.resources))
         filter.reach = access.reach
-        guard faults.isEmpty, let format else { throw Refusal.judging(faults) }
+        guard faults.isEmpty, let format, let revisions else { throw Refusal.judging(faults) }
         let slice = SliceRequest(
             from: from, until: until,
             form: isComplete ? .signedEvidence : isProof ? .evidence : .rows,
@@ -53,9 +59,21 @@ extension GatewayCore {
         let export = EventExport(format, ofAdministration: filter.resources == .administration)
         var form: StreamForm = StreamForm(export)
         form.omitsNames = omitsNames || isComplete
-        let replay = ReplayAdmission(
+        var replay = ReplayAdmission(
             access: access, slice: slice, newest: nil, form: form, follow: false,
             stale: false, after: nil)
+        if !isProof {
+            replay.export = ExportRun(
+                from: from, until: until, filter: filter, revisions: revisions,
+                includesRemoved: includesRemoved, countFrom: countFrom)
+        }
+        return record(replay, isProof: isProof, query, credential, request)
+    }
+
+    private mutating func record(
+        _ replay: ReplayAdmission, isProof: Bool, _ query: NativeQuery, _ credential: Credential,
+        _ request: Identifier
+    ) -> Admission {
         let asked = query.json(without: "unique_id")
         let origin = ProofArchive.Origin(
             version: settings.version, madeAt: moment.wall, madeBy: "\(credential.id)",
@@ -66,7 +84,7 @@ extension GatewayCore {
         guard knowsOwners else { return admission }
         return .command(
             look(
-                "events/export", at: filter.uniqueID ?? [], asked, credential, request,
+                "events/export", at: replay.slice.filter.uniqueID ?? [], asked, credential, request,
                 then: admission))
     }
 

@@ -25,6 +25,24 @@ package struct SequenceSet: Sendable {
         return Sequence(number * Self.blockBits + UInt64(bit))
     }
 
+    /// The first `limit` members at or after `start`, in order.
+    func members(from start: Sequence, limit: Int) -> [Sequence] {
+        let (firstBlock, firstOffset, _) = Self.position(start.value)
+        var members: [Sequence] = []
+        for number in blocks.keys.filter({ $0 >= firstBlock }).sorted() {
+            let bytes: [UInt8] = blocks[number]?.bytes ?? []
+            for offset in (number == firstBlock ? firstOffset : 0)..<bytes.count
+            where bytes[offset] != 0 {
+                for bit in 0..<8 where bytes[offset] >> bit & 1 == 1 {
+                    guard members.count < limit else { return members }
+                    let member = Sequence(number * Self.blockBits + UInt64(offset * 8 + bit))
+                    if member >= start { members.append(member) }
+                }
+            }
+        }
+        return members
+    }
+
     package func contains(_ sequence: Sequence) -> Bool {
         let (number, offset, mask) = Self.position(sequence.value)
         return blocks[number].map { $0.bytes[offset] & mask != 0 } ?? false

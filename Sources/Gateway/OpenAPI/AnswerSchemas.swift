@@ -265,6 +265,7 @@ enum AnswerSchemas {
         .required("filters", .array(.text())), .optional("search.term", .text()),
         .required("reach", reach), .required("made_by", .text()), .required("created_at", .time),
         .required("next_sequence", .integer()), .optional("read_until", .time),
+        .optional("behind", .integer()),
     ])
 
     private static let sink = Schema.object([
@@ -330,7 +331,7 @@ enum AnswerSchemas {
         case .eraseRecords: QuotePage.schema
         case .readSettings, .updateSettings: .object([.required("record_reads", .flag)])
         case .createSubscription, .acknowledge: subscription
-        case .indexSubscriptions:
+        case .indexSubscriptions, .indexAllSubscriptions:
             .object([.required("subscriptions", .array(subscription))])
         case .deleteSubscription, .deleteSink: .object([.required("deleted", .constant(true))])
         case .createSink, .pauseSink, .resumeSink: sink
@@ -442,6 +443,7 @@ enum AnswerSchemas {
             .optional("sinks", .array(sink)),
             .required("doubted_settings", .array(doubt)),
             .optional("certificates", .array(certificate)), .optional("gateway_sends_mail", .flag),
+            .optional("gateway_library_error", .text),
             .optional("unreached_leader", .integer()), .optional("members_changing", .flag),
             .optional("survives_node_loss", .nullable(.flag)),
             .optional("critical_nodes", .array(.integer())),

@@ -44,6 +44,7 @@ enum RouteWords {
         case .removeHold: "End a legal hold"
         case .createSubscription: "Have the log remember which events a reader has taken"
         case .indexSubscriptions: "List the subscriptions of the application"
+        case .indexAllSubscriptions: "List all subscriptions, and how far each is behind"
         case .deleteSubscription: "Forget a subscription"
         case .readSubscription: "Read the next events of a subscription"
         case .acknowledge: "Say which events of a subscription were taken"

@@ -52,6 +52,7 @@ enum NativeParameters {
             .query(
                 "resource", .words(["audit_events_fmp", "administration", "all"]),
                 "which events; audit events by default"),
+            .query("include_removed", .flag, "rows for compacted and erased events that may match"),
         ]
 
     static let bulk: [NativeParameter] = [
@@ -78,8 +79,12 @@ enum NativeParameters {
                 "format", .words(EventExport.Format.allCases.map(\.rawValue) + ["tar"]),
                 "the form of the file; csv by default"),
             .query(
-                "revisions", .words(["all", "newest"]),
-                "each revision of an event, or the newest one alone; all by default"),
+                "revisions", .words(ExportRun.Revisions.allCases.map(\.rawValue)),
+                "each one that matches (default), the newest, or all of events whose newest matches"
+            ),
+            .query(
+                "count_from", .number(.max >> 2),
+                "count removed revisions from this earlier sequence, to resume an export"),
             .query(
                 "complete", .flag,
                 "with format=tar: everything of a period, and the proof that nothing is missing"),

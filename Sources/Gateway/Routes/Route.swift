@@ -23,6 +23,7 @@ package enum RouteAction: Sendable {
     case permissions, aboutSelf
     case readSettings, updateSettings
     case createSubscription, indexSubscriptions, deleteSubscription, readSubscription, acknowledge
+    case indexAllSubscriptions
     case createSink, indexSinks, deleteSink, pauseSink, resumeSink, testSink
 }
 
@@ -218,6 +219,9 @@ package enum RouteTable {
             .acknowledge, [.post], "/v1/subscriptions/", "/acknowledge", form: .parameters,
             permission: ("events", "subscribe"), parameters: RouteParameters.acknowledgement,
             query: NativeParameters.subscription),
+        native(
+            .indexAllSubscriptions, [.get, .head], "/v1/cluster/subscriptions",
+            permission: ("cluster", "subscriptions")),
         native(
             .createSink, [.post], "/v1/sinks", form: .parameters, permission: ("sinks", "create"),
             parameters: RouteParameters.sink),

@@ -18,7 +18,7 @@ package struct StreamForm: Sendable {
     }
 
     /// https://html.spec.whatwg.org/multipage/server-sent-events.html
-    let isEventStream: Bool
+    package let isEventStream: Bool
     let isCloudEvents: Bool
     /// Lines only if the reader asks for them: released clients take each for a row.
     let keepsAlive: Bool
@@ -109,12 +109,15 @@ package struct StreamForm: Sendable {
     }
 
     /// What stands behind the last row. `place`: everything in front of it was looked at.
-    package mutating func ending(before place: Sequence) -> [UInt8] {
+    /// `leftOut`: as in `ExportRun`.
+    package mutating func ending(before place: Sequence, leftOut: LeftOut? = nil) -> [UInt8] {
         var output: [UInt8] = []
         switch content {
         case .rows: break
         case .page(var page): page.finish(before: place, &output)
-        case .export(var export): export.finish(&output)
+        case .export(var export):
+            export.report(leftOut)
+            export.finish(&output)
         case .archive(var archive): archive.finish(&output)
         }
         return output

@@ -164,6 +164,7 @@ extension GatewayCore {
         _ row: SubscriptionRow, _ route: Route, _ body: Range<Int>, _ bytes: Span<UInt8>,
         _ credential: Credential, requestID: String
     ) throws(Refusal) -> Admission {
+        _ = try access(credential, to: .subscription(row.reach))
         try set.read(bytes, body: body, query: nil)
         beginFaults()
         let reader = text(.lease, of: route).flatMap { Identifier($0) }
@@ -216,7 +217,10 @@ extension GatewayCore {
 
 /// Subscriptions as JSON objects.
 enum SubscriptionAnswer {
-    static func append(_ row: SubscriptionRow, at time: Timestamp, to output: inout [UInt8]) {
+    /// `logEnd`: for administrators, who are told how far it is behind.
+    static func append(
+        _ row: SubscriptionRow, logEnd: Sequence? = nil, at time: Timestamp, to output: inout [UInt8]
+    ) {
         var object = JSONObjectWriter(to: &output)
         object.member("name", row.name, to: &output)
         object.member("application", row.application, to: &output)
@@ -225,6 +229,7 @@ enum SubscriptionAnswer {
         object.member("made_by", row.maker, to: &output)
         object.member("created_at", RFC3339.text(row.createdAt), to: &output)
         object.member("next_sequence", row.position.value, to: &output)
+        if let logEnd { object.member("behind", row.behind(logEnd), to: &output) }
         if let end = row.readUntil(at: time) {
             object.member("read_until", RFC3339.text(end), to: &output)
         }

@@ -94,7 +94,7 @@ final class ClientConnection {
         switch exchange {
         case .index(let search): return held + search.heldBytes
         case .bulk(let bulk): return held + bulk.reading.heldBytes
-        case .replay(let replay): return held + replay.form.heldBytes
+        case .replay(let replay): return held + replay.heldBytes
         case .period(let period): return held + period.heldBytes
         case .none, .directory, .thread, .event, .read, .command, .cluster, .position, .quotes,
             .proof:
@@ -161,83 +161,4 @@ final class ClientConnection {
 
     /// Is watched no more.
     func leave() { try? poller.remove(socket.descriptor) }
-}
-
-/// A replay on its way: one slice at a time, asked for when the client has taken the last.
-struct ReplayExchange {
-    /// It is judged again while the answer goes on.
-    var access: EventAccess {
-        didSet { slice.filter.reach = access.reach }
-    }
-    /// The next slice; its `until` is fixed by the first answer unless the stream follows.
-    var slice: SliceRequest
-    /// It looks backwards for where to begin: so many matches are still to be found.
-    var isGoingBack: Bool
-    var newest: UInt32
-    /// Of those, the one that was found last; and behind what is left to look at.
-    var found: (first: Sequence?, before: Sequence?) = (nil, nil)
-    var form: StreamForm
-    /// When something was sent last.
-    var sentAt: Instant
-    let follow: Bool
-    let stale: Bool
-    /// The first slice must hold what is recorded through here.
-    let after: Sequence?
-    /// The sequence in `Last-Event-ID`.
-    let lastEvent: Sequence?
-    /// The node that answers next must have applied all below this.
-    var known = Sequence.zero
-    var hasBegun = false
-    var isAsking = false
-    /// When a slice first failed to come; nil while the stream advances or has nothing to send.
-    var stalledSince: Instant?
-    /// Until then slices without rows do not begin the answer: the next may meet damage, and only an
-    /// answer that has not begun can say so.
-    let holdsBackUntil: Instant
-
-    init(_ admission: ReplayAdmission, now: Instant) {
-        holdsBackUntil = now.advanced(byNanoseconds: 1_000_000_000)
-        isGoingBack = admission.newest != nil
-        newest = admission.newest ?? 0
-        form = admission.form
-        sentAt = now
-        access = admission.access
-        slice = admission.slice
-        follow = admission.follow
-        stale = admission.stale
-        after = admission.after
-        lastEvent = admission.lastEvent
-    }
-
-    /// Whether the first slice shows the true end of the log, and not that of a node that lags.
-    var seesEnd: Bool { !stale && after == nil }
-
-    /// The answer is as of when the log ended there, or where its reader wants it to end.
-    mutating func fix(_ end: Sequence) {
-        let until = min(slice.until ?? end, end)
-        slice.until = until
-        if slice.filter.newestBefore != nil { slice.filter.newestBefore = until }
-    }
-
-    /// What to ask for next.
-    var question: SliceRequest {
-        guard isGoingBack else { return slice }
-        var question = slice
-        question.isFalling = true
-        question.form = .places
-        question.matchLimit = max(newest, 1)
-        question.until = found.before ?? slice.until
-        return question
-    }
-
-    /// Takes an answer while it is going back.
-    mutating func goBack(_ answer: Slice) {
-        if newest > 0 {
-            newest -= min(newest, answer.matchCount)
-            found = (answer.places.last?.sequence ?? found.first, answer.head.next)
-        }
-        guard newest == 0 || answer.head.next <= slice.from else { return }
-        isGoingBack = false
-        slice.from = found.first ?? max(slice.from, known)
-    }
 }

@@ -246,6 +246,7 @@ extension GatewayServer {
     func respond(_ answer: Answer, on connection: ClientConnection, now: Instant) {
         connection.exchange = .none
         forgetHeld(connection)
+        if answer.status == 503, askEventSourceToRetry(connection, now: now) { return }
         metrics.answered(status: answer.status)
         connection.access?.status = answer.status
         connection.http.date = date.text

@@ -16,6 +16,7 @@ extension GatewayServer {
             guard search.fallBack() else { return failIndex(connection, refusal, now: now) }
             beginIndex(search, connection, now: now)
         case .replay(let replay):
+            if fallBackExport(connection, now: now) { return }
             breakOff(connection, refusal, hasBegun: replay.hasBegun, now: now)
         case .period: breakOff(connection, refusal, hasBegun: false, now: now)
         case .quotes: failNativeRead(refusal, connection, now: now)

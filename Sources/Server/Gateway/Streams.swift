@@ -1,4 +1,5 @@
 import Bytes
+import ClusterClient
 import Gateway
 import HTTPWire
 import Ledger
@@ -107,46 +108,71 @@ extension GatewayServer {
         return true
     }
 
+    /// The leader runs an older release. True if the connection has an export that continues anyway.
+    func fallBackExport(_ connection: ClientConnection, now: Instant) -> Bool {
+        guard case .replay(var replay) = connection.exchange, replay.export?.fallBack() == true
+        else { return false }
+        replay.isAsking = false
+        connection.exchange = .replay(replay)
+        return ask(connection, now: now)
+    }
+
     func continueReplay(_ slice: Slice, _ connection: ClientConnection, now: Instant) {
         let head = slice.head
-        var rows = slice.rows
         guard judgeAgain(connection, now: now),
             case .replay(var replay) = connection.exchange
         else { return }
         replay.isAsking = false
         replay.stalledSince = nil
-        guard head.outcome == .found else {
-            log.write(
-                .error, "a replay met damage",
-                [("where", String(decoding: rows, as: UTF8.self))])
+        if let refusal = refusal(of: slice, for: replay) {
             connection.exchange = .replay(replay)
-            let text = String(decoding: rows, as: UTF8.self)
-            return failReplay(
-                connection,
-                Refusal(.applicationCrash, "What is stored there is damaged: \(text)"), now: now)
+            return failReplay(connection, refusal, now: now)
         }
-        if !replay.hasBegun {
-            let lastEvent = replay.seesEnd ? replay.lastEvent : nil
-            if let refusal = GatewayCore.refusal(of: replay.after, head)
-                ?? GatewayCore.refusal(ofLastEvent: lastEvent, head)
-            {
-                connection.exchange = .replay(replay)
-                return failReplay(connection, refusal, now: now)
-            }
-            let end = min(replay.slice.until ?? head.end, head.end)
-            if !replay.follow { replay.fix(head.end) }
-            if replay.isGoingBack {
-                replay.known = max(replay.known, head.end)
-                replay.goBack(slice)
-                connection.exchange = .replay(replay)
-                afterFlush(connection, now: now)
-                return
-            }
-            replay.hasBegun =
-                !rows.isEmpty || replay.follow || head.next >= end || now >= replay.holdsBackUntil
-            if replay.hasBegun {
-                beginStream(of: replay, head, connection, now: now)
-                replay.sentAt = now
+        // So that the acknowledgement of this page needs no `PositionCheck`.
+        core.logEnd = max(core.logEnd, head.end)
+        switch replay.take(slice) {
+        case .malformed:
+            log.write(.error, "a node sent a malformed slice of an export")
+            breakOff(connection, Refusal(.applicationCrash), hasBegun: replay.hasBegun, now: now)
+        case .preparing:
+            connection.exchange = .replay(replay)
+            afterFlush(connection, now: now)
+        case .rows(let rows): write(rows, head, replay, connection, now: now)
+        }
+    }
+
+    private func refusal(of slice: Slice, for replay: ReplayExchange) -> Refusal? {
+        guard slice.head.outcome == .found else {
+            let text = String(decoding: slice.rows, as: UTF8.self)
+            log.write(.error, "a replay met damage", [("where", text)])
+            return Refusal(.applicationCrash, "What is stored there is damaged: \(text)")
+        }
+        guard !replay.hasBegun else { return nil }
+        let lastEvent: Sequence? = replay.seesEnd ? replay.lastEvent : nil
+        return GatewayCore.refusal(of: replay.after, slice.head)
+            ?? GatewayCore.refusal(ofLastEvent: lastEvent, slice.head)
+    }
+
+    private func write(
+        _ rows: [UInt8], _ head: RowsHead, _ replay: ReplayExchange, _ connection: ClientConnection,
+        now: Instant
+    ) {
+        var (rows, replay) = (rows, replay)
+        if !replay.hasBegun, rows.isEmpty, replay.isAtUntil, replay.form.isEventStream,
+            replay.lastEvent != nil
+        {
+            // Only this status keeps an EventSource from asking again for ever.
+            begin(.none, connection)
+            respond(Answer(status: 204, contentType: nil, body: []), on: connection, now: now)
+            return drive(connection, now: now)
+        }
+        if !replay.hasBegun,
+            !rows.isEmpty || replay.follow || replay.isAtUntil || now >= replay.holdsBackUntil
+        {
+            (replay.hasBegun, replay.sentAt) = (true, now)
+            beginStream(of: replay, head, connection, now: now)
+            if replay.beginsAtEnd, rows.isEmpty {
+                send(replay.announcePosition(), &replay, connection, now: now)
             }
         }
         if !replay.form.omitsNames { rows = core.named(rows, for: replay.access.credential) }
@@ -161,17 +187,11 @@ extension GatewayServer {
             }
             send(rows, &replay, connection, now: now)
         }
-        // So that the acknowledgement of this page needs no `PositionCheck`.
-        core.logEnd = max(core.logEnd, head.end)
-        replay.slice.from = head.next
-        replay.known = max(replay.known, head.end)
-        replay.slice.waits = replay.follow && head.next >= head.end
-        let isOver =
-            replay.form.isOver(isAtEnd: head.next >= head.end, now: now)
-            || replay.slice.until.map { $0 <= head.next } ?? false
         connection.exchange = .replay(replay)
         queue(connection)
-        if isOver { return finishReplay(connection, now: now) }
+        if replay.isAtUntil || replay.form.isOver(isAtEnd: head.next >= head.end, now: now) {
+            return finishReplay(connection, now: now)
+        }
         afterFlush(connection, now: now)
     }
 
@@ -191,7 +211,11 @@ extension GatewayServer {
         guard case .replay(var replay) = connection.exchange else { return }
         // The node may be waiting for events.
         if replay.isAsking { cluster.abandon(connection.exchangeID) }
-        send(replay.form.ending(before: replay.slice.from), &replay, connection, now: now)
+        // With an id an EventSource gets 204 when it reconnects.
+        if !replay.hasRows { send(replay.announcePosition(), &replay, connection, now: now) }
+        let leftOut: LeftOut? = replay.export?.leftOut
+        let ending: [UInt8] = replay.form.ending(before: replay.slice.from, leftOut: leftOut)
+        send(ending, &replay, connection, now: now)
         begin(.none, connection)
         endStream(connection, now: now)
         drive(connection, now: now)
@@ -217,9 +241,21 @@ extension GatewayServer {
             now.nanoseconds(since: replay.sentAt) >= StreamForm.aliveNanoseconds,
             let sign = replay.form.signOfLife
         else { return }
-        send(sign, &replay, connection, now: now)
+        send(replay.announcePosition() + sign, &replay, connection, now: now)
         connection.exchange = .replay(replay)
         queue(connection)
+    }
+
+    /// Replaces a 503, at which an EventSource would give up, by a stream that is broken off at once.
+    /// So no other client takes it for complete. False for other requests.
+    func askEventSourceToRetry(_ connection: ClientConnection, now: Instant) -> Bool {
+        guard connection.http.canStream,
+            EventStream.canRetry(connection.http.head, connection.http.bytes.span)
+        else { return false }
+        beginStream(connection, as: "text/event-stream", Answer.noStore, now: now)
+        writeChunk(EventStream.retry, connection, now: now)
+        breakOff(connection, Refusal(.notReady), hasBegun: true, now: now)
+        return true
     }
 
     /// Output was written: a replay that waited for room asks for its next slice. True when one did.

@@ -60,6 +60,9 @@ extension CommandTable {
             details:
                 "FILE has its name once it is whole, and its last line says what it holds. Where a "
                 + "spreadsheet has\nno more rows, FILE-2 goes on. Each export is on record.\n\n"
+                + "--revisions all has each revision that matches. newest and history select events "
+                + "by their newest\nrevision, as search does; history adds their earlier revisions. "
+                + "The last line says INCOMPLETE if\ncompacted or erased revisions have no row.\n\n"
                 + "A tar proves that its events are unchanged. Only with --complete does it also "
                 + "prove that none\nis missing; --wait is 300 by default then.",
             flags: Flag.connection + [
@@ -71,7 +74,8 @@ extension CommandTable {
                 .filter,
                 .value("search", "TERM", "events that have this text, as in a search"),
                 .value("attribute", "NAME", "look for it in this alone, as search does"),
-                .value("revisions", "WHICH", "all (default), or the newest of each event"),
+                .value("revisions", "WHICH", "all (default), newest or history"),
+                .toggle("include-removed", "rows for compacted and erased revisions that may match"),
                 .value("resource", "NAME", "audit_events_fmp (default), administration or all"),
                 .value(
                     "format", "FORM", "csv, ndjson, json, or tar with a proof; as FILE ends, or csv"
@@ -82,6 +86,7 @@ extension CommandTable {
                 "daybook export --recorded-since 2026-11-01 --recorded-until 2026-12-01 -o november.csv",
                 "daybook export --complete --recorded-since 2026-11-01 --recorded-until 2026-12-01 -o november.tar",
                 "daybook export --filter host_name:fms01 --revisions newest -o fms01.csv",
+                "daybook export --filter running --revisions history -o running.csv",
                 "daybook export --resource administration --format json -o administration.json",
             ], run: ExportCommand.run),
         Command(

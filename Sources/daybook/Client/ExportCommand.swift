@@ -28,6 +28,11 @@ enum ExportCommand {
             return .done
         }
         let format = try format(arguments.value("format"), path)
+        if query.revisions == nil, query.conditions.contains(where: { $0.name == "running" }) {
+            StandardStream.error.write(
+                "note: this exports the start of every run, also of finished ones. For the runs "
+                    + "that have not finished, add --revisions newest or --revisions history\n")
+        }
         let files = try ExportFiles(
             path, format, ofAdministration: query.resource == "administration")
         var run = ReplayRun(
@@ -96,6 +101,8 @@ struct ExportFiles: ~Copyable, RowOutput {
 
     mutating func expect(until: UInt64) { span = span ?? (nil, until) }
 
+    mutating func report(_ leftOut: LeftOut?) { export.report(leftOut) }
+
     mutating func write(_ rows: [UInt8], _ range: Range<Int>) throws(SystemError) {
         var start = range.lowerBound
         while start < range.upperBound {
@@ -138,7 +145,10 @@ struct ExportFiles: ~Copyable, RowOutput {
         try file.write(text, 0..<text.count)
         try file.finish()
         progress?.clear()
-        guard let path else { return }
+        guard let path else {
+            if let warning = export.warning { StandardStream.error.write("warning: \(warning)\n") }
+            return
+        }
         StandardStream.error.write("\(Self.name(fileCount, of: path)): \(export.summary)\n")
     }
 

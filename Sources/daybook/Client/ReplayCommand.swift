@@ -1,3 +1,4 @@
+import Gateway
 import HTTPWire
 import JSON
 import Linux
@@ -34,8 +35,14 @@ protocol RowOutput: ~Copyable {
     mutating func expect(until: UInt64)
     /// Takes whole rows.
     mutating func write(_ rows: [UInt8], _ range: Range<Int>) throws(SystemError)
+    /// What the last line of an export says is missing; nil if it does not say.
+    mutating func report(_ leftOut: LeftOut?)
     /// All rows came.
     mutating func finish() throws(SystemError)
+}
+
+extension RowOutput where Self: ~Copyable {
+    mutating func report(_ leftOut: LeftOut?) {}
 }
 
 extension OutputFile: RowOutput {
@@ -51,6 +58,9 @@ struct ReplayQuery: Sendable {
     var revisions: String?
     var isComplete: Bool = false
     var omitsNames: Bool = false
+    var includesRemoved: Bool = false
+    /// Where an export began that has moved on.
+    var countFrom: UInt64?
     /// The sequence that comes next; nil from the beginning.
     var from: UInt64?
     var until: UInt64?
@@ -72,6 +82,7 @@ struct ReplayQuery: Sendable {
         uniqueID = arguments.value("unique-id")
         resource = arguments.value("resource")
         revisions = arguments.value("revisions")
+        includesRemoved = arguments.isSet("include-removed")
         let resources = ["audit_events_fmp", "administration", "all"]
         if let resource, !resources.contains(resource) {
             throw UsageError("--resource is one of \(resources.joined(separator: ", "))")
@@ -102,6 +113,8 @@ struct ReplayQuery: Sendable {
         if isComplete { parts.append("complete=true") }
         if omitsNames { parts.append("omit_names=true") }
         if let revisions { parts.append("revisions=\(revisions)") }
+        if includesRemoved { parts.append("include_removed=true") }
+        if let countFrom { parts.append("count_from=\(countFrom)") }
         if let from { parts.append("from=\(from)") }
         if let until { parts.append("until=\(until)") }
         if let newest { parts.append("newest=\(newest)") }
@@ -214,7 +227,9 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
         let start = bytes[..<feed].lastIndex(of: 0x0A).map { $0 + 1 } ?? 0
         var next = query.from
         isWhole = query.isExport && bytes[start...].starts(with: Self.exportEnd)
-        if !isWhole {
+        if isWhole {
+            output.report(try Self.leftOut(in: Array(bytes[start..<feed])))
+        } else {
             let last = try JSONAnswer(Array(bytes[start..<feed]))
             guard let sequence = UInt64(last.text("sequence", last.document.root)), sequence < .max
             else {
@@ -228,11 +243,22 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
             throw CommandFailure(.local, "\(error)\(place)")
         }
         if next != query.from {
+            if query.isExport { query.countFrom = query.countFrom ?? query.from ?? 0 }
             query.from = next
             query.newest = nil
         }
         bytes.removeSubrange(0...feed)
         patience.progress(now: Clock.monotonicNanoseconds())
+    }
+
+    private static func leftOut(in line: [UInt8]) throws(CommandFailure) -> LeftOut? {
+        let end: JSONAnswer = try JSONAnswer(line)
+        guard let totals = end.member("export", end.document.root),
+            let counts = end.member("left_out", totals),
+            let compacted = UInt64(end.text("compacted", counts)),
+            let erased = UInt64(end.text("erased", counts))
+        else { return nil }
+        return LeftOut(compacted: compacted, erased: erased)
     }
 
     private mutating func warnIfBeyondEnd(_ head: HTTPResponseHead) {

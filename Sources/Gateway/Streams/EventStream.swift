@@ -1,0 +1,34 @@
+package import HTTPWire
+package import Records
+
+/// What a client of Server-Sent Events needs to reconnect.
+///
+/// An EventSource reconnects after every 200 with the last id that it saw, and gives up for good at
+/// any other status: https://html.spec.whatwg.org/multipage/server-sent-events.html
+package enum EventStream {
+    /// The body that replaces a 503. It has no empty line, which would make a client that follows the
+    /// standard to the letter forget its last id.
+    package static let retry: [UInt8] = Array(": not-ready\nretry: 1000\n".utf8)
+
+    /// A block without data: it sets the client's last id, and is no event.
+    package static func id(_ sequence: Sequence) -> [UInt8] { Array("id: \(sequence.value)\n\n".utf8) }
+
+    static func isAccepted(_ head: HTTPHead, _ bytes: Span<UInt8>) -> Bool {
+        let accepted = head.list("accept", in: bytes).first {
+            $0.hasPrefix("text/event-stream") || $0.hasPrefix("application/x-ndjson")
+        }
+        return accepted?.hasPrefix("text") ?? false
+    }
+
+    /// Whether the request is for such a stream, and misses no event if it is repeated later. One with
+    /// `newest` and without an id would, so its client has to learn that the stream has not begun.
+    package static func canRetry(_ head: HTTPHead, _ bytes: Span<UInt8>) -> Bool {
+        guard head.method == .get, isAccepted(head, bytes),
+            case .route(let route) = RouteTable.match(head.method, path: head.path, in: bytes),
+            route.action == .replayEvents
+        else { return false }
+        if let id = head.value("last-event-id", in: bytes), !id.isEmpty { return true }
+        guard let query = try? NativeQuery(head.query, bytes, of: route) else { return false }
+        return query.word("follow") == "true" && query.text("newest") == nil
+    }
+}
