@@ -306,12 +306,15 @@ package struct Ledger {
             row.position = header.nextSequence
             change = .directory(.createSubscription(row))
         }
+        let alertRules: MailRules = directory.mail.rules
         guard directory.apply(change, at: header.timestamp) else {
             throw .malformed(header.index, offset: start)
         }
         changes.append(
             AppliedChange(version: directory.version, time: header.timestamp, change: change))
-        if case .directory(.mail(.rules)) = command.change { alerts.keep(directory.mail.rules) }
+        if case .directory(.mail(.rules)) = command.change {
+            replacedAlertRules(alertRules, at: header.timestamp)
+        }
         if case .directory(.deleteUser) = command.change, rules.version >= .v3 {
             retention.deletedUsers(at: header.index)
         }

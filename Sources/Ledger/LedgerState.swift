@@ -64,6 +64,7 @@ extension Ledger {
             (checkpoint ?? TreeRoot(size: 0, hash: .zero)).append(to: &bytes)
         }
         if format >= .fourthRules { baseline.append(to: &bytes) }
+        if format >= .fourthRules { appendAlertSection(to: &bytes) }
     }
 
     /// Goes on from a state that `appendState` wrote, or wrote once. `archive` has tables of all
@@ -93,5 +94,6 @@ extension Ledger {
             if root.size > 0 { checkpoint = root }
         }
         if format >= .fourthRules { baseline = try RemovalBaseline(&cursor, bytes) }
+        if format >= .fourthRules { try readAlertSection(&cursor, bytes) }
     }
 }

@@ -8,11 +8,17 @@ package enum LeaseSubject: Hashable, Comparable, Sendable {
     case mail
     /// A subscription or a sink.
     case subscription(SubscriptionID)
+    /// The alerts of the chat target with this name.
+    case chat(String)
 
     package init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
         switch try cursor.integer(bytes, as: UInt8.self) {
         case 1: self = .mail
         case 2: self = .subscription(SubscriptionID(try cursor.integer(bytes)))
+        case 3:
+            let name: String = try cursor.text(bytes)
+            guard ChatTarget.isName(name) else { throw ByteDefect(offset: cursor.offset) }
+            self = .chat(name)
         default: throw ByteDefect(offset: cursor.offset - 1)
         }
     }
@@ -23,6 +29,9 @@ package enum LeaseSubject: Hashable, Comparable, Sendable {
         case .subscription(let id):
             bytes.append(2)
             bytes.append(littleEndian: id.value)
+        case .chat(let name):
+            bytes.append(3)
+            bytes.append(counted: name)
         }
     }
 }

@@ -81,7 +81,7 @@ package struct Restoration<Source: Disk, Target: Disk> {
                 before: manifest.segments.last?.seal)
         let origin = Restored.Parent(log, size: end.nextSequence, root: kept.root())
         let losses = Restored.Losses(
-            of: ledger.directory, end: origin.size, keepsTokens: keepsTokens,
+            of: ledger, end: origin.size, keepsTokens: keepsTokens,
             compacted: kept.lost.sequences)
         ledger.reopenErasures(of: kept.unremoved)
         end.append(founding(on: origin, after: end))

@@ -73,10 +73,14 @@ package struct Restored: Equatable, Sendable {
         package let voidedTokens: Int
         /// Mail that was owed, and will not be sent.
         package let droppedMails: Int
+        /// Running events that a `no stop_time` rule waited for, and that will raise no alert.
+        package let droppedWatches: Int
         /// Compacted revisions that are their event's newest, because `until` left out the later ones.
         package let compacted: [Sequence]
 
-        init(of directory: Directory, end: Sequence, keepsTokens: Bool, compacted: [Sequence]) {
+        init(of ledger: Ledger, end: Sequence, keepsTokens: Bool, compacted: [Sequence]) {
+            let directory: Directory = ledger.directory
+            droppedWatches = ledger.watchCount
             self.compacted = compacted
             rewound = directory.subscriptions.filter { $0.position > end }
             sinks = directory.subscriptions.filter { $0.sink != nil }.map(\.name).sorted()

@@ -88,7 +88,7 @@ package struct MailScheduler: Sendable {
         guard let book, !book.owed.isEmpty else { return [] }
         return book.owed.filter { mail in
             guard case .alert(let event) = mail.order.subject else { return false }
-            return event.sequence == sequence
+            return event.sequence == sequence && mail.order.target == nil
         }.map(\.id)
     }
 
@@ -159,7 +159,7 @@ package struct MailScheduler: Sendable {
 
     private mutating func deliver(_ book: MailBook, now: Instant, wall: Timestamp) {
         let waiting = book.owed.filter { mail in
-            !inFlight.contains { $0.mail.id == mail.id }
+            mail.order.target == nil && !inFlight.contains { $0.mail.id == mail.id }
                 && !outcomes.contains { $0.mail == mail.id }
         }
         let moment: Moment = Moment(now: now, wall: wall)
@@ -242,6 +242,7 @@ extension MailReport {
             .refused(let mail, _, _):
             mail
         case .witnessConflict: nil
+        case .upgradeAlerts, .targetBusy: nil
         case .claim, .overdue, .release, .slow, .doubt, .sink: nil
         }
     }

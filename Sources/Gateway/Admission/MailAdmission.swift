@@ -19,6 +19,9 @@ extension GatewayCore {
                 fault(.rules, .unrecognized, "\(error)")
             }
         }
+        if rules.hasChatTargets, logRules < .v4 {
+            fault(.rules, .notAllowed, "chat targets only after `daybook upgrade finish`")
+        }
         reading.readViews(set)
         try judgeFaults()
         var admitted = command(
@@ -146,6 +149,7 @@ enum MailRow {
         object.member("unread_notifications", UInt64(book.unreadCount), to: &output)
         object.member("alerts", UInt64(book.rules.alerts.count), to: &output)
         object.member("welcome", book.rules.welcomes, to: &output)
+        object.member("needs_mail_server", book.rules.sendsMail, to: &output)
         object.close(to: &output)
     }
 }
@@ -154,14 +158,21 @@ extension Notification {
     /// Whether it is about a sink.
     var isOfSink: Bool { [.sinkFailing, .sinkPaused, .sinkRefused].contains(state) }
 
+    private var isOfChat: Bool { user == nil && ChatTarget(recipient) != nil }
+
     /// A sentence for people.
     var message: String {
         switch state {
+        case .retrying where isOfChat: "An alert did not reach its webhook; it is tried again."
+        case .delivered where isOfChat: "An alert reached its webhook late."
+        case .givenUp where isOfChat: "An alert did not reach its webhook in 24 hours: given up."
+        case .dropped where isOfChat: "Too many alerts wait for webhooks: further ones are not sent."
+        case .watchesDropped: "A rule was changed: it no longer waits for some running events."
         case .retrying: "Mail could not be handed over; that is tried again."
         case .delivered: "Mail was handed over late."
         case .givenUp: "Mail could not be handed over for 24 hours and was given up."
         case .dropped: "Too much mail is owed: further mail is not sent."
-        case .heldBack: "A rule matches too many events: further mail of it is held back."
+        case .heldBack: "A rule matches too many events: further alerts are held back."
         case .wrongSetting: "The events of a host do not fit a setting of their application."
         case .sinkFailing: "A sink has taken nothing for 10 minutes; it is tried on."
         case .sinkPaused: "A sink is paused: nothing is delivered to it until it is resumed."

@@ -19,6 +19,7 @@ extension Directory {
         switch subject {
         case .mail: mail.leaseRecord
         case .subscription(let id): subscription(id)?.lease
+        case .chat(let name): mail.isInUse(target: name) ? mail.leaseRecord(ofTarget: name) : nil
         }
     }
 
@@ -26,7 +27,7 @@ extension Directory {
     package func heldLeases(at time: Timestamp) -> [LeaseRecord] {
         var held: [LeaseRecord] = [mail.leaseRecord].filter { $0.until > time }
         for row in subscriptions where row.readUntil > time { held.append(row.lease) }
-        return held
+        return held + mail.targetLeases.map { mail.leaseRecord(ofTarget: $0.name) }
     }
 
     private mutating func store(_ record: LeaseRecord) {
@@ -35,6 +36,7 @@ extension Directory {
             mail.lease =
                 record.until == .absent
                 ? nil : MailLease(gateway: record.holder, until: record.until)
+        case .chat(let name): mail.store(record, ofTarget: name)
         case .subscription(let id):
             subscriptionTable.update(id) { row in
                 row.reader = record.holder

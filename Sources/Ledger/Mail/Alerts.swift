@@ -3,6 +3,7 @@ import Records
 
 // Invariants:
 // - a function of the applied entries alone, judged by the rules that stand in front of each
+// - `marks` is nil until an entry has `MailReport.upgradeAlerts`: older entries keep their results
 // - watches stand in the order in which they end, and no more than `MailLimits.watches`
 
 /// An event that has no stop_time yet, as a rule waits for it.
@@ -28,6 +29,9 @@ struct Alerts: Equatable, Sendable {
     /// Watches of each unique_id, so that most events are passed by at once. All Unicode spellings
     /// of an id share one count.
     private var watched: [String: Int] = [:]
+    /// In place of the rules' `uses` after `MailReport.upgradeAlerts`.
+    private var quotas: [AlertQuota] = []
+    private var stops: RecentStops = RecentStops()
 
     init() {}
 
@@ -37,27 +41,42 @@ struct Alerts: Equatable, Sendable {
     /// Judges an event that was applied at `time` by the rules `version`; appends what follows.
     mutating func judge(
         _ record: RecordView, in bytes: Span<UInt8>, sequence: Sequence, by rules: MailRules,
-        _ version: LogRules, at time: Timestamp, into changes: inout [MailChange]
+        _ version: LogRules, marks: ClosedMark?, at time: Timestamp,
+        into changes: inout [MailChange]
     ) {
         if !watches.isEmpty, record.stopTime != nil {
             end(String(decoding: bytes.copy(record.uniqueID), as: UTF8.self), version)
         }
+        if let marks, record.stopTime != nil, rules.alerts.contains(where: { $0.delay != nil }) {
+            let id: UInt64 = marks.mark(of: bytes, in: record.uniqueID).start.0
+            stops.insert(id: id, startedAt: record.startedAt)
+        }
         for rule in rules.alerts where rule.matches(record, in: bytes, by: version) {
             let event = AlertedEvent(record, in: bytes, sequence: sequence, rule: rule)
             if let delay = rule.delay {
+                if let marks, hasStopped(record, in: bytes, marks) { continue }
                 let end = time.advanced(byMicroseconds: delay)
                 watch(event, rule, version, until: end, at: time, into: &changes)
             } else {
-                owe(event, to: rule.recipients, of: rule.text, at: time, into: &changes)
+                owe(event, to: rule.recipients, of: rule.text, marks, at: time, into: &changes)
             }
         }
     }
 
+    /// Whether an earlier revision of this run had a stop_time.
+    private func hasStopped(
+        _ record: RecordView, in bytes: Span<UInt8>, _ marks: ClosedMark
+    ) -> Bool {
+        guard record.revision > Revision(1) else { return false }
+        let id: UInt64 = marks.mark(of: bytes, in: record.uniqueID).start.0
+        return stops.contains(id: id, startedAt: record.startedAt)
+    }
+
     /// Appends what follows from the watches that have ended by `time`.
-    mutating func pass(to time: Timestamp, into changes: inout [MailChange]) {
+    mutating func pass(to time: Timestamp, marks: ClosedMark?, into changes: inout [MailChange]) {
         while let first = watches.first, first.endsAt <= time {
             remove(at: 0)
-            owe(first.event, to: first.recipients, of: first.rule, at: time, into: &changes)
+            owe(first.event, to: first.recipients, of: first.rule, marks, at: time, into: &changes)
         }
     }
 
@@ -78,6 +97,24 @@ struct Alerts: Equatable, Sendable {
             remove(at: place)
         }
     }
+
+    /// The same after `MailReport.upgradeAlerts`: watches move to the rules that replace theirs.
+    mutating func transfer(
+        from before: MailRules, to after: MailRules, into changes: inout [MailChange]
+    ) {
+        let transfer: WatchTransfer = WatchTransfer(watches, from: before, to: after)
+        changes += transfer.losses
+        watches = transfer.watches
+        watched = [:]
+        for watch in watches { watched[watch.event.uniqueID, default: 0] += 1 }
+        let texts: [String] = after.alerts.map(\.text)
+        uses.removeAll { !texts.contains($0.rule) }
+        quotas.removeAll { !texts.contains($0.rule) }
+        if !after.alerts.contains(where: { $0.delay != nil }) { stops = RecentStops() }
+    }
+
+    /// The event whose unique_id has this mark is erased.
+    mutating func forgetStops(of mark: Digest) { stops.remove(id: mark.start.0) }
 
     mutating func restart() { self = Alerts() }
 
@@ -116,9 +153,21 @@ struct Alerts: Equatable, Sendable {
     }
 
     private mutating func owe(
-        _ event: AlertedEvent, to recipients: [String], of rule: String, at time: Timestamp,
-        into changes: inout [MailChange]
+        _ event: AlertedEvent, to recipients: [String], of rule: String, _ marks: ClosedMark?,
+        at time: Timestamp, into changes: inout [MailChange]
     ) {
+        if let marks {
+            switch takeQuota(of: rule, for: event, marks, at: time) {
+            case .owe:
+                changes.append(
+                    .owe(recipients.map { MailOrder(recipient: $0, subject: .alert(event)) }))
+            case .refuse(let reason?):
+                changes.append(
+                    .throttled(rule: event.rule, sequence: event.sequence, reason: reason))
+            case .refuse(nil): break
+            }
+            return
+        }
         let number = count(rule, at: time)
         guard number <= MailLimits.alertsOfRule else {
             if number == MailLimits.alertsOfRule + 1,
@@ -133,6 +182,17 @@ struct Alerts: Equatable, Sendable {
         }
         changes.append(
             .owe(recipients.map { MailOrder(recipient: $0, subject: .alert(event)) }))
+    }
+
+    /// A script is a script_name within an application.
+    private mutating func takeQuota(
+        of rule: String, for event: AlertedEvent, _ marks: ClosedMark, at time: Timestamp
+    ) -> AlertQuota.Verdict {
+        quotas.removeAll { $0.endsAt <= time }
+        let offset: Int = quotas.firstIndex { $0.rule == rule } ?? quotas.count
+        if offset == quotas.count { quotas.append(AlertQuota(rule: rule, at: time)) }
+        let script: [UInt8] = Array(event.application.utf8) + [0] + Array(event.scriptName.utf8)
+        return quotas[offset].take(script: marks.mark(of: script).start.0)
     }
 
     /// Which one it is of the rule within the present period, from 1.
@@ -184,6 +244,19 @@ struct Alerts: Equatable, Sendable {
             bytes.append(littleEndian: use.since.microseconds)
             bytes.append(littleEndian: use.count)
         }
+    }
+
+    mutating func readSection(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
+        for _ in 0..<(try cursor.integer(bytes, as: UInt32.self)) {
+            quotas.append(try AlertQuota(&cursor, bytes))
+        }
+        stops = try RecentStops(&cursor, bytes)
+    }
+
+    func appendSection(to bytes: inout [UInt8]) {
+        bytes.append(littleEndian: UInt32(quotas.count))
+        for quota in quotas { quota.append(to: &bytes) }
+        stops.append(to: &bytes)
     }
 }
 

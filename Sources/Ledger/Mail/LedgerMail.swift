@@ -15,7 +15,7 @@ extension Ledger {
     mutating func passAlerts(to time: Timestamp) {
         guard let end = alerts.nextEnd, end <= time else { return }
         var changes: [MailChange] = []
-        alerts.pass(to: time, into: &changes)
+        alerts.pass(to: time, marks: alertMarks, into: &changes)
         derive(changes, at: time)
     }
 
@@ -25,9 +25,27 @@ extension Ledger {
         var changes: [MailChange] = []
         alerts.judge(
             record, in: entry.bytes.span, sequence: sequence, by: directory.mail.rules,
-            rules.version, at: time, into: &changes)
+            rules.version, marks: alertMarks, at: time, into: &changes)
         derive(changes, at: time)
     }
+
+    /// The rules of alerts were `before` until the entry stamped `time`.
+    mutating func replacedAlertRules(_ before: MailRules, at time: Timestamp) {
+        guard directory.mail.hasUpgradedAlerts else { return alerts.keep(directory.mail.rules) }
+        var changes: [MailChange] = []
+        alerts.transfer(from: before, to: directory.mail.rules, into: &changes)
+        derive(changes, at: time)
+    }
+
+    /// Whether the leader has to propose `MailReport.upgradeAlerts`.
+    package var needsAlertUpgrade: Bool {
+        rules.version >= .v4 && hasAlerts && !directory.mail.hasUpgradedAlerts
+    }
+
+    /// Events that a rule waits for.
+    package var watchCount: Int { alerts.watches.count }
+
+    private var alertMarks: ClosedMark? { directory.mail.hasUpgradedAlerts ? marks : nil }
 
     /// Whether events are judged at all.
     var hasAlerts: Bool { !directory.mail.rules.alerts.isEmpty }
@@ -37,6 +55,7 @@ extension Ledger {
         let id = String(decoding: uniqueID, as: UTF8.self)
         let version = rules.version
         alerts.end(id, version)
+        if let marks = alertMarks { alerts.forgetStops(of: marks.mark(of: uniqueID)) }
         let ids = directory.mail.owed.lazy.compactMap(\.eventID)
         guard ids.contains(where: { version.isSameID($0, id) }) else { return }
         derive([version >= .v4 ? .eraseExactly(uniqueID: id) : .erase(uniqueID: id)], at: time)

@@ -76,6 +76,8 @@ package struct Notification: Equatable, Identifiable, Sendable {
         case filesAltered = 11
         /// A witness has signed a checkpoint that the log does not continue.
         case witnessConflict = 20
+        /// An edit of the rules left running events without a rule that waits for them.
+        case watchesDropped = 30
 
         package var slug: String {
             switch self {
@@ -91,6 +93,7 @@ package struct Notification: Equatable, Identifiable, Sendable {
             case .filesRepaired: "files-repaired"
             case .filesAltered: "files-altered"
             case .witnessConflict: "witness-conflict"
+            case .watchesDropped: "watches-dropped"
             }
         }
     }
@@ -122,6 +125,11 @@ package struct MailBook: Equatable, Sendable {
     package internal(set) var notifications: [Notification] = []
     var mailCount: UInt64 = 0
     var notificationCount: UInt64 = 0
+    /// Whether an entry had `MailReport.upgradeAlerts`.
+    var hasUpgradedAlerts: Bool = false
+    var targetPauses: [TargetPause] = []
+    /// In ascending order of names.
+    var targetLeases: [TargetLease] = []
 
     package init() {}
 
@@ -157,6 +165,8 @@ package struct MailBook: Equatable, Sendable {
             .refused(let id, let attempt, _):
             return owed(id).map { $0.attempts < attempt } ?? false
         case .overdue(let id), .slow(let id): return owed(id).map { !$0.isReported } ?? false
+        case .upgradeAlerts: return !hasUpgradedAlerts
+        case .targetBusy(let name, let until): return isNews(pauseOf: name, until: until, at: time)
         case .witnessConflict(let witness, let size):
             // One for each conflict, and one unread at most, whatever sizes a witness names.
             return !notifications.contains {
@@ -197,6 +207,11 @@ package struct MailBook: Equatable, Sendable {
             owed.removeAll { $0.eventID?.hasSameBytes(as: uniqueID) ?? false }
         case .eraseHosts(let ids):
             notifications.removeAll { $0.state == .wrongSetting && ids.contains($0.id) }
+        case .throttled(let rule, let sequence, let reason):
+            notify(.heldBack, at: time, reason: reason) { ($0.rule, $0.sequence) = (rule, sequence) }
+        case .watchesDropped(let rule, let count):
+            let reason: String = "running events that no new rule is known to match: \(count)"
+            notify(.watchesDropped, at: time, reason: reason) { $0.rule = rule }
         case .heldBack(let rule, let until):
             notify(.heldBack, at: time, reason: "no more mail before \(RFC3339.text(until))") {
                 $0.rule = rule
@@ -206,10 +221,8 @@ package struct MailBook: Equatable, Sendable {
     }
 
     mutating func owe(_ order: MailOrder, at time: Timestamp) {
-        guard owed.count < MailLimits.owed else {
-            notify(
-                .dropped, at: time, reason: "\(MailLimits.owed) mails are owed already"
-            ) { $0.tell(order) }
+        if let reason = overflow(of: order) {
+            notify(.dropped, at: time, reason: reason) { $0.tell(order) }
             return
         }
         mailCount += 1
@@ -227,6 +240,7 @@ package struct MailBook: Equatable, Sendable {
     /// For a new cluster on the log of an old one, which writes its mail itself.
     mutating func restart() {
         owed = []
+        (targetPauses, targetLeases) = ([], [])
         lease = nil
     }
 
@@ -249,7 +263,12 @@ package struct MailBook: Equatable, Sendable {
             giveUp(id, at: time)
         case .overdue(let id):
             guard let place = owed.firstIndex(where: { $0.id == id }) else { return }
-            tell(of: place, "no gateway has tried it yet", at: time)
+            let hint: String? = owed[place].order.target.map {
+                ": one needs the file \($0.name) in --sink-secrets"
+            }
+            tell(of: place, "no gateway has tried it yet\(hint ?? "")", at: time)
+        case .upgradeAlerts: hasUpgradedAlerts = true
+        case .targetBusy(let name, let until): pause(target: name, until: until, at: time)
         case .slow(let id):
             guard let place = owed.firstIndex(where: { $0.id == id }) else { return }
             tell(of: place, "Mandrill has not answered yet", at: time)
@@ -310,7 +329,8 @@ package struct MailBook: Equatable, Sendable {
     ) -> UInt64 {
         // One for all that was dropped in a row is enough.
         if mail == 0, let last = notifications.indices.last, notifications[last].state == state,
-            notifications[last].readAt == nil, state == .dropped
+            notifications[last].readAt == nil, state == .dropped,
+            notifications[last].reason == reason
         {
             notifications[last].updatedAt = time
             return notifications[last].id

@@ -12,7 +12,7 @@ package struct AlertedEvent: Equatable, Sendable {
     package static let textBytes = 255
 
     /// The rule's text.
-    package let rule: String
+    package private(set) var rule: String
     package let sequence: Sequence
     package let revision: Revision
     package let application: String
@@ -42,6 +42,13 @@ package struct AlertedEvent: Equatable, Sendable {
         stopTime = record.stopTime.map(text) ?? ""
     }
 
+    /// The same event as an alert of another rule.
+    package func matched(by other: AlertRule) -> AlertedEvent {
+        var event: AlertedEvent = self
+        event.rule = other.text.cut(toBytes: Self.textBytes)
+        return event
+    }
+
     package init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
         rule = try cursor.text(bytes)
         sequence = Sequence(try cursor.integer(bytes))
@@ -68,19 +75,24 @@ package struct AlertedEvent: Equatable, Sendable {
 package struct MailOrder: Equatable, Sendable {
     package let recipient: String
     package let subject: MailSubject
+    /// Of an alert that goes to a webhook instead of a mailbox.
+    package let target: ChatTarget?
 
     package init(recipient: String, subject: MailSubject) {
         self.recipient = recipient
         self.subject = subject
+        if case .alert = subject { target = ChatTarget(recipient) } else { target = nil }
     }
 
     package init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
-        recipient = try cursor.text(bytes)
+        let recipient: String = try cursor.text(bytes)
+        let subject: MailSubject
         switch try cursor.integer(bytes, as: UInt8.self) {
         case 1: subject = .welcome(UserID(try cursor.integer(bytes)))
         case 2: subject = .alert(try AlertedEvent(&cursor, bytes))
         default: throw ByteDefect(offset: cursor.offset - 1)
         }
+        self.init(recipient: recipient, subject: subject)
     }
 
     package func append(to bytes: inout [UInt8]) {
@@ -126,6 +138,11 @@ package enum MailReport: Equatable, Sendable {
     /// The witness has signed a checkpoint of this size, which the log does not continue. From
     /// `LogRules.v4` on.
     case witnessConflict(witness: String, size: UInt64)
+    /// From this entry on alerts have a quota for each script, survive edits of their rule, and
+    /// ignore a start that follows its stop. The leader proposes it by itself, from `LogRules.v4` on.
+    case upgradeAlerts
+    /// The chat target of this name wants no request before this time. From `LogRules.v4` on.
+    case targetBusy(String, until: Timestamp)
 
     /// The report as rules before `LogRules.v3` know it; nil where they know none.
     package var older: MailReport? {
@@ -135,6 +152,7 @@ package enum MailReport: Equatable, Sendable {
             .failed(mail, attempt: attempt, reason: reason)
         case .slow(let mail): .overdue(mail)
         case .witnessConflict: nil
+        case .upgradeAlerts, .targetBusy: nil
         case .doubt, .sink: nil
         case .claim, .delivered, .failed, .overdue, .release: self
         }
@@ -167,6 +185,11 @@ package enum MailReport: Equatable, Sendable {
         case 6: self = .doubt(try SettingDoubt(&cursor, bytes))
         case 9: self = .slow(try cursor.integer(bytes))
         case 10: self = .sink(try SinkReport(&cursor, bytes))
+        case 30: self = .upgradeAlerts
+        case 31:
+            let name: String = try cursor.text(bytes)
+            guard ChatTarget.isName(name) else { throw ByteDefect(offset: place) }
+            self = .targetBusy(name, until: Timestamp(microseconds: try cursor.integer(bytes)))
         case 20:
             let witness: String = try cursor.text(bytes)
             guard witness.utf8.count <= Self.reasonBytes else { throw ByteDefect(offset: place) }
@@ -204,6 +227,11 @@ package enum MailReport: Equatable, Sendable {
         case .sink(let report):
             bytes.append(10)
             report.append(to: &bytes)
+        case .upgradeAlerts: bytes.append(30)
+        case .targetBusy(let name, let until):
+            bytes.append(31)
+            bytes.append(counted: name)
+            bytes.append(littleEndian: until.microseconds)
         case .witnessConflict(let witness, let size):
             bytes.append(20)
             bytes.append(counted: witness)
@@ -243,11 +271,15 @@ package enum MailChange: Equatable, Sendable {
     case eraseHosts(notifications: [UInt64])
     /// So much mail came of one rule that no more is owed of it before this time.
     case heldBack(rule: String, until: Timestamp)
+    /// The same after `MailReport.upgradeAlerts`, with the first event that was held back.
+    case throttled(rule: String, sequence: Sequence, reason: String)
+    /// The rule was edited or removed, and so many events that it waited for are not watched any more.
+    case watchesDropped(rule: String, count: UInt32)
 
     /// Whether nobody may ask for it: the log's entries bring it about.
     package var isDerived: Bool {
         switch self {
-        case .owe, .erase, .eraseExactly, .eraseHosts, .heldBack: true
+        case .owe, .erase, .eraseExactly, .eraseHosts, .heldBack, .throttled, .watchesDropped: true
         case .rules, .read, .reports, .integrity: false
         }
     }
@@ -271,6 +303,13 @@ package enum MailChange: Equatable, Sendable {
                 rule: rule, until: Timestamp(microseconds: try cursor.integer(bytes)))
         case 7: self = .eraseExactly(uniqueID: try cursor.text(bytes))
         case 8: self = .eraseHosts(notifications: try RecordErasure.numbers(&cursor, bytes))
+        case 30:
+            let rule: String = try cursor.text(bytes)
+            let sequence: Sequence = Sequence(try cursor.integer(bytes))
+            self = .throttled(rule: rule, sequence: sequence, reason: try cursor.text(bytes))
+        case 31:
+            let rule: String = try cursor.text(bytes)
+            self = .watchesDropped(rule: rule, count: try cursor.integer(bytes))
         case 20:
             let isRepaired: Bool = try cursor.integer(bytes, as: UInt8.self) != 0
             let sequence = Sequence(try cursor.integer(bytes))
@@ -302,6 +341,15 @@ package enum MailChange: Equatable, Sendable {
             bytes.append(6)
             bytes.append(counted: rule)
             bytes.append(littleEndian: until.microseconds)
+        case .throttled(let rule, let sequence, let reason):
+            bytes.append(30)
+            bytes.append(counted: rule)
+            bytes.append(littleEndian: sequence.value)
+            bytes.append(counted: reason)
+        case .watchesDropped(let rule, let count):
+            bytes.append(31)
+            bytes.append(counted: rule)
+            bytes.append(littleEndian: count)
         case .eraseExactly(let uniqueID):
             bytes.append(7)
             bytes.append(counted: uniqueID)

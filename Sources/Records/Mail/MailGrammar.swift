@@ -3,7 +3,8 @@
 //   rules     = { line "\n" }
 //   line      = [ "#" anything | "from =" sender | "welcome =" ("on" | "off") | "alert =" alert ]
 //   sender    = address | name "<" address ">"
-//   alert     = condition { "and" condition } ("->" | "→") address { "," address }
+//   alert     = condition { "and" condition } ("->" | "→") recipient { "," recipient }
+//   recipient = address | ("slack" | "teams" | "json") ":" name
 //   condition = field ("contains" | "is") quoted
 //             | "longer than" duration | "no stop_time after" duration
 //   duration  = digits ("s" | "min" | "h" | "d")
@@ -43,7 +44,7 @@ extension MailRules {
                 throw scanner.defect(
                     "\(key) is unknown: from, welcome or alert", at: start.column)
             }
-            if key != "from", welcomes || !alerts.isEmpty { needsSender = needsSender ?? start }
+            if key != "from", sendsMail { needsSender = needsSender ?? start }
             guard scanner.isAtEnd else {
                 throw scanner.defect("\(scanner.rest) is too much here")
             }
@@ -112,7 +113,12 @@ private struct RuleScanner {
     var rest: String { String(characters[place...]) }
 
     func defect(_ reason: String, at column: Int? = nil) -> MailRulesDefect {
-        MailRulesDefect(line: line, column: column ?? self.column, reason: reason)
+        // Reasons quote the line, and a webhook's URL is a secret.
+        let safeReason: String =
+            reason.contains("://")
+            ? "a URL is no recipient: put it into a file NAME in --sink-secrets, and write slack:NAME"
+            : reason
+        return MailRulesDefect(line: line, column: column ?? self.column, reason: safeReason)
     }
 
     mutating func skipSpaces() {
@@ -263,8 +269,13 @@ private struct RuleScanner {
         var recipients: [String] = []
         repeat {
             let address = try word("an address")
-            guard MailRules.isAddress(address) else {
-                throw defect("\(address) is no address such as a@example.com", at: wordColumn)
+            guard MailRules.isAddress(address) || ChatTarget(address) != nil else {
+                let form: String =
+                    address.contains(":")
+                    ? "target: slack:, teams: or json: and up to \(ChatTarget.nameBytes) lower-case "
+                        + "letters, digits and hyphens"
+                    : "address such as a@example.com"
+                throw defect("\(address) is no \(form)", at: wordColumn)
             }
             guard recipients.count < MailRules.recipientLimit else {
                 throw defect("more than \(MailRules.recipientLimit) addresses", at: wordColumn)

@@ -95,6 +95,39 @@ extension AlertRule {
     }
 }
 
+extension AlertRule {
+    /// Whether the texts of an event that `other` matched are certain to match this rule. Fields that
+    /// `event` lacks count only if `other` had the same condition.
+    package func isKnown(toMatch event: AlertedEvent, matchedBy other: AlertRule) -> Bool {
+        conditions.allSatisfy { condition in
+            switch condition {
+            case .unstopped: return true
+            case _ where other.conditions.contains(condition): return true
+            case .longerThan: return false
+            case .contains(let field, let text):
+                guard let bytes = event.bytes(of: field) else { return false }
+                return text.isContained(in: field, 0..<bytes.count, bytes.span, by: .v4)
+            case .equals(let field, let text):
+                guard let bytes = event.bytes(of: field) else { return false }
+                return text.equals(0..<bytes.count, bytes.span, by: .v4)
+            }
+        }
+    }
+}
+
+extension AlertedEvent {
+    /// nil if the field was not kept, or may have been cut.
+    fileprivate func bytes(of field: AlertField) -> [UInt8]? {
+        switch field {
+        case .uniqueID: Array(uniqueID.utf8)
+        case .hostName: Array(hostName.utf8)
+        case .application: Array(application.utf8)
+        case .scriptName: scriptName.utf8.count + 4 <= Self.textBytes ? Array(scriptName.utf8) : nil
+        case .fileName, .updatedIn, .notes: nil
+        }
+    }
+}
+
 extension RecordView {
     fileprivate func range(of field: AlertField) -> Range<Int>? {
         switch field {

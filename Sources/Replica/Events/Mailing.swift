@@ -26,6 +26,8 @@ extension Replica {
         for report in knowsAll ? reports : reports.compactMap(\.older)
         where mailing.reports.count < PendingMail.limit && !mailing.reports.contains(report) {
             if case .witnessConflict = report, log.ledger.rules.version < .v4 { continue }
+            if case .targetBusy = report, log.ledger.rules.version < .v4 { continue }
+            if case .upgradeAlerts = report { continue }
             mailing.reports.append(report)
             if case .sink(let report) = report, case .released = report.news {
                 subscribing.forget(report.sink)
@@ -38,6 +40,7 @@ extension Replica {
         mailing.deadline = nil
         guard log.serves, mailing.proposed <= log.ledger.applied else { return }
         let time = log.nextTimestamp(turn)
+        if log.ledger.needsAlertUpgrade { mailing.reports.insert(.upgradeAlerts, at: 0) }
         if keepsLeases { mailing.reports.removeAll(where: \.isAboutLease) }
         let news = mailing.reports.filter { log.ledger.directory.isNews($0, at: time) }
         let reports = Array(news.prefix(MailReport.limit))

@@ -14,6 +14,7 @@ package final class GatewayServer {
     enum Message: Sendable {
         case hashed(PasswordThreads.Result)
         case mailed(MailThreads.Result)
+        case alerted(ChatWorkers.Result)
         case delivered(SinkScheduler.Attempt, SinkOutcome?)
         case tested(ExchangeID, SinkOutcome)
         case stop
@@ -57,9 +58,10 @@ package final class GatewayServer {
     /// Passwords that are hashed or wait for it.
     var passwordsAtWork = 0
     /// For connections to come; nil for plain HTTP.
-    private var web: TLSContext?
+    var web: TLSContext?
     private var certificateWatch = CertificateWatch()
     var mail: MailWorkers
+    var chat: ChatWorkers
     var sinks: SinkWorkers
     var witnesses: WitnessPost
     var core: GatewayCore
@@ -102,7 +104,7 @@ package final class GatewayServer {
     private var nextSweep = Instant.zero
     private(set) var standstill = Standstill()
     /// Told to stop, it ends when neither mail nor events are being handed over, and then at the latest.
-    private var stopsBy: Instant?
+    var stopsBy: Instant?
     var isStopping: Bool { stopsBy != nil }
     /// The notification of the newest doubt that was logged.
     private var loggedDoubt: UInt64 = 0
@@ -134,10 +136,11 @@ package final class GatewayServer {
         mail = try MailWorkers(configuration.mail, gateway: gateway, cluster: name) {
             inbox.put(.mailed($0))
         }
+        chat = ChatWorkers(gateway: gateway)
         sinks = SinkWorkers(
             configuration.sinks, gateway: gateway, cluster: name, version: configuration.version
         ) { inbox.put(.delivered($0, $1)) }
-        witnesses = try WitnessPost(
+        witnesses = WitnessPost(
             place == 0 ? configuration.witnesses : [], version: configuration.version
         ) { inbox.put(.witnessed($0, $1)) }
         let statuses: [WitnessStatus] = witnesses.trackers.map(\.status)
@@ -234,6 +237,7 @@ package final class GatewayServer {
             resumeAwaitingDirectory(now: now)
             deliverAll(now: now)
             advanceMail(now: now)
+            advanceChat(now: now)
             advanceSinks(now: now)
             cluster.leaseGrants.removeAll(keepingCapacity: true)
             reportUses(now: now)
@@ -246,9 +250,7 @@ package final class GatewayServer {
                 sendFrames(now: now)
             }
             if hasServedOthers { Thread.rest() }
-            if let stopsBy, !mail.desk.isTrying && !sinks.desk.isTrying || now >= stopsBy {
-                return stop(now: now)
-            }
+            if let stopsBy, !isDelivering || now >= stopsBy { return stop(now: now) }
             if now >= nextSweep { sweep(now: now) }
         }
     }
@@ -281,6 +283,7 @@ package final class GatewayServer {
     }
 
     private func stop(now: Instant) {
+        leaveChat()
         cluster.report(mail.desk.leave(at: now))
         cluster.report(mail.desk.leaseRequests)
         cluster.report(sinks.desk.leave())
@@ -299,35 +302,12 @@ package final class GatewayServer {
         var deadline = nextSweep
         if let waiting = cluster.nextDeadline() { deadline = min(deadline, waiting) }
         if let waiting = mail.desk.deadline { deadline = min(deadline, waiting) }
+        if let waiting = chat.scheduler.deadline { deadline = min(deadline, waiting) }
         if let stopsBy { deadline = min(deadline, stopsBy) }
         for link in links {
             if case .waiting(let until) = link.state { deadline = min(deadline, until) }
         }
         return deadline.nanoseconds(since: now)
-    }
-
-    private func takeMessages(now: Instant) {
-        var messages: [Message] = []
-        inbox.take(into: &messages)
-        for message in messages {
-            switch message {
-            case .hashed(let result): resume(result, now: now)
-            case .mailed(let result): note(result)
-            case .delivered(let attempt, let outcome): note(attempt, outcome, now: now)
-            case .witnessed(let place, let outcome): take(outcome, ofWitness: place, now: now)
-            case .tested(let exchange, let outcome): answer(outcome, to: exchange, now: now)
-            case .renew(let context):
-                web = context
-                if place == 0 { log.write(.info, "has another certificate", []) }
-            case .accepted(let socket): take(socket, now: now)
-            case .stop:
-                mail.desk.close()
-                sinks.desk.close()
-                stopsBy =
-                    stopsBy ?? now.advanced(byNanoseconds: MailScheduler.endingNanoseconds)
-                for case let connection? in slots { advanceProof(connection, now: now) }
-            }
-        }
     }
 
     // MARK: Clients

@@ -76,6 +76,11 @@ struct RestoreChecklist {
         if case let mails = restored.losses.droppedMails, mails > 0 {
             items.append("Mail: \(Counted.text(mails, "unsent mail")) will not be sent.")
         }
+        if case let watches = restored.losses.droppedWatches, watches > 0 {
+            items.append(
+                "Alerts: \(Counted.text(watches, "pending `no stop_time` alert")) will not be sent. "
+                    + "Check the scripts that were running.")
+        }
         items.append(
             "The log's signing key: proofs of the new log do not verify with the key of "
                 + "\(restored.parent.logName). Give auditors and witnesses the new one, from "

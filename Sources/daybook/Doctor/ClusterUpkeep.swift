@@ -230,7 +230,8 @@ extension ClusterExamination {
                         "\(Counted.text(owed, "mail waits", "mails wait")) to be sent, since \(oldest).",
                     meaning:
                         "No gateway has delivered them, and after 24 hours they are given up. The "
-                        + "gateways' logs say why; one of them needs a mail server or a Mandrill key.",
+                        + "gateways' logs say why; one of them needs a mail server or a Mandrill key, "
+                        + "or for a chat target its file in --sink-secrets.",
                     host: "the host of a gateway", command: "journalctl -u daybook-gateway -g mail")
             )
         }

@@ -62,6 +62,7 @@ struct GatewayVisit {
         // The rest would be waited for in vain.
         if diagnosis.serves { try askFurther(client, &examination, &diagnosis) }
         diagnosis.findings = examination.findings + silent + unready(states, diagnosis.serves)
+        diagnosis.findings += Self.missingLibrary(of: first, answer)
         diagnosis.findings += states.filter { $0.1 == .ready && $0.0.url != first.url }
             .flatMap { findings(ofFurther: $0.0, view) }
         diagnosis.warnings += SigningFindings(examination).warnings
@@ -96,6 +97,7 @@ struct GatewayVisit {
         let status = examination.answer
         guard let mail = status.member("mail", examination.root),
             examination.number("alerts", mail) > 0 || status.isTrue("welcome", mail),
+            status.text("needs_mail_server", mail) != "false",
             gateways.endpoints.allSatisfy(lacksMailServer)
         else { return [] }
         return [
@@ -223,8 +225,22 @@ struct GatewayVisit {
         else { return [] }
         let signing: SigningFindings = SigningFindings(
             ClusterExamination(answer, view: view, flags: "", now: Founding.now))
-        return signing.witnesses(of: endpoint)
+        return signing.witnesses(of: endpoint) + Self.missingLibrary(of: endpoint, answer)
             + [missedNodes(of: endpoint, view, first)].compactMap(\.self)
+    }
+
+    /// A gateway that is set up to deliver, and has no libcurl that can.
+    private static func missingLibrary(of endpoint: Endpoint, _ status: JSONAnswer) -> [Finding] {
+        let name: StaticString = "gateway_library_error"
+        guard status.member(name, status.document.root) != nil else { return [] }
+        return [
+            Finding(
+                name: "gateway-lacks-libcurl",
+                problem: "The gateway \(endpoint.url) cannot deliver: "
+                    + "\(status.text(name, status.document.root)).",
+                meaning: "Its HTTP sinks, mail and witnesses wait until the library is there.",
+                host: endpoint.host, command: "apt-get install libcurl4 ca-certificates")
+        ]
     }
 
     /// Nodes that the first gateway reaches, and this further one does not.

@@ -1,0 +1,226 @@
+package import Ledger
+package import Records
+
+// Invariants:
+// - each target has its own lease, apart from that of mail: gateways need not have the same secrets
+// - an attempt begins only while this gateway holds the lease, and a target has one attempt at a time
+// - no attempt begins before the service's pace, or its `Retry-After`, allows it
+// - an alert stays owed until the log says that it was delivered or given up
+
+/// Decides which alerts this gateway sends to chat targets, and what it reports about them.
+///
+/// No response to a client waits for these alerts. Every failure is retried, because a corrected
+/// secret file mends most of them.
+package struct ChatScheduler: Sendable {
+    /// Attempts at once. Further targets wait.
+    package static let attemptLimit: Int = 8
+    /// From the look-up of the host to the last byte of the request.
+    package static let sendNanoseconds: UInt64 = 8_000_000_000
+    package static let responseNanoseconds: UInt64 = 15_000_000_000
+    /// A target gets no request for so long after a failure.
+    static let failureNanoseconds: UInt64 = 5_000_000_000
+    /// Alerts whose target has had no holder for so long are reported.
+    static let unclaimedNanoseconds: UInt64 = 10_000_000_000
+    /// Between two looks while anything is owed, and until a report is repeated.
+    private static let intervalNanoseconds: UInt64 = 1_000_000_000
+
+    package struct Attempt: Sendable {
+        package let target: ChatTarget
+        package let alerts: [OwedMail]
+    }
+
+    private struct TargetState: Sendable {
+        var lease: Lease
+        var attempt: Attempt?
+        var nextAttemptAt: Instant = .zero
+        var unclaimedSince: Instant?
+    }
+
+    private let gateway: Identifier
+    /// The files in this gateway's secrets directory.
+    package var names: Set<String> = [] {
+        didSet { if names != oldValue { isDue = true } }
+    }
+    private var targets: [String: TargetState] = [:]
+    private var retries: MailRetryTimes = MailRetryTimes()
+    /// Reports that the directory does not show yet.
+    private var outcomes: [MailReport] = []
+    private var nextReportAt: Instant = .zero
+    private var seenVersion: UInt64?
+    private var isDue: Bool = true
+    private var isClosed: Bool = false
+
+    /// To be made now.
+    package var attempts: [Attempt] = []
+    /// For the leader: first the reports, then the requests.
+    package var reports: [MailReport] = []
+    package var leaseRequests: [LeaseRequest] = []
+    /// When `advance` has more to do although nothing arrives; nil while it is idle.
+    package private(set) var deadline: Instant?
+    /// Targets whose attempt has an alert that is not owed any more: it may have been erased.
+    package private(set) var outdated: Set<String> = []
+
+    package init(gateway: Identifier) { self.gateway = gateway }
+
+    package var isTrying: Bool { targets.values.contains { $0.attempt != nil } }
+
+    package mutating func receive(_ grant: LeaseGrant) {
+        guard case .chat(let name) = grant.subject else { return }
+        targets[name]?.lease.receive(grant)
+        isDue = true
+    }
+
+    /// `version`: of the directory that has `book`.
+    package mutating func advance(_ book: MailBook, version: UInt64, at moment: Moment) {
+        guard isDue || version != seenVersion || deadline.map({ $0 <= moment.now }) ?? false
+        else { return }
+        (isDue, seenVersion, deadline, outdated) = (false, version, nil, [])
+        var owed: [String: [OwedMail]] = [:]
+        for mail in book.owed {
+            if let target = mail.order.target { owed[target.name, default: []].append(mail) }
+        }
+        guard !owed.isEmpty || !targets.isEmpty || !outcomes.isEmpty else { return }
+        wake(at: moment.now.advanced(byNanoseconds: Self.intervalNanoseconds))
+        retries.observe(book, now: moment.now)
+        outcomes.removeAll { !book.isNews($0, at: moment.wall) }
+        for name in Set(owed.keys).union(targets.keys).sorted() {
+            advance(target: name, owed: owed[name] ?? [], book, at: moment)
+        }
+        guard !outcomes.isEmpty, moment.now >= nextReportAt else { return }
+        nextReportAt = moment.now.advanced(byNanoseconds: Self.intervalNanoseconds)
+        reports += outcomes.prefix(MailReport.limit)
+    }
+
+    private mutating func advance(
+        target name: String, owed: [OwedMail], _ book: MailBook, at moment: Moment
+    ) {
+        let now: Instant = moment.now
+        let record: LeaseRecord = book.leaseRecord(ofTarget: name)
+        var state: TargetState =
+            targets[name] ?? TargetState(lease: Lease(holder: gateway, record: record, now: now))
+        state.lease.observe(record, now: now)
+        if let attempt = state.attempt {
+            let isOwed: Bool = attempt.alerts.allSatisfy { alert in
+                owed.contains { $0.id == alert.id }
+            }
+            if !isOwed { outdated.insert(name) }
+        }
+        let isPaused: Bool = Self.isPaused(name, book, wall: moment.wall)
+        let due: [OwedMail] = isPaused ? [] : dueAlerts(among: owed, at: moment)
+        reportUnclaimed(due, isHeld: record.until != .absent, &state, now: now)
+        let isWanted: Bool = !due.isEmpty && names.contains(name) && !isClosed
+        if isWanted || state.attempt != nil {
+            if let request = state.lease.request(rules: .v4, at: moment) {
+                leaseRequests.append(request)
+            }
+        }
+        if isWanted { begin(due, &state, now: now) }
+        let isIdle: Bool =
+            owed.isEmpty && state.attempt == nil && !state.lease.isMine
+            && now >= state.nextAttemptAt
+        targets[name] = isIdle ? nil : state
+    }
+
+    /// An end that no `Retry-After` can have was written by a wrong clock.
+    private static func isPaused(_ name: String, _ book: MailBook, wall: Timestamp) -> Bool {
+        guard let until = book.pause(ofTarget: name) else { return false }
+        return wall < until && until <= wall.advanced(byMicroseconds: 2 * AlertLimits.longestPause)
+    }
+
+    /// Those that were tried least often come first.
+    private func dueAlerts(among owed: [OwedMail], at moment: Moment) -> [OwedMail] {
+        let tried: Set<UInt64> = Set(outcomes.compactMap(Self.attemptedAlert))
+        return owed.filter {
+            !tried.contains($0.id) && retries.dueTime(of: $0, at: moment) <= moment.now
+        }.sorted { ($0.attempts, $0.id) < ($1.attempts, $1.id) }
+    }
+
+    private static func attemptedAlert(_ report: MailReport) -> UInt64? {
+        switch report {
+        case .delivered(let id), .failed(let id, _, _): id
+        default: nil
+        }
+    }
+
+    /// Every gateway does this, because the point is that none has the target's file.
+    private mutating func reportUnclaimed(
+        _ due: [OwedMail], isHeld: Bool, _ state: inout TargetState, now: Instant
+    ) {
+        guard !isHeld, !due.isEmpty else {
+            state.unclaimedSince = nil
+            return
+        }
+        let since: Instant = state.unclaimedSince ?? now
+        state.unclaimedSince = since
+        guard now.nanoseconds(since: since) >= Self.unclaimedNanoseconds else { return }
+        for alert in due where !alert.isReported && !outcomes.contains(.overdue(alert.id)) {
+            outcomes.append(.overdue(alert.id))
+        }
+    }
+
+    private mutating func begin(_ due: [OwedMail], _ state: inout TargetState, now: Instant) {
+        guard state.attempt == nil, let target = due.first?.order.target else { return }
+        guard now >= state.nextAttemptAt else { return wake(at: state.nextAttemptAt) }
+        guard state.lease.isValid(forNanoseconds: Self.sendNanoseconds, now: now),
+            targets.values.count(where: { $0.attempt != nil }) < Self.attemptLimit
+        else { return }
+        let alerts: [OwedMail] = due.filter { $0.order.target == target }
+        let attempt: Attempt = Attempt(
+            target: target, alerts: Array(alerts.prefix(ChatEncoder.alertLimit(target.kind))))
+        state.attempt = attempt
+        attempts.append(attempt)
+    }
+
+    private mutating func wake(at time: Instant) { deadline = min(deadline ?? time, time) }
+
+    // MARK: Results
+
+    /// An attempt is over. `outcome` is nil if nothing was sent because it was `outdated`.
+    package mutating func finished(_ attempt: Attempt, _ outcome: SinkOutcome?, at moment: Moment) {
+        let name: String = attempt.target.name
+        targets[name]?.attempt = nil
+        outdated.remove(name)
+        (isDue, nextReportAt) = (true, .zero)
+        guard let outcome else { return }
+        var pause: UInt64 = attempt.target.kind.pacingNanoseconds
+        if let reason = outcome.chatFailure {
+            pause = max(pause, Self.failureNanoseconds)
+            if case .later(_, let seconds?) = outcome {
+                let limit: UInt64 = UInt64(AlertLimits.longestPause / 1_000_000)
+                let microseconds: Int = Int(min(seconds, limit)) * 1_000_000
+                pause = max(pause, UInt64(microseconds) * 1_000)
+                // First, so that it is in the log before another gateway can see a retry due.
+                outcomes.insert(
+                    .targetBusy(name, until: moment.wall.advanced(byMicroseconds: microseconds)),
+                    at: 0)
+            }
+            outcomes += attempt.alerts.map(MailFailure(.passing, reason).report)
+        } else {
+            outcomes += attempt.alerts.map { .delivered($0.id) }
+        }
+        targets[name]?.nextAttemptAt = moment.now.advanced(byNanoseconds: pause)
+    }
+
+    /// This gateway is about to end: no further attempt begins.
+    package mutating func close() { isClosed = true }
+
+    /// Adds the last reports, and releases the targets that have no attempt under way.
+    package mutating func leave() {
+        reports = Array(outcomes.prefix(MailReport.limit))
+        for name in targets.keys.sorted() where targets[name]?.attempt == nil {
+            if let release = targets[name]?.lease.release(rules: .v4) {
+                leaseRequests.append(release)
+            }
+        }
+    }
+}
+
+extension SinkOutcome {
+    package var chatFailure: String? {
+        switch self {
+        case .taken: nil
+        case .later(let reason, _), .paused(let reason), .refused(let reason, _): reason
+        default: "not taken"
+        }
+    }
+}

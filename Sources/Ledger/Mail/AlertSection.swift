@@ -1,0 +1,131 @@
+import Bytes
+package import Records
+
+// Invariant: nothing here adds a byte to a state table before an entry has `MailReport.upgradeAlerts`
+// or names a chat target, so older logs keep their digests.
+
+/// The gateway that sends to a chat target.
+struct TargetLease: Equatable, Sendable {
+    let name: String
+    let holder: Identifier
+}
+
+/// A chat target has asked, by `Retry-After`, to be left alone.
+struct TargetPause: Equatable, Sendable {
+    let name: String
+    let until: Timestamp
+}
+
+extension MailBook {
+    package func leaseRecord(ofTarget name: String) -> LeaseRecord {
+        let holder: Identifier? = targetLeases.first { $0.name == name }?.holder
+        return LeaseRecord(
+            subject: .chat(name), generation: .permanent,
+            termNanoseconds: LeaseTerm.mailNanoseconds,
+            holder: holder ?? Identifier(high: 0, low: 0),
+            until: holder == nil ? .absent : .untilReleased)
+    }
+
+    /// Whether the target has a holder or owed alerts. Others cannot be claimed, which bounds the
+    /// number of leases.
+    func isInUse(target name: String) -> Bool {
+        targetLeases.contains { $0.name == name } || owed.contains { $0.order.target?.name == name }
+    }
+
+    mutating func store(_ record: LeaseRecord, ofTarget name: String) {
+        targetLeases.removeAll { $0.name == name }
+        guard record.until != .absent else { return }
+        targetLeases.insert(
+            TargetLease(name: name, holder: record.holder),
+            at: targetLeases.firstIndex { $0.name > name } ?? targetLeases.count)
+    }
+
+    /// Until when no gateway sends to the target; nil if it has not asked.
+    package func pause(ofTarget name: String) -> Timestamp? {
+        targetPauses.first { $0.name == name }?.until
+    }
+
+    /// A pause far beyond `AlertLimits.longestPause` comes from a wrong clock.
+    func isNews(pauseOf name: String, until: Timestamp, at time: Timestamp) -> Bool {
+        until > max(time, pause(ofTarget: name) ?? time)
+            && until <= time.advanced(byMicroseconds: 2 * AlertLimits.longestPause)
+            && owed.contains { $0.order.target?.name == name }
+    }
+
+    mutating func pause(target name: String, until: Timestamp, at time: Timestamp) {
+        targetPauses.removeAll { $0.name == name || $0.until <= time }
+        if targetPauses.count >= AlertLimits.owedToTargets { targetPauses.removeFirst() }
+        targetPauses.append(TargetPause(name: name, until: until))
+    }
+
+    /// Why `order` cannot be owed; nil if there is room. Mail and chat do not crowd each other out.
+    func overflow(of order: MailOrder) -> String? {
+        let chat: Int = owed.count { $0.order.target != nil }
+        guard let target = order.target else {
+            return owed.count - chat < MailLimits.owed
+                ? nil : "\(MailLimits.owed) mails are owed already"
+        }
+        guard owed.count(where: { $0.order.target?.name == target.name }) < AlertLimits.owedToTarget
+        else { return "\(AlertLimits.owedToTarget) alerts are owed to \(target.name) already" }
+        return chat < AlertLimits.owedToTargets
+            ? nil : "\(AlertLimits.owedToTargets) alerts are owed to chat targets already"
+    }
+
+    // MARK: - The state table, and the directory on its way to gateways
+
+    private static let sectionTag: UInt8 = 4
+
+    /// Whether the section was written.
+    @discardableResult
+    func appendAlertSection(to bytes: inout [UInt8]) -> Bool {
+        guard hasUpgradedAlerts || !targetPauses.isEmpty || !targetLeases.isEmpty else {
+            return false
+        }
+        bytes += [Self.sectionTag, hasUpgradedAlerts ? 1 : 0]
+        bytes.append(littleEndian: UInt32(targetPauses.count))
+        for pause in targetPauses {
+            bytes.append(counted: pause.name)
+            bytes.append(littleEndian: pause.until.microseconds)
+        }
+        bytes.append(littleEndian: UInt32(targetLeases.count))
+        for lease in targetLeases {
+            bytes.append(counted: lease.name)
+            lease.holder.append(to: &bytes)
+        }
+        return true
+    }
+
+    /// Whether the section was there.
+    @discardableResult
+    mutating func readAlertSection(
+        _ cursor: inout ByteCursor, _ bytes: Span<UInt8>
+    ) throws(ByteDefect) -> Bool {
+        guard cursor.remaining > 0, bytes[cursor.offset] == Self.sectionTag else { return false }
+        _ = try cursor.take(1)
+        hasUpgradedAlerts = try cursor.flag(bytes)
+        for _ in 0..<(try cursor.integer(bytes, as: UInt32.self)) {
+            let name: String = try cursor.text(bytes)
+            targetPauses.append(TargetPause(name: name, until: try cursor.time(bytes)))
+        }
+        for _ in 0..<(try cursor.integer(bytes, as: UInt32.self)) {
+            let name: String = try cursor.text(bytes)
+            let offset: Int = try cursor.take(Identifier.encodedSize).lowerBound
+            targetLeases.append(TargetLease(name: name, holder: Identifier(bytes, at: offset)))
+        }
+        return true
+    }
+}
+
+extension Ledger {
+    /// The directory's section, followed by what only nodes need.
+    func appendAlertSection(to bytes: inout [UInt8]) {
+        if directory.mail.appendAlertSection(to: &bytes) { alerts.appendSection(to: &bytes) }
+    }
+
+    mutating func readAlertSection(
+        _ cursor: inout ByteCursor, _ bytes: Span<UInt8>
+    ) throws(ByteDefect) {
+        guard try directory.mail.readAlertSection(&cursor, bytes) else { return }
+        try alerts.readSection(&cursor, bytes)
+    }
+}

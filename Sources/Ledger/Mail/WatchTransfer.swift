@@ -1,0 +1,61 @@
+import Records
+
+/// What becomes of the watches when the rules are edited.
+///
+/// The watch of a rule that is gone moves to every new `no stop_time` rule that is known to match
+/// its event, with that rule's recipients and time. A watch that moves nowhere is counted.
+struct WatchTransfer {
+    private struct Key: Hashable {
+        let uniqueID: [UInt8]
+        let rule: String
+    }
+
+    /// In the order in which they end.
+    private(set) var watches: [AlertWatch] = []
+    /// For each rule that lost watches, in the order of the old rules.
+    private(set) var losses: [MailChange] = []
+    private var moved: Set<Key> = []
+
+    init(_ old: [AlertWatch], from before: MailRules, to after: MailRules) {
+        let oldTexts: Set<String> = Set(before.alerts.map(\.text))
+        let newTexts: Set<String> = Set(after.alerts.map(\.text))
+        let added: [AlertRule] = after.alerts.filter { !oldTexts.contains($0.text) }
+        watches = old.filter { newTexts.contains($0.rule) }
+        var handled: Set<String> = newTexts
+        for rule in before.alerts where handled.insert(rule.text).inserted {
+            var lost: UInt32 = 0
+            for watch in old where watch.rule == rule.text {
+                if !move(watch, from: rule, to: added) { lost += 1 }
+            }
+            guard lost > 0 else { continue }
+            losses.append(
+                .watchesDropped(rule: rule.text.cut(toBytes: AlertedEvent.textBytes), count: lost))
+        }
+        // The offset makes the order total, so that every replica gets the same.
+        watches = watches.enumerated()
+            .sorted { ($0.element.endsAt, $0.offset) < ($1.element.endsAt, $1.offset) }
+            .map(\.element)
+    }
+
+    /// Whether one of `rules` watches the event afterwards.
+    private mutating func move(
+        _ watch: AlertWatch, from old: AlertRule, to rules: [AlertRule]
+    ) -> Bool {
+        guard let oldDelay = old.delay else { return false }
+        var isWatched: Bool = false
+        for rule in rules {
+            guard let delay = rule.delay, rule.isKnown(toMatch: watch.event, matchedBy: old)
+            else { continue }
+            let key: Key = Key(uniqueID: Array(watch.event.uniqueID.utf8), rule: rule.text)
+            if watches.count < MailLimits.watches, moved.insert(key).inserted {
+                let end: Int64 = watch.endsAt.microseconds &+ Int64(delay - oldDelay)
+                watches.append(
+                    AlertWatch(
+                        endsAt: Timestamp(microseconds: end), event: watch.event.matched(by: rule),
+                        recipients: rule.recipients, rule: rule.text))
+            }
+            isWatched = isWatched || moved.contains(key)
+        }
+        return isWatched
+    }
+}
