@@ -181,7 +181,7 @@ def search(suite: Suite, console: Console) -> None:
         page.get_by_role("button", name="Add").click()
         expect(page.locator("tbody tr")).to_have_count(48)
         page.get_by_role("link", name="Export these").click()
-        page.get_by_label("only the newest revision").check()
+        expect(page.get_by_label("Rows")).to_have_value("newest")
         console.take(page, "export-of-search")
         with page.expect_download() as download:
             page.get_by_role("button", name="Export").click()

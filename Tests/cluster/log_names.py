@@ -136,7 +136,7 @@ def check_requests(suite: Suite, server: Restorable) -> None:
 def check_positions(suite: Suite, server: Restorable) -> None:
     end, token = next_sequence(server), bearer(server.token)
     with suite.check("a Last-Event-ID beyond the end of the log is refused"):
-        for query, last, status in (("", end - 1, 200), ("", end, 400), ("follow=true", end + 9, 400)):
+        for query, last, status in (("", end - 1, 204), ("", end, 400), ("follow=true", end + 9, 400)):
             headers = [*token, ("Accept", "text/event-stream"), ("Last-Event-ID", str(last))]
             response = ask(server.port, "GET", f"/v1/events?{query}", headers=headers)
             equal(response.status, status, f"the status after {last} of {end}")

@@ -17,6 +17,18 @@ const PROVES = {
 };
 
 /**
+ * What a file will hold for each choice of `revisions`. Only events are counted in advance, not revisions.
+ * @type {Record<string, (events: string, isNarrowed: boolean) => string>}
+ */
+const PROMISES = {
+  newest: (events) => `${events}, one row each.`,
+  history: (events) => `${events} with all their revisions, one row for each revision.`,
+  all: (events, isNarrowed) => `One row for each revision that ${isNarrowed ? "matches by itself, even if its event no longer does" : "falls into the period"}. That can be far more than the search finds: ${events.toLowerCase()}.`,
+};
+/** Of a file's end: enough for its last line. */
+const END_BYTES = 1024;
+
+/**
  * A search's period as one of recording times: senders choose start times, so no proof can cover a period of those.
  * @param {string[]} edges filters
  */
@@ -47,7 +59,10 @@ export async function showExport(parameters, signal) {
   const isTar = () => format.value in PROVES;
   const period = make("span", null, hasPeriod && periodWords(edges));
   const proves = make("p", { class: "wide", id: "proves", hidden: true });
-  const newest = /** @type {HTMLInputElement} */ (make("input", { type: "checkbox", id: "newest", checked: true }));
+  const revisions = /** @type {HTMLSelectElement} */ (make("select", { id: "revisions" },
+    make("option", { value: "newest" }, "The newest revision of each event"), make("option", { value: "history" }, "All revisions of these events"),
+    make("option", { value: "all" }, "Every revision that matches by itself")));
+  const missing = make("p", { class: "wide warn", id: "missing", role: "alert", hidden: true });
   const status = make("p", { class: "wide soft", role: "status" });
   const button = /** @type {HTMLButtonElement} */ (make("button", { class: "main", disabled: Boolean(twice) }, "Export"));
   const chosen = () => {
@@ -62,15 +77,22 @@ export async function showExport(parameters, signal) {
   let turn = 0;
   const estimate = async () => {
     const mine = ++turn;
+    missing.hidden = true;
     const filters = [...chosen()].filter(([name]) => name !== "search.term").map(([name, value]) => (["running", "finished"].includes(name) ? name : `${name}:${value}`));
     const { count, complete } = await call("audit_events_fmp/counts", { filters, "search.term": query.text || undefined, "page.seconds": 20 }, signal);
-    if (mine === turn) status.textContent = `${complete ? "" : "At least "}${plural(count, "event")}${newest.checked ? "" : " with all their revisions"}.`;
+    // An export shows events as they were at the period's end. A search lacks those that were revised since.
+    const isPast = Date.parse(chosen().get("recorded_until") ?? "") < Date.now();
+    const events = `${complete && !isPast ? "" : "At least "}${plural(count, "event")}`;
+    const asOf = isPast && revisions.value !== "all" ? " Events appear as they were at the end of the period." : "";
+    if (mine === turn) status.textContent = PROMISES[revisions.value](events, isNarrowed) + asOf;
   };
-  from.onchange = until.onchange = newest.onchange = () => { estimate().catch(() => {}); };
+  from.onchange = until.onchange = revisions.onchange = () => { estimate().catch(() => {}); };
   // A period is proven with all its revisions.
+  let preferred = revisions.value;
   format.onchange = () => {
-    newest.disabled = isTar();
-    if (newest.disabled) newest.checked = false;
+    if (!revisions.disabled) preferred = revisions.value;
+    revisions.disabled = isTar();
+    revisions.value = isTar() ? "all" : preferred;
     if (hasPeriod) period.textContent = periodWords(isTar() ? recordedEdges(edges) : edges);
     const isByStart = edges.some((filter) => !filter.startsWith("recorded_"));
     proves.hidden = !isTar();
@@ -81,20 +103,25 @@ export async function showExport(parameters, signal) {
     event.preventDefault();
     button.disabled = true;
     turn += 1;
+    missing.hidden = true;
     try {
       const asked = chosen();
       const ending = isTar() ? "tar" : format.value;
       const isComplete = format.value === "complete";
       asked.set("format", ending);
       if (isComplete) asked.set("complete", "true");
-      if (newest.checked) asked.set("revisions", "newest");
+      if (revisions.value !== "all") asked.set("revisions", revisions.value);
       if (ending === "tar") status.textContent = "Waiting until the period is signed, up to a minute.";
       const response = await send(`/v1/export?${asked}`, { signal, headers: { Prefer: "wait=90" } });
       // Behind a load balancer, an older gateway may answer and ignore the parameter.
       if (isComplete && !response.headers.has("Daybook-Complete")) throw new Error("This gateway runs an older release, which makes no complete exports.");
       const name = `daybook-${new Date().toISOString().slice(0, 10)}${isComplete ? "-complete" : ""}.${ending}`;
-      await save(response, name, (bytes) => { status.textContent = `${(bytes / 1e6).toFixed(1)} MB so far`; });
-      status.textContent = `${name} is saved.${ending === "tar" && !asked.has("recorded_until") ? " It ends with the last signed event, up to a minute ago." : ""}`;
+      const parts = await receive(response, (bytes) => { status.textContent = `${(bytes / 1e6).toFixed(1)} MB so far`; });
+      const totals = ending === "tar" ? null : readTotals(await new Blob(parts).slice(-END_BYTES).text(), ending);
+      offer(name, parts);
+      status.textContent = `${name} is saved${totals ? `: ${plural(totals.rows, "row")}` : ""}.${ending === "tar" && !asked.has("recorded_until") ? " It ends with the last signed event, up to a minute ago." : ""}`;
+      missing.textContent = totals ? describeMissing(totals) : "";
+      missing.hidden = !missing.textContent;
     } catch (error) {
       if (!signal.aborted) status.textContent = error instanceof Error ? error.message : String(error);
     } finally {
@@ -108,17 +135,43 @@ export async function showExport(parameters, signal) {
       hasPeriod && make("span", { class: "chip fixed" }, period), conditions.map((filter) => chip(query, filter)), (query.text || query.filters.length > 0) && make("a", { href: address(query) }, "Back to these events")),
     make("form", { class: "fields", onsubmit: run }, !hasPeriod && [make("label", { for: "from" }, "Recorded from"), from, make("label", { for: "until" }, "until"), until],
       make("label", { for: "format" }, "As"), format, proves,
-      make("label", { class: "wide", for: "newest" }, newest, " only the newest revision of each event: one row each"),
-      make("p", { class: "wide soft" }, `${hasPeriod ? "" : `The period is by the clocks of ${zoneName()}. `}The file has times in UTC.`), status, make("div", { class: "wide" }, button),
+      make("label", { for: "revisions" }, "Rows"), revisions,
+      make("p", { class: "wide soft" }, `${hasPeriod ? "" : `The period is by the clocks of ${zoneName()}. `}The file has times in UTC.`), status, missing, make("div", { class: "wide" }, button),
       twice && make("p", { class: "wide warn" }, `An export takes one filter ${twice}. Remove the others.`)));
   await estimate();
 }
 
+/** @typedef {{ rows: number, left_out?: { compacted: number, erased: number }, isCut?: boolean }} Totals */
+
 /**
- * Offers the file once it came whole: half a file would look like one.
- * @param {Response} response @param {string} name @param {(bytes: number) => void} progress
+ * What the last line of a file says. Throws if that line is missing.
+ * @param {string} end the file's last bytes @param {string} format
+ * @returns {Totals}
  */
-async function save(response, name, progress) {
+function readTotals(end, format) {
+  const line = end.trimEnd().split("\n").pop() ?? "";
+  const json = format === "csv" ? null : /^(?:\{|\],)"export":(\{.*\})\}$/.exec(line);
+  if (json) return JSON.parse(json[1]);
+  const table = format === "csv" ? /^"(End of the export|To be continued): (\d+) row/.exec(line) : null;
+  if (!table) throw new Error("The export broke off, so no file was saved. Try again.");
+  const [, compacted = 0, erased = 0] = /(\d+) compacted, (\d+) erased/.exec(line) ?? [];
+  const counts = line.includes("did not count") ? undefined : { compacted: Number(compacted), erased: Number(erased) };
+  return { rows: Number(table[2]), left_out: counts, isCut: table[1] === "To be continued" };
+}
+
+/** @param {Totals} totals */
+function describeMissing({ left_out: counts, isCut }) {
+  if (isCut) return "The file is incomplete: a spreadsheet has no more rows. Export shorter periods, or as JSON.";
+  if (!counts) return "Servers of an older release made this file, and did not count removed revisions.";
+  const kinds = Object.entries(counts).filter(([, count]) => count > 0).map(([kind, count]) => plural(count, `${kind} revision`));
+  return kinds.length ? `The file may be incomplete: it has no row for ${kinds.join(" and ")}, which can no longer be compared with your search.` : "";
+}
+
+/**
+ * The whole file, which is offered only then: half a file would look like one.
+ * @param {Response} response @param {(bytes: number) => void} progress
+ */
+async function receive(response, progress) {
   const reader = response.body?.getReader();
   /** @type {BlobPart[]} */
   const parts = [];
@@ -128,5 +181,5 @@ async function save(response, name, progress) {
     count += part.value.length;
     progress(count);
   }
-  offer(name, parts);
+  return parts;
 }

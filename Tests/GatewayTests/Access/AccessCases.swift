@@ -241,6 +241,7 @@ enum AccessCases {
             route: "GET /v1/export", meaning: "a period with its proof", path: "?format=tar"),
         AccessCase(route: "POST /v1/subscriptions", body: "{\"name\":\"new\"}"),
         AccessCase(route: "GET /v1/subscriptions"),
+        AccessCase(route: "GET /v1/cluster/subscriptions"),
         AccessCase(route: "GET /v1/subscriptions/*/events", path: "siem/events"),
         AccessCase(
             route: "POST /v1/subscriptions/*/acknowledge", path: "siem/acknowledge",
