@@ -69,7 +69,9 @@ package enum HTTPCharacters {
     }
 
     /// Whether the bytes in `range` are exactly `text`.
-    static func equals(_ bytes: Span<UInt8>, _ range: Range<Int>, _ text: StaticString) -> Bool {
+    package static func equals(
+        _ bytes: Span<UInt8>, _ range: Range<Int>, _ text: StaticString
+    ) -> Bool {
         guard range.count == text.utf8CodeUnitCount else { return false }
         for place in 0..<range.count {
             guard unsafe bytes[range.lowerBound + place] == text.utf8Start[place] else {

@@ -63,6 +63,8 @@ package struct HTTPConnection: ~Copyable, Sendable {
     package var traceParent: String?
     /// Whose pages may read the next answer (`Access-Control-Allow-Origin`); gone with it.
     package var allowedOrigin: String?
+    /// Sent in headers of the next response; gone with it.
+    package var handling: RequestHandling = RequestHandling()
 
     var phase = Phase.head
     /// The current request's first byte.

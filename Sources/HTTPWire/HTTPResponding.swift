@@ -149,6 +149,12 @@ extension HTTPConnection {
         if !logName.isEmpty { appendHeader("Daybook-Log", logName, now: now) }
         if !requestID.isEmpty { appendHeader("X-Request-Id", requestID, now: now) }
         if let traceParent { appendHeader("traceparent", traceParent, now: now) }
+        if handling.isStrict {
+            appendHeader("Preference-Applied", "handling=strict" as StaticString, now: now)
+        }
+        if !handling.ignoredParameters.isEmpty {
+            appendHeader("Daybook-Ignored-Parameters", handling.ignoredParameters, now: now)
+        }
         if let allowedOrigin {
             appendHeader("Access-Control-Allow-Origin", allowedOrigin, now: now)
             appendHeader("Access-Control-Expose-Headers", "*" as StaticString, now: now)
@@ -160,6 +166,7 @@ extension HTTPConnection {
         requestID = ""
         traceParent = nil
         allowedOrigin = nil
+        handling = RequestHandling()
     }
 
     private mutating func appendHeader(

@@ -191,6 +191,8 @@ package struct GatewayCore {
     /// The public half of the token that the request judged last came with; nil for none that is
     /// good.
     package internal(set) var credentialID: TokenID?
+    /// Of the request judged last.
+    package internal(set) var handling: RequestHandling = RequestHandling()
     private var requestCount: UInt64 = 0
     private let requestPrefix: String
     private lazy var openAPI = OpenAPIDocument.json(version: settings.version)
@@ -224,6 +226,7 @@ package struct GatewayCore {
         self.source = source
         self.body = body
         credentialID = nil
+        handling = RequestHandling()
         defer { self.source = nil }
         if let file = console.answer(head, bytes) { return (.answer(file), nil) }
         if directory == nil, isDirectoryUnreadable, let refusal = unidentified(head, bytes) {
@@ -316,12 +319,14 @@ package struct GatewayCore {
             if route.isOfTree, settings.publishesTree {
                 // Not needed, but a good one identifies the client, which may then wait for a proof.
                 _ = try? nativeCredential(head, bytes, for: route)
+                try validateNativeParameterNames(route, head, bytes)
                 return try admitTree(route, head, bytes, requestID: requestID)
             }
             guard route.needsToken else { return try open(route, head, bytes) }
             try judgeSilence(route, head, bytes)
             let credential = try nativeCredential(head, bytes, for: route)
             try authorize(credential, for: route)
+            try validateNativeParameterNames(route, head, bytes)
             if try awaitsUse(credential) { return .awaitUse(credential.id) }
             let admission = try admitNative(
                 route, head, body, bytes, credential, requestID, entropy)
@@ -350,10 +355,12 @@ package struct GatewayCore {
     ) throws(Refusal) -> Admission {
         try judgeSilence(route, head, headBytes)
         if route.action == .createSession {
+            try validateParameterNames(route, head, headBytes, parsedFrom: bytes)
             return try admitLogin(route, bytes, Entropy(entropy()))
         }
         let credential = try credential(head, headBytes, for: route)
         try authorize(credential, for: route)
+        try validateParameterNames(route, head, headBytes, parsedFrom: bytes)
         let admission = try act(
             route, head, headBytes, bytes, credential, requestID, entropy)
         // Last of all: a request that is refused is no use of its session.
@@ -413,6 +420,7 @@ package struct GatewayCore {
     private mutating func open(
         _ route: Route, _ head: HTTPHead, _ bytes: Span<UInt8>
     ) throws(Refusal) -> Admission {
+        try validateNativeParameterNames(route, head, bytes)
         switch route.action {
         case .live: return .live
         case .ready: return .ready(verbose: head.query != nil)

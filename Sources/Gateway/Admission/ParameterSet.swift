@@ -20,7 +20,11 @@ struct ParameterSet {
     }()
 
     private(set) var document = JSONDocument(valueLimit: GatewayLimits.bodyValues)
-    private var query = QueryParameters()
+    /// Whether `document` is this request's body, and an object.
+    private(set) var hasBodyObject: Bool = false
+    private(set) var query = QueryParameters()
+    /// Names in the body, in its groups and in the query string.
+    private var nameCount: Int = 0
     private var values: [ParameterValue] = []
     /// The unescaped text of string parameters; other code may append behind it.
     var text: [UInt8] = []
@@ -34,6 +38,13 @@ struct ParameterSet {
         if case .text(let range) = self[name] { range.isEmpty } else { false }
     }
 
+    /// A quick test: true if each name in the request gave a value to another one of `parameters`.
+    func hasOnly(_ parameters: [RouteParameter]) -> Bool {
+        var count: Int = 0
+        for parameter in parameters where self[parameter.name] != .absent { count += 1 }
+        return count == nameCount
+    }
+
     /// Reads the parameters of a JSON body and a query string; the body wins. `queryBytes`: where the
     /// query is, if that is not where the body is.
     mutating func read(
@@ -41,6 +52,7 @@ struct ParameterSet {
         in queryBytes: [UInt8]? = nil
     ) throws(Refusal) {
         reset()
+        if !query.parameters.isEmpty { try? query.parse(bytes, in: 0..<0) }
         var count = 0
         if !body.isEmpty { count += try readBody(bytes, body) }
         if let queryRange {
@@ -50,6 +62,7 @@ struct ParameterSet {
                 count += try readQuery(bytes, queryRange)
             }
         }
+        nameCount += count
         guard count > 0 else { throw Refusal(.noParamsDecoded) }
     }
 
@@ -57,6 +70,8 @@ struct ParameterSet {
         values.removeAll(keepingCapacity: true)
         for _ in ParameterName.allCases { values.append(.absent) }
         text.removeAll(keepingCapacity: true)
+        hasBodyObject = false
+        nameCount = 0
     }
 
     private mutating func readBody(
@@ -72,6 +87,7 @@ struct ParameterSet {
                     + "\(error.offset - body.lowerBound).")
         }
         guard document.kind(document.root) == .object else { return 0 }
+        hasBodyObject = true
         return readObject(document.root, bytes)
     }
 
@@ -104,7 +120,7 @@ struct ParameterSet {
 
     // MARK: Groups: `{"page":{"size":10}}` is `page.size`
 
-    private func isGroup(_ name: Int, _ bytes: Span<UInt8>) -> Bool {
+    func isGroup(_ name: Int, _ bytes: Span<UInt8>) -> Bool {
         document.equals(name, "page", in: bytes) || document.equals(name, "search", in: bytes)
             || document.equals(name, "sort", in: bytes)
     }
@@ -114,6 +130,7 @@ struct ParameterSet {
         guard let prefix = document.string(group, from: bytes) else { return }
         var member = document.firstChild(of: object)
         while let current = member {
+            nameCount += 1
             let value = document.value(of: current)
             if let text = document.string(current, from: bytes), document.kind(value) != .null,
                 let name = ParameterName.allCases.first(where: { $0.text == "\(prefix).\(text)" }),

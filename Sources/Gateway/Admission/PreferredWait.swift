@@ -7,14 +7,13 @@ package enum PreferredWait {
 
     /// nil without such a preference. The first one counts, and one that cannot be read is ignored.
     package static func seconds(_ head: HTTPHead, _ bytes: Span<UInt8>) -> UInt64? {
-        for member in head.list("prefer", in: bytes) {
-            let words = member.prefix { $0 != ";" }.split { " \t=\"".contains($0) }
-            guard words.first == "wait" else { continue }
-            guard words.count == 2, words[1].utf8.allSatisfy({ (0x30...0x39).contains($0) }) else {
-                return nil
-            }
-            return min(UInt64(words[1]) ?? .max, longestSeconds)
+        guard let value = head.preference("wait", in: bytes), !value.isEmpty else { return nil }
+        var seconds: UInt64 = 0
+        for offset in value {
+            let digit: UInt8 = bytes[offset] &- UInt8(ascii: "0")
+            guard digit < 10 else { return nil }
+            seconds = min(seconds * 10 + UInt64(digit), longestSeconds)
         }
-        return nil
+        return seconds
     }
 }

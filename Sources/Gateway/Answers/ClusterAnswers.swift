@@ -24,21 +24,24 @@ extension GatewayCore {
         return Answer(status: status.code, contentType: Envelope.contentType, body: body)
     }
 
-    /// One line of a bulk answer.
+    /// One line of a bulk answer. Returns the status in it.
+    @discardableResult
     package static func appendLine(
         _ receipt: Receipt, uniqueID: [UInt8], refusalOfNew: Refusal? = nil,
         isMailLate: Bool = false, to output: inout [UInt8]
-    ) {
+    ) -> Status {
+        defer { output.append(0x0A) }
         do throws(Refusal) {
             try judge(receipt, refusalOfNew: refusalOfNew)
             let status: Status = isMailLate ? .mandrillEmailFailed : .actionSuccessful
             Envelope.appendSuccess(
                 status, message: message(receipt, status), requestID: nil, to: &output
             ) { Envelope.appendReceipt(receipt, uniqueID: uniqueID, to: &$0) }
+            return status
         } catch {
             Envelope.appendRefusal(error, requestID: nil, to: &output)
+            return error.status
         }
-        output.append(0x0A)
     }
 
     /// One line of a bulk answer, for an event that was refused.

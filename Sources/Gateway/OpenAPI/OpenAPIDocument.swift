@@ -6,7 +6,9 @@ package enum OpenAPIDocument {
     private static let description =
         "Paths match byte for byte. Under `/api/`, a path or method that no route takes is 500 "
         + "`route-non-existent`. Parameters of the compatible surface come from the JSON body and from "
-        + "the query string; the body wins, and unknown ones are ignored. Lengths count bytes of UTF-8. "
+        + "the query string; the body wins. Unknown parameters are ignored and named in the header "
+        + "`Daybook-Ignored-Parameters`, or refused with `strict=true` or `Prefer: handling=strict`. "
+        + "Lengths count bytes of UTF-8. "
         + logDescription
     private static let logDescription: String =
         "Every response names its log in the header `Daybook-Log`, and a restore makes a new log. "
@@ -118,10 +120,9 @@ private struct Operation {
     // MARK: What is sent
 
     private func appendParameters(_ object: inout JSONObjectWriter, to output: inout [UInt8]) {
-        guard !route.query.isEmpty else { return }
         object.name("parameters", to: &output)
         var array = JSONArrayWriter(to: &output)
-        for parameter in route.query {
+        for parameter in route.query + [NativeParameters.strict] {
             array.element(to: &output)
             var entry = JSONObjectWriter(to: &output)
             entry.member("name", "\(parameter.name)", to: &output)
@@ -189,7 +190,9 @@ private struct Operation {
             object.name("\(code)", to: &output)
             var response = JSONObjectWriter(to: &output)
             response.member("description", Self.words(code), to: &output)
-            append([("Daybook-Log", true)] + headers(code), &response, to: &output)
+            append(
+                [("Daybook-Log", true)] + headers(code) + handlingHeaders(code), &response,
+                to: &output)
             if method != .head {
                 response.name("content", to: &output)
                 append(content(code), to: &output)
@@ -207,10 +210,19 @@ private struct Operation {
         }
         if route.action == .ready, code == 503 { return [("text/plain", nil)] }
         let problem = ("application/problem+json", Schema?.some(.reference("Problem")))
+        if route.hasStrictLines(code) {
+            return AnswerSchemas.content(route.action) + (code == 422 ? [] : [problem])
+        }
         guard isCompatible, AnswerSchemas.codes.contains(code) else { return [problem] }
         let refusal = ("application/json", Schema?.some(.reference("Refusal\(code)")))
         // What is no HTTP request is refused before there is a route.
         return code == 400 ? [refusal, problem] : [refusal]
+    }
+
+    private func handlingHeaders(_ code: Int) -> [(name: String, isRequired: Bool)] {
+        var names: [String] = route.hasStrictLines(code) ? ["Daybook-Events"] : []
+        if code == 200 { names += ["Preference-Applied", "Daybook-Ignored-Parameters"] }
+        return names.map { (name: $0, isRequired: false) }
     }
 
     private func headers(_ code: Int) -> [(name: String, isRequired: Bool)] {
@@ -257,6 +269,11 @@ extension Route {
         return name.map { "\(path){\($0.name)}\(pathEnd)" } ?? "\(path)"
     }
 
+    /// Whether a strict bulk post can have this status with a line for each event.
+    fileprivate func hasStrictLines(_ code: Int) -> Bool {
+        form == .events && [200, 401, 422, 503].contains(code)
+    }
+
     /// The statuses that its answers may have.
     var codes: [Int] {
         // Those of HTTP itself: a request that is none, and too long a one. 409: another log.
@@ -264,6 +281,7 @@ extension Route {
         if needsToken { codes.formUnion([401, 500, 503]) }
         if permission != nil { codes.formUnion([403, 404]) }
         if form != .none { codes.insert(413) }
+        if form == .events { codes.insert(422) }
         if surface == .compatible { codes.formUnion([500, 503]) }
         switch action {
         case .ready: codes.insert(503)

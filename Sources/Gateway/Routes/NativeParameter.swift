@@ -33,6 +33,12 @@ package struct NativeParameter: Sendable {
 
 /// The parameters of native routes.
 enum NativeParameters {
+    /// Every route takes it, also a compatible one.
+    static let strict: NativeParameter = .query(
+        "strict", .flag,
+        "as `Prefer: handling=strict`: refuse unknown parameters; a bulk post fails if an event does"
+    )
+
     private static let after = NativeParameter.query(
         "after", .number(.max >> 2), "the answer holds everything recorded through this sequence")
     private static let stale = NativeParameter.query(

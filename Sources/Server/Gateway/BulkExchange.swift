@@ -11,7 +11,7 @@ final class BulkExchange {
     enum Line {
         /// `refusalOfNew`: what to say unless it is recorded already.
         case waiting(uniqueID: [UInt8], refusalOfNew: Refusal?)
-        case done([UInt8])
+        case done([UInt8], Status)
     }
 
     var reading: BulkParsing
@@ -29,15 +29,24 @@ final class BulkExchange {
     /// unique_ids of events that are to be sent again. The client sends later ones behind them, which must
     /// not be recorded first.
     private var unsettled: Set<[UInt8]> = []
+    /// The body is known to be well-formed.
+    var isValidated: Bool = false
+    /// The head of the response is sent. Never for a strict request.
     var hasBegun = false
+    /// The lines so far of a strict request; nil for any other.
+    var held: StrictBulkResponse?
     /// No event of the body is left.
     var isAtEnd = false
 
-    init(reading: BulkParsing, isDryRun: Bool, window: BulkWindow) {
+    init(reading: BulkParsing, isDryRun: Bool, isStrict: Bool, window: BulkWindow) {
+        held = isStrict ? StrictBulkResponse() : nil
         byteLimit = window.bytes
         self.reading = reading
         self.isDryRun = isDryRun
     }
+
+    /// Bytes of memory.
+    var heldBytes: Int { reading.heldBytes + (held?.heldBytes ?? 0) }
 
     /// Nothing more is read before the lines of the window are written.
     var isFull: Bool {
@@ -46,8 +55,8 @@ final class BulkExchange {
     var awaitsReceipts: Bool { isFull && waitingCount > 0 }
 
     /// An event of which it is decided what to say.
-    func add(_ line: [UInt8]) {
-        lines.append(.done(line))
+    func add(_ line: [UInt8], _ status: Status) {
+        lines.append(.done(line, status))
         byteCount += line.count
     }
 
@@ -58,13 +67,21 @@ final class BulkExchange {
         self.byteCount += byteCount
     }
 
-    /// Whether an earlier event of the request with this unique_id is to be sent again.
-    func holdsBack(_ uniqueID: [UInt8]) -> Bool { unsettled.contains(uniqueID) }
+    /// Why an event is not submitted; nil if it is.
+    func reasonToHoldBack(_ uniqueID: [UInt8]) -> String? {
+        if unsettled.isEmpty { return nil }
+        if unsettled.contains(uniqueID) {
+            return "An earlier event of this unique_id was not recorded. Send both again."
+        }
+        // A strict request will be sent again as a whole. Without a majority, each further window
+        // would delay that response by another deadline.
+        return held == nil ? nil : "An earlier event of this request failed. Send all of it again."
+    }
 
     /// `isSettled`: the event need not be sent again. True when nothing of the window is left to wait for.
-    func finish(_ item: Int, _ line: [UInt8], isSettled: Bool) -> Bool {
+    func finish(_ item: Int, _ line: [UInt8], _ status: Status, isSettled: Bool) -> Bool {
         if !isSettled, case .waiting(let uniqueID, _) = lines[item] { unsettled.insert(uniqueID) }
-        lines[item] = .done(line)
+        lines[item] = .done(line, status)
         waitingCount -= 1
         return isFull && waitingCount == 0
     }

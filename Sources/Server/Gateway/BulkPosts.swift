@@ -19,7 +19,8 @@ extension GatewayServer {
             let reading = try BulkParsing(
                 bytes, in: body, isArray: isArray, credential: credential, dateOrder: dateOrder)
             let bulk: BulkExchange = BulkExchange(
-                reading: reading, isDryRun: isDryRun, window: cluster.bulkWindow)
+                reading: reading, isDryRun: isDryRun, isStrict: connection.http.handling.isStrict,
+                window: cluster.bulkWindow)
             begin(.bulk(bulk), connection)
         } catch {
             return respond(
@@ -33,30 +34,20 @@ extension GatewayServer {
     /// answers. Further pieces come through the queue (`canGoOn`).
     func continueBulk(_ connection: ClientConnection, now: Instant) {
         guard case .bulk(let bulk) = connection.exchange, !bulk.awaitsReceipts else { return }
-        if !bulk.hasBegun {
+        if !bulk.isValidated {
             guard judge(bulk, connection, now: now) else { return }
-            bulk.hasBegun = true
-            // Older gateways ignore the parameter, so clients look for this confirmation.
-            var headers = Answer.noStore
-            if let order = bulk.reading.dateOrder {
-                headers += [("Daybook-Date-Order", order.slug)]
-            }
-            beginStream(connection, headers, now: now)
+            bulk.isValidated = true
+            bulk.hasBegun = bulk.held == nil
+            if bulk.hasBegun { beginStream(connection, headers(of: bulk), now: now) }
         }
         if bulk.isFull {
-            write(bulk.lines, connection, now: now)
+            writeWindow(bulk, connection, now: now)
             if let (since, byteCount) = bulk.submitted {
                 cluster.bulkWindow.completed(
                     byteCount: byteCount, nanoseconds: now.nanoseconds(since: since))
             }
             bulk.beginWindow(cluster.bulkWindow)
-            if bulk.isAtEnd {
-                connection.exchange = .none
-                endStream(connection, now: now)
-                forgetHeld(connection)
-                queue(connection)
-                return drive(connection, now: now)
-            }
+            if bulk.isAtEnd { return endBulk(bulk, connection, now: now) }
             guard judgeAgain(connection, now: now) else { return }
         }
         if cluster.hasRoom, connection.http.pendingOutput < GatewayLimits.replayOutputBytes {
@@ -86,12 +77,39 @@ extension GatewayServer {
         }
     }
 
-    private func write(
-        _ lines: [BulkExchange.Line], _ connection: ClientConnection, now: Instant
-    ) {
+    private func headers(of bulk: BulkExchange) -> [(StaticString, String)] {
+        guard let order = bulk.reading.dateOrder else { return Answer.noStore }
+        // Older gateways ignore the parameter, so clients look for this confirmation.
+        return Answer.noStore + [("Daybook-Date-Order", order.slug)]
+    }
+
+    /// Sends the lines of a decided window, or holds them back for a strict request.
+    private func writeWindow(_ bulk: BulkExchange, _ connection: ClientConnection, now: Instant) {
+        guard bulk.hasBegun else {
+            let isMemoryShort: Bool = bulkBytes >= configuration.memory.bulkBytes
+            for case .done(let line, let status) in bulk.lines {
+                bulk.held?.add(line, status, isMemoryShort: isMemoryShort)
+            }
+            return
+        }
         var chunk: [UInt8] = []
-        for case .done(let line) in lines { chunk.append(contentsOf: line) }
+        for case .done(let line, _) in bulk.lines { chunk.append(contentsOf: line) }
         writeChunk(chunk, connection, now: now)
+    }
+
+    private func endBulk(_ bulk: BulkExchange, _ connection: ClientConnection, now: Instant) {
+        if let held = bulk.held {
+            let answer: Answer = held.answer(
+                headers: headers(of: bulk),
+                retryAfterSeconds: configuration.settings.retryAfterSeconds)
+            respond(answer, on: connection, now: now)
+        } else {
+            connection.exchange = .none
+            endStream(connection, now: now)
+            forgetHeld(connection)
+            queue(connection)
+        }
+        drive(connection, now: now)
     }
 
     /// Reads and submits events of the window, as many as fit into the request's part of a turn.
@@ -106,18 +124,16 @@ extension GatewayServer {
             case .end: bulk.isAtEnd = true
             case .unfinished: continue
             case .refused(let refusal): refuse(refusal, bulk)
-            case .event(let uniqueID, _, _) where bulk.holdsBack(uniqueID):
-                core.draft.removeLast(core.draft.count - start)
-                refuse(
-                    Refusal(
-                        .notReady,
-                        "An earlier event of this unique_id was not recorded. Send both again."),
-                    bulk)
             case .event where bulk.isDryRun:
                 var line: [UInt8] = []
                 core.appendLine(ofDraftAt: start, to: &line)
-                bulk.add(line)
+                bulk.add(line, .actionSuccessful)
             case .event(let uniqueID, let expected, let refusalOfNew):
+                if let reason = bulk.reasonToHoldBack(uniqueID) {
+                    core.draft.removeLast(core.draft.count - start)
+                    refuse(Refusal(.notReady, reason), bulk)
+                    continue
+                }
                 cluster.append(
                     core.draft, start..<core.draft.count, expected: expected,
                     exchange: connection.exchangeID, item: bulk.lines.count, now: now)
@@ -132,6 +148,6 @@ extension GatewayServer {
         if !bulk.isDryRun { metrics.refusedEvents += 1 }
         var line: [UInt8] = []
         GatewayCore.appendLine(refusal, to: &line)
-        bulk.add(line)
+        bulk.add(line, refusal.status)
     }
 }

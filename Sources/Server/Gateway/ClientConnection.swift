@@ -93,7 +93,7 @@ final class ClientConnection {
             + unpacked.endIndex
         switch exchange {
         case .index(let search): return held + search.heldBytes
-        case .bulk(let bulk): return held + bulk.reading.heldBytes
+        case .bulk(let bulk): return held + bulk.heldBytes
         case .replay(let replay): return held + replay.heldBytes
         case .period(let period): return held + period.heldBytes
         case .none, .directory, .thread, .event, .read, .command, .cluster, .position, .quotes,

@@ -165,10 +165,10 @@ extension GatewayServer {
         case .bulk(let bulk):
             guard case .waiting(let uniqueID, let refusalOfNew) = bulk.lines[item] else { return }
             var line: [UInt8] = []
-            GatewayCore.appendLine(
+            let status: Status = GatewayCore.appendLine(
                 receipt, uniqueID: uniqueID, refusalOfNew: refusalOfNew,
                 isMailLate: isMailLate ?? false, to: &line)
-            if bulk.finish(item, line, isSettled: receipt.verdict != .unjudged) {
+            if bulk.finish(item, line, status, isSettled: receipt.verdict != .unjudged) {
                 continueBulk(connection, now: now)
             }
         case .none, .directory, .thread, .read, .command, .cluster, .index, .replay, .period,
@@ -206,7 +206,9 @@ extension GatewayServer {
         case .bulk(let bulk):
             var line: [UInt8] = []
             GatewayCore.appendLine(refusal, to: &line)
-            if bulk.finish(item, line, isSettled: false) { continueBulk(connection, now: now) }
+            if bulk.finish(item, line, refusal.status, isSettled: false) {
+                continueBulk(connection, now: now)
+            }
         case .none, .directory, .thread, .read, .command, .cluster, .index, .replay, .period,
             .position, .quotes,
             .proof:

@@ -81,6 +81,7 @@ extension GatewayServer {
             entropy: { RandomBytes.make(count: Entropy.byteCount) })
         connection.access?.credential = core.credentialID
         connection.credentialID = core.credentialID
+        connection.http.handling = core.handling
         if core.credentialID != nil { connection.isIdentified = true }
         if !core.knowsDirectory, route.map(needsDirectory) ?? false {
             wait(connection, isOversized: isOversized)

@@ -1,0 +1,145 @@
+import Bytes
+import HTTPWire
+import JSON
+import Records
+
+/// The parameters of a request that its route does not have. Allocates nothing if there are none.
+struct UnknownParameters {
+    /// Names that are reported. Of further ones it is only said that they exist.
+    static let countLimit: Int = 10
+    /// Bytes of a name that are reported. A longer one is cut.
+    static let nameBytes: Int = 40
+
+    private struct Entry {
+        let name: String
+        let isCut: Bool
+        let isInQuery: Bool
+    }
+
+    private var entries: [Entry] = []
+    private var hasMore: Bool = false
+
+    var isEmpty: Bool { entries.isEmpty }
+
+    /// Looks at a query string. Compatible routes take all their parameters there too.
+    mutating func find(in query: QueryParameters, of route: Route) {
+        let text: Span<UInt8> = query.text.span
+        for parameter in query.parameters {
+            let name: Span<UInt8> = text.extracting(parameter.name)
+            guard !Self.equals(name, NativeParameters.strict.name),
+                !Self.takesInQuery(name, route)
+            else { continue }
+            add(text.copy(parameter.name), isInQuery: true)
+        }
+    }
+
+    /// Looks at the members of a parsed body, and at those of groups such as `page`. `null` counts
+    /// as missing, whatever its name.
+    mutating func find(in set: ParameterSet, _ bytes: Span<UInt8>, of route: Route) {
+        guard set.hasBodyObject else { return }
+        let document: JSONDocument = set.document
+        var next: Int? = document.firstChild(of: document.root)
+        while let name = next, !hasMore {
+            next = document.nextName(after: name, in: document.root)
+            let kind: JSONKind = document.kind(document.value(of: name))
+            if kind == .object, set.isGroup(name, bytes) {
+                find(inGroup: name, document, bytes, of: route)
+            } else if kind != .null, !Self.takes(name, document, bytes, route) {
+                var text: [UInt8] = []
+                document.appendUnescaped(name, from: bytes, to: &text)
+                add(text, isInQuery: false)
+            }
+        }
+    }
+
+    private mutating func find(
+        inGroup group: Int, _ document: JSONDocument, _ bytes: Span<UInt8>, of route: Route
+    ) {
+        let object: Int = document.value(of: group)
+        var next: Int? = document.firstChild(of: object)
+        while let name = next, !hasMore {
+            next = document.nextName(after: name, in: object)
+            guard document.kind(document.value(of: name)) != .null else { continue }
+            var text: [UInt8] = []
+            document.appendUnescaped(group, from: bytes, to: &text)
+            text.append(UInt8(ascii: "."))
+            document.appendUnescaped(name, from: bytes, to: &text)
+            if !route.parameters.contains(where: { $0.name.text.utf8.elementsEqual(text) }) {
+                add(text, isInQuery: false)
+            }
+        }
+    }
+
+    private static func takes(
+        _ name: Int, _ document: JSONDocument, _ bytes: Span<UInt8>, _ route: Route
+    ) -> Bool {
+        for parameter in route.parameters
+        where document.equals(name, parameter.name.text.utf8Span.span, in: bytes) { return true }
+        return false
+    }
+
+    private static func takesInQuery(_ name: Span<UInt8>, _ route: Route) -> Bool {
+        for parameter in route.query
+        where parameter.place == .query && equals(name, parameter.name) { return true }
+        guard route.surface == .compatible else { return false }
+        for parameter in route.parameters
+        where name.equals(parameter.name.text.utf8Span.span, in: 0..<name.count) { return true }
+        return false
+    }
+
+    private static func equals(_ name: Span<UInt8>, _ text: StaticString) -> Bool {
+        HTTPCharacters.equals(name, 0..<name.count, text)
+    }
+
+    private mutating func add(_ name: [UInt8], isInQuery: Bool) {
+        guard entries.count < Self.countLimit else {
+            hasMore = true
+            return
+        }
+        // `?dbk_app_…` is a token without its `token=`. Any that begins before the cut ends in here.
+        let redacted: [UInt8] = TokenRedaction.redact(Array(name.prefix(4 * Self.nameBytes)))
+        let text: String = String(decoding: redacted, as: UTF8.self)
+        entries.append(
+            Entry(
+                name: text.cut(toBytes: Self.nameBytes), isCut: redacted.count > Self.nameBytes,
+                isInQuery: isInQuery))
+    }
+
+    /// The response to a strict request.
+    var refusal: Refusal {
+        let faults: [ParameterFault] = entries.map { entry in
+            ParameterFault(
+                entry.name + (entry.isCut ? "*" : ""), .unrecognized,
+                "this route has no such parameter in the "
+                    + (entry.isInQuery ? "query string" : "body"))
+        }
+        let subject: String =
+            hasMore ? "More than \(Self.countLimit) parameters are" : "A parameter is"
+        return Refusal(
+            .invalidParam, "\(subject) unknown, and the request is strict.", faults: faults)
+    }
+
+    /// The value of `Daybook-Ignored-Parameters`: percent-encoded names. `*` stands for what is left
+    /// out, after a name or after the list.
+    var headerValue: String {
+        let names: [String] = entries.map { entry in
+            entry.name.isEmpty ? "\"\"" : Self.percentEncoded(entry.name) + (entry.isCut ? "*" : "")
+        }
+        return (names + (hasMore ? ["*"] : [])).joined(separator: ", ")
+    }
+
+    private static func percentEncoded(_ name: String) -> String {
+        let digits: [UInt8] = Array("0123456789ABCDEF".utf8)
+        var output: [UInt8] = []
+        for byte in name.utf8 {
+            let isAlphanumeric: Bool =
+                (0x61...0x7A).contains(byte | 0x20) || (0x30...0x39).contains(byte)
+            if isAlphanumeric || "-._~".utf8.contains(byte) {
+                output.append(byte)
+            } else {
+                output += [UInt8(ascii: "%"), digits[Int(byte >> 4)], digits[Int(byte & 15)]]
+            }
+        }
+        return String(decoding: output, as: UTF8.self)
+    }
+}
