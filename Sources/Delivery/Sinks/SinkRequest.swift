@@ -99,7 +99,9 @@ package struct SinkEncoder: Sendable {
             return OTLPEncoder.request(
                 rows.span, lines, &facts, secret, version: version, logName: "\(cluster)")
         case .syslog:
-            return SinkRequest(headers: [], body: SyslogEncoder.messages(rows.span, lines, &facts))
+            let body: [UInt8] = SyslogEncoder.messages(
+                rows.span, lines, &facts, endWithNewline: sink.options.contains(.newlineFraming))
+            return SinkRequest(headers: [], body: body)
         }
     }
 
