@@ -160,6 +160,8 @@ import Testing
     @Test(arguments: [
         ("format=xlsx", "format"), ("revisions=2", "revisions"), ("resource=all", "resource"),
         ("recorded_since=soon", "recorded_since"), ("from=-1", "from"),
+        ("format=tar&revisions=history", "revisions"), ("format=tar&count_from=0", "count_from"),
+        ("format=tar&include_removed=true", "include_removed"), ("count_from=x", "count_from"),
     ])
     func `what cannot be exported is refused by its name`(query: String, name: String) {
         guard case .answer(let answer) = admit(query, as: TestGateway.administrator.text) else {

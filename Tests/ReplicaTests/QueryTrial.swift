@@ -193,6 +193,18 @@ struct QueryTrial {
         return request
     }
 
+    private func makeExport(_ request: inout SliceRequest, _ choices: inout Choices) {
+        (request.form, request.isFalling, request.matchLimit) = (.export, false, .max)
+        request.filter.resources = .auditEvents
+        request.export.includesRemoved = choices.oneIn(2)
+        if choices.oneIn(3) { request.export.rowsFrom = drawSequence(&choices) }
+        guard choices.oneIn(2) else { return }
+        request.export.listsRevisions = true
+        request.filter.newestBefore = request.filter.newestBefore ?? end
+        // As gateways ask: the slice ends at that moment.
+        request.until = min(request.until ?? end, request.filter.newestBefore ?? end)
+    }
+
     // MARK: Reading
 
     /// Returns how many events it compared with the list.
@@ -201,9 +213,14 @@ struct QueryTrial {
         var choices = Choices(bytes: input[...])
         var node = node
         guard !choices.oneIn(16) else { return try readEvent(&choices, from: &node) }
-        let request = drawRequest(&choices)
+        var request = drawRequest(&choices)
+        if request.form == .rows || request.form == .listings, choices.oneIn(2) {
+            makeExport(&request, &choices)
+        }
         do {
-            return try compare(try read(request, from: &node), request)
+            let slices: [Slice] = try read(request, from: &node)
+            return try request.form == .export
+                ? compareExport(slices, request) : compare(slices, request)
         } catch {
             throw Violation(description: "\(error), for \(request)")
         }
@@ -237,8 +254,14 @@ struct QueryTrial {
             if request.form == .sums { _ = try EventSums(slice.rows.span) }
             let (next, until) = (slice.head.next, min(request.until ?? end, end))
             if request.isFalling ? next <= request.from : next >= until { return slices }
+            let listed: Sequence = request.export.revisionsFrom
+            if request.form == .export {
+                request.export.revisionsFrom = ExportSlice(slice)?.revisionsFrom ?? .zero
+            }
             try check(
-                request.isFalling ? next < until : next > request.from, "stuck at \(next)")
+                request.isFalling
+                    ? next < until : next > request.from || request.export.revisionsFrom > listed,
+                "stuck at \(next)")
             if request.isFalling { request.until = next } else { request.from = next }
         }
     }
@@ -259,6 +282,50 @@ struct QueryTrial {
         let found = slices.flatMap(\.places).map(\.sequence).filter(known.contains)
         try check(found == expected, "found \(found) for \(expected)")
         return found.count
+    }
+
+    /// Each revision that may match has a place or is counted.
+    private func compareExport(_ slices: [Slice], _ request: SliceRequest) throws -> Int {
+        let options: ExportOptions = request.export
+        let removed: [Event] = events.filter { mayMatch(removed: $0, request) }
+        let showsErased: Bool = options.includesRemoved || request.filter.acceptsErased(isNamed: true)
+        let isShown = { (event: Event) in event.isErased ? showsErased : options.includesRemoved }
+        var shown: [Event] = events.filter { matches($0, request) } + removed.filter(isShown)
+        if options.listsRevisions {
+            shown = shown.flatMap { newest in
+                newest.isErased
+                    ? [newest] : events.filter { $0.id == newest.id && $0.sequence <= newest.sequence }
+            }
+        }
+        let expected: [Sequence] = shown.map(\.sequence).filter { $0 >= options.rowsFrom }.sorted()
+        let found: [Sequence] = slices.flatMap(\.places).map(\.sequence).sorted()
+        try check(found == expected, "found \(found) for \(expected)")
+        let exports: [ExportSlice] = slices.compactMap { ExportSlice($0) }
+        let counts: [Int] = [
+            exports.reduce(0) { $0 + Int($1.compactedCount) },
+            exports.reduce(0) { $0 + Int($1.erasedCount) },
+            exports.flatMap(\.rows).count { $0 == 0x0A },
+        ]
+        let leftOut: [Event] = removed.filter { !isShown($0) }
+        let erased: Int = leftOut.count(where: \.isErased)
+        let wanted: [Int] = [leftOut.count - erased, erased, options.listsRevisions ? 0 : found.count]
+        try check(counts == wanted, "compacted, erased and rows are \(counts), not \(wanted)")
+        return found.count
+    }
+
+    /// By what is left of a removed revision.
+    private func mayMatch(removed event: Event, _ request: SliceRequest) -> Bool {
+        let filter: EventFilter = request.filter
+        // A named sequence does not say which unique_id was erased there.
+        let hasID: Bool = !event.isErased || request.named.isEmpty
+        let conditions: [Bool?] = [
+            event.isErased || event.isCompacted, filter.accepts(recordedAt: event.recordedAt),
+            request.from <= event.sequence, request.until.map { event.sequence < $0 },
+            request.named.isEmpty || request.named.contains(event.sequence),
+            filter.uniqueID.map { !hasID || $0 == event.uniqueID },
+            filter.newestBefore.map { event.isErased || isNewest(event, before: $0) },
+        ]
+        return !conditions.contains(false)
     }
 
     private func matches(_ event: Event, _ request: SliceRequest) -> Bool {

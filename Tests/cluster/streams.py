@@ -1,14 +1,17 @@
 #!/usr/bin/env python3
 """Followed streams: as lines, Server-Sent Events and CloudEvents, across gateways and leaders."""
 
+import contextlib
 import json
 import os
+import re
 import subprocess
 import sys
+from concurrent.futures import ThreadPoolExecutor
 
 from support.harness import BINARY, Cluster, Daybook, Suite, until
 from support.ports import allocate
-from support.wire import Connection, ask, bearer, equal, event, holds, json_lines, request_bytes
+from support.wire import Closed, Connection, ask, bearer, equal, event, holds, json_lines, request_bytes
 
 PORT = allocate(10)
 OTHER = PORT + 9
@@ -48,7 +51,7 @@ class Stream:
         found = []
         while len(found) < count:
             lines = dict(line.split(": ", 1) for line in self.part("\n\n").splitlines() if line != ":")
-            if lines:
+            if "data" in lines:
                 found.append((lines["id"], json.loads(lines["data"])))
         return found
 
@@ -103,6 +106,51 @@ def resume(suite, cluster):
         cluster.restart(leader)
 
 
+def reconnect(suite, cluster):
+    with suite.check("a stream without a first event has an id, from which nothing is lost"):
+        with Stream(PORT, cluster.token, "newest=0&follow=true&host_name=late", SSE) as stream:
+            name, last = stream.part("\n\n").split(": ")
+        append(cluster, "e-0", host_name="late")
+        with Stream(OTHER, cluster.token, "newest=0&follow=true", SSE, ("Last-Event-ID", last)) as stream:
+            equal((name, stream.sent(1)[0][1]["unique_id"]), ("id", "e-0"), "the field and the event")
+    with suite.check("an EventSource gets 204 after a finished replay, also after an empty one"):
+        for query in ("until=3", "until=3&follow=true", "host_name=late", "host_name=nowhere"):
+            headers = [*bearer(cluster.token), SSE]
+            first = ask(PORT, "GET", f"/v1/events?{query}", headers=headers)
+            equal(first.status, 200, f"the first status of {query}")
+            # A slow search begins with 200, and ends with an id from which nothing is left to search.
+            response, statuses = first, []
+            while response.status == 200 and len(statuses) < 2:
+                last = re.findall(r"^id: (\d+)$", response.body.decode(), re.MULTILINE)[-1]
+                response = ask(PORT, "GET", f"/v1/events?{query}", headers=[*headers, ("Last-Event-ID", last)])
+                holds(b"data:" not in response.body, response.body)
+                statuses.append(response.status)
+            equal(statuses[-1], 204, f"the last status of {query}")
+
+
+def outage(suite, cluster):
+    with suite.check("without a majority an EventSource is told to retry, unless it would miss events"):
+        for node in (1, 2):
+            cluster.kill(node)
+        # All at once, because each waits for the request deadline.
+        requests = [
+            ("follow=true", [SSE], 200), ("newest=0", [SSE, ("Last-Event-ID", "3")], 200),
+            ("follow=true&newest=0", [SSE], 503), ("", [SSE], 503), ("follow=true", [], 503),
+        ]
+        until(lambda: ask(PORT, "GET", "/health/ready").status == 503, 60, "the gateway is not ready")
+        with ThreadPoolExecutor(len(requests)) as pool:
+            streams = list(pool.map(lambda asked: Stream(PORT, cluster.token, asked[0], *asked[1]), requests))
+        for stream, (query, _, status) in zip(streams, requests, strict=True):
+            with stream:
+                equal(stream.status, status, f"the status of {query}")
+                if status == 200:
+                    equal([stream.part(), stream.part()], [": not-ready", "retry: 1000"], "the body")
+                    with contextlib.suppress(Closed):
+                        raise AssertionError(f"the stream is not broken off: {stream.connection.chunk()!r}")
+        for node in (1, 2):
+            cluster.restart(node)
+
+
 def wrap(suite, cluster):
     with suite.check("each row comes within a CloudEvent"):
         answer = ask(PORT, "GET", "/v1/events?newest=1&format=cloudevents", headers=bearer(cluster.token))
@@ -123,7 +171,12 @@ def wait(suite, cluster):
         Stream(PORT, cluster.token, "newest=0&follow=true", SSE) as events,
         Stream(PORT, cluster.token, "newest=0&follow=true") as plain,
     ):
-        equal((lines.part(), events.part("\n\n")), ("", ":"), "the signs of life")
+        start = int(events.part("\n\n").removeprefix("id: "))
+        # The record of an export is an event that these streams pass by.
+        ask(PORT, "GET", "/v1/export?until=0", headers=bearer(cluster.token))
+        equal(lines.part(), "", "the sign of life")
+        until(lambda: events.part("\n\n") == f"id: {start + 1}", 60, "the new position comes")
+        equal(events.part("\n\n"), ":", "the comment")
         append(cluster, "d-0")
         equal(plain.ids(1), ["d-0"], "the first line of who did not ask")
 
@@ -149,6 +202,8 @@ def main():
             wrap(suite, cluster)
             wait(suite, cluster)
             refuse(suite, cluster)
+            reconnect(suite, cluster)
+            outage(suite, cluster)
     return suite.finish()
 
 

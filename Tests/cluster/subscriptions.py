@@ -10,6 +10,7 @@ import sys
 import threading
 
 from support.harness import Cluster, Daybook, Suite, until
+from support.operations import daybook
 from support.ports import allocate
 from support.wire import Answer, ask, bearer, equal, event, holds, json_lines
 
@@ -135,6 +136,39 @@ def forget(suite: Suite, cluster: Cluster) -> None:
         equal(actions[-2:], [("subscriptions/create", "steady"), ("subscriptions/delete", "steady")], "the record")
 
 
+def skip_nothing(suite: Suite, cluster: Cluster) -> None:
+    tokens = {}
+    for reach in ("all", "own"):
+        flags = ("--application", "planoorder", "--reach", reach, "--json")
+        tokens[reach] = json.loads(daybook(cluster, "token", "create", *flags))["token"]
+    headers = [*bearer(tokens["all"]), ("Content-Type", "application/json")]
+    until(lambda: ask(PORT, "POST", "/v1/subscriptions", b'{"name":"wide"}', headers).status == 200, 60, "it exists")
+    append(cluster, "d-0")
+    reader = Reader(cluster, "wide")
+    reader.token = tokens["all"]
+    page = reader.page()
+    with suite.check("a position beyond the end of the log is refused"):
+        equal(reader.acknowledge(10**12).status, 400, "the status of an acknowledgement")
+        equal(create(cluster, name="late", **{"from": 20261101}).status, 400, "the status of a creation")
+    with suite.check("a reader of narrower reach can neither read nor acknowledge, even with the lease"):
+        reader.token = tokens["own"]
+        for response in (reader.get(), reader.acknowledge(page["sequence"])):
+            equal(response.status, 403, "the status")
+            holds("reach `all`" in response.json["detail"], response.body)
+    with suite.check("administrators see all subscriptions, and how far each is behind"):
+        rows = json.loads(daybook(cluster, "subscription", "list", "--json"))["subscriptions"]
+        owners = [(row["application"], row["name"]) for row in rows]
+        equal(owners, [("planoorder", "wide"), ("planox2", "all"), ("planox2", "errors")], "the list")
+        equal((rows[0]["next_sequence"] + rows[0]["behind"] - 1), page["sequence"], "the last sequence")
+        cells = daybook(cluster, "subscription", "list").splitlines()[1].split()
+        members = ("application", "name", "reach", "made_by", "next_sequence", "behind")
+        equal(cells, [str(rows[0][member]) for member in members], "the table's first row")
+        holds("permission-denied" in daybook(cluster, "subscription", "list", token="token", code=1), "a refusal")
+    with suite.check("after these refusals the event is still there"):
+        reader.token = tokens["all"]
+        equal(reader.take(), ["d-0"], "the events")
+
+
 def main() -> int:
     suite = Suite()
     with Cluster(PORT, suite=suite) as cluster:
@@ -144,6 +178,7 @@ def main() -> int:
             share(suite, cluster)
             survive(suite, cluster, other)
             forget(suite, cluster)
+            skip_nothing(suite, cluster)
     return int(suite.finish())
 
 

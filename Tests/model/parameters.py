@@ -56,6 +56,7 @@ REPLAY = {name: condition(name) for name in conditions.CONDITIONS} | {
     "search.term": Parameter(values.term),
     "search.attributes": one_of(*conditions.SEARCHED),
     "resource": one_of("audit_events_fmp", "administration", "all"),
+    "include_removed": any_of(True, False, False),
 }
 CONSISTENCY = {"after": SEQUENCE, "stale": FLAG}
 COMMON = {
@@ -83,8 +84,8 @@ PARAMETERS = {
         "format": one_of("ndjson", "cloudevents"),
     },
     "/v1/export": REPLAY
-    | {"format": one_of("csv", "ndjson", "json", "tar"), "revisions": one_of("all", "newest")}
-    | {"complete": any_of(True, False, False), "omit_names": FLAG},
+    | {"format": one_of("csv", "ndjson", "json", "tar"), "revisions": one_of("all", "newest", "history")}
+    | {"complete": any_of(True, False, False), "omit_names": FLAG, "count_from": SEQUENCE},
     "/v1/events/{unique_id}": CONSISTENCY | {"unique_id": UNIQUE_ID, "revision": REVISION, "history": FLAG},
     f"{EVENTS}/read": COMMON | {"unique_id": UNIQUE_ID, "revision": REVISION},
     f"{EVENTS}/history": COMMON | {"unique_id": UNIQUE_ID},
