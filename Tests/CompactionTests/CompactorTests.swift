@@ -242,6 +242,21 @@ import Testing
         #expect(try after.compacted(rules).segment == after, "once more changes nothing")
     }
 
+    @Test func `changes of leases go once no state table needs them`() throws {
+        let change: LeaseChange = LeaseChange(
+            subject: .mail, generation: .permanent, holder: Identifier(high: 1, low: 2),
+            action: .hold, position: .zero)
+        let command: DirectoryCommand = DirectoryCommand(
+            request: Identifier(high: 0, low: 0), author: TokenID(0),
+            change: .directory(.leases([change])))
+        var rules = CompactionRules(.erasures)
+        rules.settled = LogIndex(1)
+        let segment = TestSegment([.bookkeeping(command), .bookkeeping(command)])
+        let after = try segment.compacted(rules).segment
+        #expect(try after.entries()[0].directoryCommand()?.change == .directory(.leases([])))
+        #expect(try after.entries()[1].directoryCommand() == command)
+    }
+
     @Test func `administrative events always stay`() throws {
         let command = DirectoryCommand(
             request: Identifier(high: 1, low: 2), author: TokenID(1),

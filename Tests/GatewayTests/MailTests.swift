@@ -49,13 +49,26 @@ private struct Post {
                 desks[number].advance(directory.mail, now: now, wall: wall)
                 attempts += desks[number].attempts.map { (number, $0) }
                 desks[number].attempts.removeAll()
-                let reports = desks[number].reports
-                desks[number].reports.removeAll()
+                let reports = takeReports(number)
                 guard !loses else { continue }
                 let news = reports.filter { directory.mail.isNews($0, at: leaderWall) }
                 if !news.isEmpty { try make(.reports(news)) }
             }
         }
+    }
+
+    /// What the desk has for the leader, as rules 3 send it.
+    mutating func takeReports(_ number: Int) -> [MailReport] {
+        let claims: [MailReport] = desks[number].leaseRequests.map(\.change).map {
+            $0.action == .hold ? .claim($0.holder) : .release($0.holder)
+        }
+        defer { (desks[number].reports, desks[number].leaseRequests) = ([], []) }
+        return desks[number].reports + claims
+    }
+
+    mutating func leave(_ number: Int) -> [MailReport] {
+        let outcomes: [MailReport] = desks[number].leave(at: now)
+        return outcomes + takeReports(number)
     }
 
     mutating func pass(seconds: Double) {
@@ -100,6 +113,46 @@ private struct Post {
         try post.owe(2)
         try post.turn([1])
         #expect(post.attempts.map(\.desk) == [1])
+    }
+
+    @Test func `gateways that take turns start each mail without delay`() throws {
+        var post = try Post(desks: 4)
+        for user in 1...12 {
+            try post.owe(UInt64(user))
+            let order: [Int] = (0..<4).map { ($0 + user) % 4 }
+            try post.turn(order)
+            try #require(post.attempts.count == 1, "mail \(user)")
+            try post.finish(failure: nil)
+            try post.turn(order)
+            post.pass(seconds: 22)
+        }
+    }
+
+    @Test func `under rules 4 a retry is due in time although the log is a day ahead`() throws {
+        var post = try Post(desks: 1)
+        post.desks[0].rules = .v4
+        post.aheadMicroseconds = 86_400_000_000
+        try post.owe()
+        var starts: [Int] = []
+        for second in 0..<20 {
+            for _ in 0..<4 {
+                post.desks[0].advance(post.directory.mail, now: post.now, wall: post.wall)
+                for request in post.desks[0].leaseRequests {
+                    _ = post.directory.apply(.directory(.leases([request.change])), at: post.wall)
+                    post.desks[0].receive(LeaseGrant(for: request))
+                }
+                post.desks[0].leaseRequests = []
+                for attempt in post.desks[0].attempts {
+                    starts.append(second)
+                    post.desks[0].finished(attempt, failure: MailFailure(.passing, "no"))
+                }
+                post.desks[0].attempts = []
+                let reports: [MailReport] = post.takeReports(0)
+                try post.make(.reports(reports))
+            }
+            post.pass(seconds: 1)
+        }
+        #expect(starts.count == 3 && starts[2] <= 17, "pauses of 5 and 10 s: \(starts)")
     }
 
     @Test func `a failed attempt makes the answer late, and is tried again after the pause`() throws
@@ -187,7 +240,8 @@ private struct Post {
         var post = try Post()
         try post.owe()
         try post.turn([0, 1])
-        try post.make(.reports(post.desks[0].leave(at: post.now)))
+        let last: [MailReport] = post.leave(0)
+        try post.make(.reports(last))
         #expect(post.directory.mail.lease == nil)
         post.attempts.removeAll()
         for _ in 0..<60 {
@@ -196,11 +250,7 @@ private struct Post {
         }
         #expect(post.attempts.isEmpty, "it may have arrived")
         post.pass(seconds: 700)
-        // The first claim is as old as one that was refused an hour ago.
-        for _ in 0..<3 {
-            post.pass(seconds: 1)
-            try post.turn([1])
-        }
+        try post.turn([1])
         #expect(post.attempts.map(\.desk) == [1])
     }
 
@@ -264,9 +314,10 @@ private struct Post {
         #expect(post.attempts.count == 1 && post.desks[0].isTrying)
         try post.finish(failure: nil)
         #expect(!post.desks[0].isTrying)
-        let last = post.desks[0].leave(at: post.now)
+        let last = post.leave(0)
         #expect(last == [.release(Identifier(high: 1, low: 1))])
-        #expect(post.desks[1].leave(at: post.now).isEmpty)
+        let none: [MailReport] = post.leave(1)
+        #expect(none.isEmpty)
         try post.make(.reports(last))
         try post.turn([1])
         #expect(post.attempts.map(\.desk) == [1])
@@ -278,9 +329,8 @@ private struct Post {
         try post.owe()
         // The claim goes out; the grant is heard 9 s later.
         post.desks[0].advance(post.directory.mail, now: post.now, wall: post.wall)
-        let claim = post.desks[0].reports
+        let claim = post.takeReports(0)
         #expect(claim.count == 1)
-        post.desks[0].reports.removeAll()
         try post.make(.reports(claim))
         post.pass(seconds: 14)
         post.desks[0].advance(post.directory.mail, now: post.now, wall: post.wall)
@@ -288,8 +338,7 @@ private struct Post {
         #expect(post.desks[0].attempts.isEmpty)
         // A new leader whose clock is 5 s ahead gives the lease away 15 s after the claim, not before.
         post.aheadMicroseconds = 5_000_000
-        post.desks[1].advance(post.directory.mail, now: post.now, wall: post.wall)
-        let other = post.desks[1].reports
+        let other: [MailReport] = [.claim(Identifier(high: 2, low: 2))]
         #expect(!other.allSatisfy { post.directory.mail.isNews($0, at: post.leaderWall) })
         post.pass(seconds: 1)
         #expect(other.allSatisfy { post.directory.mail.isNews($0, at: post.leaderWall) })

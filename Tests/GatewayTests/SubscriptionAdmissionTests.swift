@@ -48,7 +48,16 @@ import Testing
     private func record(in gateway: inout TestGateway) {
         let uses = gateway.core.takeSubscriptionUses(
             at: Moment(now: gateway.now, wall: gateway.wall))
-        gateway.make(.useSubscriptions(uses), at: gateway.wall)
+        guard gateway.core.logRules < .v4 else {
+            gateway.make(.leases(uses.map(\.change)), at: gateway.wall)
+            return
+        }
+        let older: [SubscriptionUse] = uses.map {
+            SubscriptionUse(
+                subscription: SubscriptionID("siem", of: "planox2"), reader: $0.change.holder,
+                position: $0.change.position)
+        }
+        gateway.make(.useSubscriptions(older), at: gateway.wall)
     }
 
     private func told(_ admission: Admission) -> (status: Int, body: String)? {
@@ -58,6 +67,7 @@ import Testing
 
     @Test func `a reader gets the lease, then events from the position on`() throws {
         var gateway = Self.gateway()
+        gateway.core.logRules = .v3
         let replay = try read(&gateway, "?limit=2")
         #expect(replay.slice.from == Sequence(7) && replay.follow)
         #expect(replay.slice.filter.hostName == Array("fms-01".utf8))
@@ -75,10 +85,31 @@ import Testing
         }
     }
 
-    @Test func `what is acknowledged is recorded before it is answered, by the reader alone`()
-        throws
-    {
+    @Test func `each read renews the lease, which no wall clock ends under rules 4`() throws {
         var gateway = Self.gateway()
+        gateway.core.logRules = .v4
+        let own: String = "?lease=" + String(repeating: "cd", count: 16)
+        _ = try read(&gateway, own)
+        for _ in 0..<3 {
+            gateway.now = gateway.now.advanced(byNanoseconds: 2_000_000_000)
+            gateway.core.heardAt = gateway.now
+            let moment: Moment = Moment(now: gateway.now, wall: gateway.wall)
+            let idle: [LeaseRequest] = gateway.core.takeSubscriptionUses(at: moment)
+            _ = try read(&gateway, own)
+            let renewals: [LeaseRequest] = gateway.core.takeSubscriptionUses(at: moment)
+            #expect(idle.isEmpty && renewals.map(\.change.action) == [.hold])
+        }
+        gateway.wall = gateway.wall.advanced(byMicroseconds: 10 * SubscriptionRow.lease)
+        let other = TestRequest.get("/v1/subscriptions/siem/events", bearer: Self.token)
+        #expect(told(gateway.admit(other).admission)?.status == 409)
+    }
+
+    @Test(arguments: [LogRules.v3, LogRules.v4])
+    func `what is acknowledged is recorded before it is answered, by the reader alone`(
+        rules: LogRules
+    ) throws {
+        var gateway = Self.gateway()
+        gateway.core.logRules = rules
         _ = try read(&gateway)
         let reader = try #require(
             gateway.core.directory?.subscription("siem", of: "planox2")?.reader)

@@ -47,6 +47,7 @@ struct RecordedFramesTests {
         var absent: Set<FrameKind> = [.directoryPart, .sealRequest]
         if version < .v5 { absent.insert(.subscriptionUses) }
         if version < .v6 { absent.formUnion([.probe, .fitnessReport, .gatewayPresence]) }
+        if version < .v6 { absent.insert(.leaseRequests) }
         let last = version <= .v5 ? FrameKind.directoryPart.rawValue : .max
         let known = Set((0...last).compactMap { FrameKind(rawValue: $0) }).subtracting(absent)
         #expect(kinds == known)

@@ -219,7 +219,8 @@ extension GatewayCore {
 enum SubscriptionAnswer {
     /// `logEnd`: for administrators, who are told how far it is behind.
     static func append(
-        _ row: SubscriptionRow, logEnd: Sequence? = nil, at time: Timestamp, to output: inout [UInt8]
+        _ row: SubscriptionRow, logEnd: Sequence? = nil, at time: Timestamp,
+        to output: inout [UInt8]
     ) {
         var object = JSONObjectWriter(to: &output)
         object.member("name", row.name, to: &output)

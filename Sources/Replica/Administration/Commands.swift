@@ -75,7 +75,8 @@ extension ReplicatedLog {
                 .mail(.eraseHosts), .knowOwners, .useSubscriptions, .leases:
                 return .refused
             case .mail(.rules(let source)) where ledger.rules.version < .v4:
-                return (try? MailRules(source))?.hasChatTargets ?? false ? .objected(.malformed) : nil
+                return (try? MailRules(source))?.hasChatTargets ?? false
+                    ? .objected(.malformed) : nil
             case .createSubscription(let row) where row.sink?.kind.hasSecretURL ?? false:
                 return ledger.rules.version < .v4 ? .refused : nil
             case .createSession(_, .some) where ledger.rules.version < .v4: return .refused

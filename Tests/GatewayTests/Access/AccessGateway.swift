@@ -76,7 +76,7 @@ struct AccessGateway {
                 let moment = Moment(now: gateway.now, wall: gateway.wall)
                 let uses = gateway.core.takeSubscriptionUses(at: moment)
                 precondition(!uses.isEmpty, "the session was used just now")
-                gateway.make(.useSubscriptions(uses), at: gateway.wall)
+                gateway.make(.leases(uses.map(\.change)), at: gateway.wall)
                 admission = gateway.admit(request).admission
             case .checkPosition(let check):
                 gateway.core.logEnd = check.position
