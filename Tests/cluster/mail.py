@@ -195,7 +195,7 @@ def check_failures(suite, place):
     mandrill = place.mandrill
     reasons = {"rejected": "rejected: hard-bounce", "error": "Invalid_Key: Invalid API key (the key)",
                "garbage": "HTTP 502, and no answer of Mandrill's in it", "invalid": "invalid: ",
-               "closed": "truncated", "slow": "Mandrill has not answered yet"}
+               "closed": "truncated", "slow": "the mail service has not answered yet"}
     sequences = {}
     for mode, reason in reasons.items():
         with suite.check(f"{mode}: the event stands, the answer says so, a notification is there"):

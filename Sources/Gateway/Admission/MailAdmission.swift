@@ -108,7 +108,7 @@ enum MailRow {
             object.member("sequence", sequence.value, to: &output)
         }
         object.member("attempts", UInt64(notification.attempts), to: &output)
-        object.member("reason", notification.reason, to: &output)
+        object.member("reason", notification.shownReason, to: &output)
         object.member("created_at", RFC3339.text(notification.createdAt), to: &output)
         object.member("updated_at", RFC3339.text(notification.updatedAt), to: &output)
         if let readAt = notification.readAt {
@@ -129,7 +129,7 @@ enum MailRow {
             attributes: [
                 ("id", "\(notification.id)"), ("state", notification.state.slug),
                 ("recipient", notification.recipient), ("alert", notification.rule),
-                ("reason", notification.reason),
+                ("reason", notification.shownReason),
                 ("created_at", RFC3339.text(notification.createdAt)),
                 ("updated_at", RFC3339.text(notification.updatedAt)),
                 ("read", "\(notification.readAt != nil)"),
@@ -160,6 +160,11 @@ extension Notification {
 
     private var isOfChat: Bool { user == nil && ChatTarget(recipient) != nil }
 
+    /// The log's text for slow mail names Mandrill, whichever service delivers.
+    var shownReason: String {
+        reason == "Mandrill has not answered yet" ? "the mail service has not answered yet" : reason
+    }
+
     /// A sentence for people.
     var message: String {
         switch state {
@@ -170,7 +175,7 @@ extension Notification {
         case .watchesDropped: "A rule was changed: it no longer waits for some running events."
         case .retrying: "Mail could not be handed over; that is tried again."
         case .delivered: "Mail was handed over late."
-        case .givenUp: "Mail could not be handed over for 24 hours and was given up."
+        case .givenUp: "Mail was given up: it was refused for good, or unconfirmed for 24 hours."
         case .dropped: "Too much mail is owed: further mail is not sent."
         case .heldBack: "A rule matches too many events: further alerts are held back."
         case .wrongSetting: "The events of a host do not fit a setting of their application."
