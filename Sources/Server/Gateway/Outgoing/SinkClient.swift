@@ -1,40 +1,25 @@
 import Delivery
-package import Gateway
 import HTTPWire
-package import Linux
+import Linux
 import Records
-
-/// How a gateway reaches the receivers of sinks.
-package struct SinkDelivery: Sendable {
-    /// Where their secrets are: a file with the name of each sink that this gateway may deliver to.
-    package let secrets: String
-    package let reach: SinkReach
-    let security: TLSContext
-    let names = AddressBook()
-
-    package init(secrets: String, reach: SinkReach, security: TLSContext) {
-        self.secrets = secrets
-        self.reach = reach
-        self.security = security
-    }
-}
 
 /// Hands the events of one sink over, one attempt after the other. It waits, so it has a thread of its own.
 struct SinkClient: ~Copyable {
-    /// Bytes of an answer that are read. A longer one is no answer.
-    private static let answerBytes = 64 * 1_024
+    /// Bytes of a response's body that are read. The rest is ignored.
+    private static let responseBytes: Int = 64 * 1_024
 
     private let delivery: SinkDelivery
     private let cluster: Identifier
     private let version: String
-    /// Of the sink as it was last, and a connection that its receiver keeps open.
+    private let client: OutboundClient
+    /// For the sink as it was last.
     private var form: (of: Sink, form: SinkEncoder)?
-    private var connection: OutgoingConnection?
 
     init(_ delivery: SinkDelivery, cluster: Identifier, version: String) {
         self.delivery = delivery
         self.cluster = cluster
         self.version = version
+        client = OutboundClient(delivery.outbound)
     }
 
     /// `isCurrent` is asked right before each request. If it says no, nothing is sent, and the
@@ -42,27 +27,55 @@ struct SinkClient: ~Copyable {
     mutating func deliver(
         _ rows: [UInt8], to sink: Sink, named name: String, while isCurrent: () -> Bool
     ) -> SinkOutcome? {
+        var known: SinkSecret?
         do {
-            let address = try ServiceAddress(sink.address, sink.kind.schemes)
             let file = "\(delivery.secrets)/\(name)"
             let text = try SmallFile.read(file, limit: SinkSecret.fileBytes)
             let secret = try SinkSecret(String(decoding: text, as: UTF8.self), of: sink.kind)
-            guard secret.host == address.host.lowercased() else {
-                return .later("the file of its secret is for \(secret.host), not \(address.host)")
-            }
+            known = secret
+            let address: ServiceAddress = try secret.destination(of: sink)
             if form?.of != sink {
                 form = (sink, SinkEncoder(sink, cluster: cluster, version: version))
-                connection = nil
             }
             let wall = Timestamp(microseconds: Clock.wallMicroseconds())
             guard var form = form?.form else { return .later("no form") }
             let request = form.request(rows, secret, at: wall)
             if sink.kind == .syslog { return try log(request.body, to: address, isCurrent) }
-            return try post(request, to: address, form, isCurrent)
+            return try post(request, of: sink.kind, to: address, form, isCurrent)
         } catch {
-            connection = nil
-            return .later(OutgoingConnection.Failure.reason(error))
+            let reason: String = OutgoingConnection.Failure.reason(error)
+            return .later(known?.redacted(reason) ?? reason)
         }
+    }
+
+    private func post(
+        _ request: SinkRequest, of kind: Sink.Kind, to address: ServiceAddress,
+        _ encoder: SinkEncoder, _ isCurrent: () -> Bool
+    ) throws(CurlError) -> SinkOutcome? {
+        let hasAgent: Bool = request.headers.contains { $0.lowercased().hasPrefix("user-agent:") }
+        let post: CurlPost = CurlPost(
+            target: encoder.target(address),
+            headers: (hasAgent ? [] : ["User-Agent: daybook/\(version)"]) + request.headers,
+            body: request.body, responseLimit: Self.responseBytes)
+        let timeouts: CurlTimeouts = CurlTimeouts(
+            sendNanoseconds: SinkScheduler.sendingNanoseconds,
+            responseNanoseconds: SinkScheduler.answerNanoseconds)
+        let response: OutboundClient.Response
+        do throws(CurlError) {
+            response = try client.post(post, to: address, timeouts: timeouts, shouldSend: isCurrent)
+        } catch {
+            guard error.kind == .withdrawn else { throw error }
+            return nil
+        }
+        // OTLP reports rejected events in the body of a 200. A body without a length ends with the
+        // connection, however that is closed.
+        let isDelimited: Bool = response.head.headers.contains {
+            $0.name == "content-length" || $0.name == "transfer-encoding"
+        }
+        if kind == .otlp, response.head.status == 200, response.bodyEnd == .broken, isDelimited {
+            return .later("HTTP 200, but the connection failed before the end of its body")
+        }
+        return encoder.outcome(response.head, response.body)
     }
 
     private func opened(_ address: ServiceAddress) throws -> OutgoingConnection {
@@ -75,44 +88,6 @@ struct SinkClient: ~Copyable {
                 of: ClientAddress(high: high, low: low), host: address.host,
                 isSecure: address.isSecure)
         }
-    }
-
-    private mutating func post(
-        _ request: SinkRequest, to address: ServiceAddress, _ form: SinkEncoder,
-        _ isCurrent: () -> Bool
-    ) throws -> SinkOutcome? {
-        let lines =
-            [
-                "POST \(form.target(address)) HTTP/1.1", "Host: \(address.named)",
-                "User-Agent: daybook/\(version)", "Content-Length: \(request.body.count)",
-            ] + request.headers
-        let bytes = Array((lines.joined(separator: "\r\n") + "\r\n\r\n").utf8) + request.body
-        guard isCurrent() else { return nil }
-        if let kept = connection.take() {
-            // Its receiver may have closed it meanwhile. Then nothing was lost, and ids tell what comes twice.
-            if let outcome = try? exchange(bytes, on: kept, form) { return outcome }
-        }
-        let fresh: OutgoingConnection = try opened(address)
-        guard isCurrent() else {
-            connection = consume fresh
-            return nil
-        }
-        return try exchange(bytes, on: fresh, form)
-    }
-
-    private mutating func exchange(
-        _ bytes: [UInt8], on connection: consuming OutgoingConnection, _ form: SinkEncoder
-    ) throws -> SinkOutcome {
-        connection.deadline = Clock.monotonicNanoseconds() + SinkScheduler.sendingNanoseconds
-        try connection.send(bytes)
-        connection.deadline = Clock.monotonicNanoseconds() + SinkScheduler.answerNanoseconds
-        let response = try connection.response(limit: Self.answerBytes)
-        if connection.isReusable {
-            self.connection = consume connection
-        } else {
-            connection.close()
-        }
-        return form.outcome(response.head, response.body)
     }
 
     /// Syslog has no answers. But who receives it ends a connection only after reading it to its end (RFC 5425 section
