@@ -146,7 +146,7 @@ class Syslog:
     """rsyslog, which writes what it gets by TLS into a file."""
 
     CONFIGURATION = """
-global(workDirectory="{directory}" maxMessageSize="64k" defaultNetstreamDriver="ossl"
+global(workDirectory="{directory}" defaultNetstreamDriver="ossl"
   defaultNetstreamDriverCAFile="{tls}/ca.pem" defaultNetstreamDriverCertFile="{certificate}.pem"
   defaultNetstreamDriverKeyFile="{certificate}.key")
 module(load="imtcp" streamDriver.name="ossl" streamDriver.mode="1" streamDriver.authMode="anon")
