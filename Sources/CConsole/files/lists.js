@@ -104,7 +104,8 @@ export async function showSinks(signal) {
     const words = { pause: `Deliver nothing to ${sink.name} until somebody resumes it? What is recorded meanwhile is delivered then.`, resume: "", test: "" };
     if (words[/** @type {keyof typeof words} */ (action)] && !await agreed(words[/** @type {keyof typeof words} */ (action)], "Pause")) return;
     await ask(`/v1/sinks/${sink.name}/${action}`, { method: "POST" });
-    say(action === "test" ? `${sink.name} took a test event` : "Done");
+    const tested = sink.kind === "syslog" ? "Sent a test event. Syslog has no acknowledgement: look for it on the server" : `${sink.name} took a test event`;
+    say(action === "test" ? tested : "Done");
     await showSinks(signal);
   };
   show("Sinks", "Systems that get every event: Splunk, OpenTelemetry, webhooks, syslog.",

@@ -338,7 +338,8 @@ enum AnswerSchemas {
         case .volume: volume
         case .aboutSelf: aboutSelf
         case .indexSinks: .object([.required("sinks", .array(sink))])
-        case .testSink: .object([.required("taken", .constant(true))])
+        case .testSink:
+            .object([.required("taken", .constant(true)), .required("acknowledged", .flag)])
         case .readSubscription:
             .object([
                 .required("events", .array(.reference("Event"))),
@@ -443,7 +444,7 @@ enum AnswerSchemas {
             .optional("sinks", .array(sink)),
             .required("doubted_settings", .array(doubt)),
             .optional("certificates", .array(certificate)), .optional("gateway_sends_mail", .flag),
-            .optional("gateway_library_error", .text),
+            .optional("gateway_library_error", .text()),
             .optional("unreached_leader", .integer()), .optional("members_changing", .flag),
             .optional("survives_node_loss", .nullable(.flag)),
             .optional("critical_nodes", .array(.integer())),

@@ -115,9 +115,10 @@ extension GatewayCore {
     }
 
     /// What came of a trial, and nothing of what the receiver said: its address may be another one's.
-    package func answer(_ outcome: SinkOutcome, requestID: String) -> Answer {
+    package func answer(_ outcome: SinkOutcome, isAcknowledged: Bool, requestID: String) -> Answer {
         switch outcome {
-        case .taken: return Self.json(Array("{\"taken\":true}".utf8))
+        case .taken:
+            return Self.json(Array("{\"taken\":true,\"acknowledged\":\(isAcknowledged)}".utf8))
         case .takenInPart(let reason), .later(let reason, _), .refused(let reason, _),
             .paused(let reason):
             return problem(502, "sink-not-reached", reason, requestID)

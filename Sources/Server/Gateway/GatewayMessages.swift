@@ -18,7 +18,8 @@ extension GatewayServer {
             case .alerted(let result): note(result, now: now)
             case .delivered(let attempt, let outcome): note(attempt, outcome, now: now)
             case .witnessed(let place, let outcome): take(outcome, ofWitness: place, now: now)
-            case .tested(let exchange, let outcome): answer(outcome, to: exchange, now: now)
+            case .tested(let exchange, let outcome, let kind):
+                answer(outcome, of: kind, to: exchange, now: now)
             case .renew(let context):
                 web = context
                 if place == 0 { log.write(.info, "has another certificate", []) }

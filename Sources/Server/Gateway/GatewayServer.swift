@@ -16,7 +16,7 @@ package final class GatewayServer {
         case mailed(MailThreads.Result)
         case alerted(ChatWorkers.Result)
         case delivered(SinkScheduler.Attempt, SinkOutcome?)
-        case tested(ExchangeID, SinkOutcome)
+        case tested(ExchangeID, SinkOutcome, Sink.Kind?)
         case stop
         /// For connections to come; those that are there go on.
         case renew(TLSContext)

@@ -53,7 +53,14 @@ enum SinkCommand {
     }
 
     static func test(_ arguments: Arguments) throws -> ExitCode {
-        try act(arguments, "test") { _ in "its receiver took a test event" }
+        try act(arguments, "test") { answer in
+            // Older gateways do not say.
+            let member: Int? = answer.member("acknowledged", answer.document.root)
+            guard let member, answer.document.boolean(member) == false else {
+                return "its receiver took a test event"
+            }
+            return "sent a test event. Syslog has no acknowledgement: look for it on the server"
+        }
     }
 
     static func pause(_ arguments: Arguments) throws -> ExitCode {

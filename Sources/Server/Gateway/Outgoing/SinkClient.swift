@@ -14,6 +14,7 @@ struct SinkClient: ~Copyable {
     private let client: OutboundClient
     /// For the sink as it was last.
     private var form: (of: Sink, form: SinkEncoder)?
+    private var syslog: SyslogClient = SyslogClient()
 
     init(_ delivery: SinkDelivery, cluster: Identifier, version: String) {
         self.delivery = delivery
@@ -34,16 +35,21 @@ struct SinkClient: ~Copyable {
             let secret = try SinkSecret(String(decoding: text, as: UTF8.self), of: sink.kind)
             known = secret
             let address: ServiceAddress = try secret.destination(of: sink)
+            if form?.of.address != sink.address || form?.of.options != sink.options {
+                syslog = SyslogClient()
+            }
             if form?.of != sink {
                 form = (sink, SinkEncoder(sink, cluster: cluster, version: version))
             }
             let wall = Timestamp(microseconds: Clock.wallMicroseconds())
             guard var form = form?.form else { return .later("no form") }
             let request = form.request(rows, secret, at: wall)
-            if sink.kind == .syslog { return try log(request.body, to: address, isCurrent) }
+            if sink.kind == .syslog {
+                return try syslog.send(request.body, to: address, delivery, while: isCurrent)
+            }
             return try post(request, of: sink.kind, to: address, form, isCurrent)
         } catch {
-            let reason: String = OutgoingConnection.Failure.reason(error)
+            let reason: String = "\(error)"
             return .later(known?.redacted(reason) ?? reason)
         }
     }
@@ -76,30 +82,5 @@ struct SinkClient: ~Copyable {
             return .later("HTTP 200, but the connection failed before the end of its body")
         }
         return encoder.outcome(response.head, response.body)
-    }
-
-    private func opened(_ address: ServiceAddress) throws -> OutgoingConnection {
-        try OutgoingConnection.open(
-            address, by: address.isSecure ? delivery.security : nil, delivery.names,
-            until: Clock.monotonicNanoseconds() + SinkScheduler.sendingNanoseconds
-        ) { found in
-            let (high, low) = found.number
-            return delivery.reach.refusal(
-                of: ClientAddress(high: high, low: low), host: address.host,
-                isSecure: address.isSecure)
-        }
-    }
-
-    /// Syslog has no answers. But who receives it ends a connection only after reading it to its end (RFC 5425 section
-    /// 4.4), so each attempt has one of its own, and its end is the answer.
-    private func log(
-        _ messages: [UInt8], to address: ServiceAddress, _ isCurrent: () -> Bool
-    ) throws -> SinkOutcome? {
-        var connection = try opened(address)
-        guard isCurrent() else { return nil }
-        try connection.send(messages)
-        connection.deadline = Clock.monotonicNanoseconds() + SinkScheduler.answerNanoseconds
-        try connection.finish()
-        return .taken
     }
 }

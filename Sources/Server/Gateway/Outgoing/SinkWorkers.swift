@@ -164,15 +164,17 @@ extension GatewayServer {
     func test(_ row: SubscriptionRow, _ connection: ClientConnection) {
         begin(.thread, connection)
         let (exchange, inbox) = (connection.exchangeID, inbox)
-        sinks.test(row) { inbox.put(.tested(exchange, $0)) }
+        sinks.test(row) { inbox.put(.tested(exchange, $0, row.sink?.kind)) }
     }
 
     /// A trial of a sink is over.
-    func answer(_ outcome: SinkOutcome, to exchange: ExchangeID, now: Instant) {
+    func answer(_ outcome: SinkOutcome, of kind: Sink.Kind?, to exchange: ExchangeID, now: Instant) {
         guard let connection = connection(exchange), case .thread = connection.exchange else {
             return
         }
-        respond(core.answer(outcome, requestID: connection.requestID), on: connection, now: now)
+        respond(
+            core.answer(outcome, isAcknowledged: kind != .syslog, requestID: connection.requestID),
+            on: connection, now: now)
         drive(connection, now: now)
     }
 }
