@@ -64,6 +64,7 @@ extension Directory {
     fileprivate mutating func rewindReaders(to end: Sequence) {
         subscriptionTable.updateAll { row in
             row.position = min(row.position, end)
+            row.sink?.history.dropSkipped(from: end)
             row.reader = Identifier(high: 0, low: 0)
             row.readUntil = .absent
         }

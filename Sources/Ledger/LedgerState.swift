@@ -64,6 +64,7 @@ extension Ledger {
             (checkpoint ?? TreeRoot(size: 0, hash: .zero)).append(to: &bytes)
         }
         if format >= .fourthRules { baseline.append(to: &bytes) }
+        if format >= .fourthRules { directory.appendSinkHistories(to: &bytes) }
         if format >= .fourthRules { appendAlertSection(to: &bytes) }
     }
 
@@ -94,6 +95,7 @@ extension Ledger {
             if root.size > 0 { checkpoint = root }
         }
         if format >= .fourthRules { baseline = try RemovalBaseline(&cursor, bytes) }
+        if format >= .fourthRules { try directory.readSinkHistories(&cursor, bytes) }
         if format >= .fourthRules { try readAlertSection(&cursor, bytes) }
     }
 }

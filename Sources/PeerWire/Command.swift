@@ -57,6 +57,8 @@ package struct CommandRequest: Equatable, Sendable {
         case .directory(.createSubscription(let row)):
             // A query counts its conditions in one byte.
             return row.filters.count <= UInt8.max
+        case .directory(.changeSink(_, .update(let update))):
+            return update.filters?.count ?? 0 <= UInt8.max
         case .createToken, .revokeToken, .directory: return true
         }
     }

@@ -96,6 +96,8 @@ package enum DirectoryChange: Equatable, Sendable {
     case leases([LeaseChange])
     /// Whether nothing is delivered to the sink of this subscription.
     case pauseSink(SubscriptionID, Bool)
+    /// From `LogRules.v4` on.
+    case changeSink(SubscriptionID, SinkChange)
 
     /// Reads the change of this kind; nil when no change has it.
     init?(
@@ -144,6 +146,9 @@ package enum DirectoryChange: Equatable, Sendable {
             let row = try SessionRow(&cursor, bytes)
             self = .createSession(row, rehashed: try PasswordHash(&cursor, bytes))
         case 32: self = .leases(try LeaseChange.list(&cursor, bytes))
+        case 45:
+            let id: SubscriptionID = SubscriptionID(try cursor.integer(bytes))
+            self = .changeSink(id, try SinkChange(&cursor, bytes))
         default: return nil
         }
     }
@@ -214,6 +219,10 @@ package enum DirectoryChange: Equatable, Sendable {
             bytes.append(30)
             bytes.append(littleEndian: id.value)
             bytes.append(isPaused ? 1 : 0)
+        case .changeSink(let id, let change):
+            bytes.append(45)
+            bytes.append(littleEndian: id.value)
+            change.append(to: &bytes)
         default: preconditionFailure("\(self) is written elsewhere")
         }
     }

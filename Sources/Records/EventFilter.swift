@@ -6,6 +6,9 @@ package struct EventFilter: Equatable, Sendable {
         case auditEvents = 0
         case administration = 1
         case all = 2
+        /// All administrative events, and the audit events that meet the conditions. Only for
+        /// nodes of `PeerVersion.v6`.
+        case allAdministration = 3
     }
 
     package var resources: Resources = .auditEvents
@@ -65,7 +68,9 @@ package struct EventFilter: Equatable, Sendable {
         switch resources {
         case .auditEvents: guard record.resource == .auditEvent else { return false }
         case .administration: guard record.resource == .administration else { return false }
-        case .all: break
+        case .allAdministration where record.resource == .administration:
+            return reach.accepts(record, in: bytes)
+        case .all, .allAdministration: break
         }
         return reach.accepts(record, in: bytes)
             && Self.matches(uniqueID, record.uniqueID, bytes)

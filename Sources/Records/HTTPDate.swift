@@ -11,6 +11,16 @@ package struct HTTPDate: Sendable {
 
     package init() {}
 
+    /// Reads a date of the form of `text`; nil for anything else, the two obsolete forms included.
+    package static func timestamp(_ text: String) -> Timestamp? {
+        let parts: [Substring] = text.split(separator: " ")
+        guard parts.count == 6, parts[5] == "GMT",
+            let month = months.firstIndex(of: String(parts[2]))
+        else { return nil }
+        let number: Substring = "\(month + 101)".dropFirst()
+        return RFC3339.timestamp("\(parts[3])-\(number)-\(parts[1])T\(parts[4]).000000Z")
+    }
+
     package mutating func advance(to time: Timestamp) {
         let second = time.microseconds / 1_000_000
         guard second != self.second, second >= 0 else { return }

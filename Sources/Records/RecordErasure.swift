@@ -113,6 +113,10 @@ extension DirectoryCommand {
                 SubscriptionRow(
                     name: row.name, application: row.application, reach: row.reach, filters: [],
                     term: "", maker: row.maker, position: row.position, sink: row.sink))
+        case .changeSink(let id, .update(var update)):
+            update.filters = update.filters.map { _ in [] }
+            update.term = update.term.map { _ in "" }
+            stripped = .changeSink(id, .update(update))
         case .mail(.rules): stripped = .mail(.rules(""))
         case .mail(.reports(let reports)):
             stripped = .mail(

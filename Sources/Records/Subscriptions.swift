@@ -30,9 +30,9 @@ package struct SubscriptionRow: Equatable, Identifiable, Sendable {
     /// Whose events it brings: no more than its maker reached.
     package let reach: Reach
     /// Conditions as a search takes them. All must hold.
-    package let filters: [String]
+    package var filters: [String]
     /// A text that events have; empty for any.
-    package let term: String
+    package var term: String
     /// Who made it, as records name writers.
     package let maker: String
     package var createdAt = Timestamp.absent

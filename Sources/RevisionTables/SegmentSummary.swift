@@ -110,7 +110,7 @@ package struct SegmentSummary: Equatable, Sendable {
         switch filter.resources {
         case .auditEvents: mayMatchAuditEvent(filter)
         case .administration: administrationCount > 0
-        case .all: administrationCount > 0 || mayMatchAuditEvent(filter)
+        case .all, .allAdministration: administrationCount > 0 || mayMatchAuditEvent(filter)
         }
     }
 

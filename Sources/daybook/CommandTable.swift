@@ -24,7 +24,10 @@ enum CommandTable {
     static let groups: [(title: String, commands: [Command])] = [
         ("Events", eventCommands + [ReportCommand.command]),
         ("Access", loginCommands + tokenCommands + directoryCommands + applicationCommands + [can]),
-        ("Alerts and sinks", mailCommands + sinkCommands + [SubscriptionCommand.command]),
+        (
+            "Alerts and sinks",
+            mailCommands + sinkCommands + sinkRepairCommands + [SubscriptionCommand.command]
+        ),
         ("Retention", retentionCommands),
         ("Backups, files and proofs", backupCommands + segmentCommands + treeCommands),
         ("The cluster", statusCommands + doctorCommands + memberCommands + upgradeCommands),

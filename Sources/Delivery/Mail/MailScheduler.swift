@@ -243,7 +243,7 @@ extension MailReport {
             mail
         case .witnessConflict: nil
         case .upgradeAlerts, .targetBusy: nil
-        case .claim, .overdue, .release, .slow, .doubt, .sink: nil
+        case .claim, .overdue, .release, .slow, .doubt, .sink, .compactionPassed: nil
         }
     }
 }

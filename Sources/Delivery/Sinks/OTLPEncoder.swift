@@ -1,5 +1,6 @@
 import Bytes
 import HTTPWire
+import JSON
 import Records
 
 /// OpenTelemetry's logs by HTTP in protobuf: `ExportLogsServiceRequest` of opentelemetry-proto 1.11.0. Numbers of
@@ -16,18 +17,17 @@ enum OTLPEncoder {
         _ rows: Span<UInt8>, _ lines: [Range<Int>], _ facts: inout EventFacts, _ secret: SinkSecret,
         version: String, logName: String
     ) -> SinkRequest {
-        // One ResourceLogs for each application and host, in the order in which they come.
+        // One ResourceLogs for each run of one application and host, so that the order stays.
         var groups: [(resource: [UInt8], records: [UInt8])] = []
         for line in lines {
             facts.read(line, of: rows)
             let resource = resource(facts, rows)
-            let place = groups.firstIndex { $0.resource == resource } ?? groups.count
-            if place == groups.count { groups.append((resource, [])) }
+            if groups.last?.resource != resource { groups.append((resource, [])) }
             var record = ProtobufWriter()
             append(line, facts, rows, logName: logName, to: &record)
             var field = ProtobufWriter()
             field.append(2, record)
-            groups[place].records += field.bytes
+            groups[groups.count - 1].records += field.bytes
         }
         var scope = ProtobufWriter()
         scope.append(1, "daybook")
@@ -95,26 +95,65 @@ enum OTLPEncoder {
             if let text = facts.text(member, rows) { record.append(attribute: name, text, 6) }
         }
         record.append(attribute: "daybook.log", logName, 6)
+        if let text = facts.raw("duration_seconds", rows),
+            let seconds = Double(String(decoding: rows.copy(text), as: UTF8.self))
+        {
+            record.append(attribute: "daybook.duration_seconds", double: seconds)
+        }
         record.append(11, fixed: nanoseconds)
         let isEvent = facts.text("action", rows) == nil
         record.append(12, "daybook.\(isEvent ? "event" : "administration").recorded")
     }
 
-    /// Of a success with rejected records nothing is to be sent again (`docs/specification.md`, partial success).
+    /// A success may have rejected records, and is then not retried (`docs/specification.md`, partial
+    /// success).
     static func outcome(_ head: HTTPResponseHead, _ body: [UInt8]) -> SinkOutcome {
-        guard head.status == 200 else { return SinkOutcome(head) }
-        var reader = ProtobufReader(body[...])
+        guard (200..<300).contains(head.status) else { return SinkOutcome(head) }
+        if let page = SinkOutcome.webPage(head, body) { return page }
+        let (count, message) = rejection(inJSON: body) ?? rejection(inProtobuf: body)
+        guard count > 0 else { return .taken }
+        return .takenInPart(
+            "\(count) of the events were rejected", rejected: count,
+            message: message.cut(toBytes: MailReport.reasonBytes))
+    }
+
+    private static func rejection(inProtobuf body: [UInt8]) -> (count: UInt64, message: String) {
+        var (count, message): (UInt64, String) = (0, "")
+        var reader: ProtobufReader = ProtobufReader(body[...], mayBeCut: true)
         while let field = reader.next() {
             guard field.number == 1, case .bytes(let part) = field.value else { continue }
-            var inner = ProtobufReader(part)
+            var inner: ProtobufReader = ProtobufReader(part, mayBeCut: true)
             while let field = inner.next() {
-                guard field.number == 1, case .integer(let count) = field.value, count > 0 else {
-                    continue
+                switch (field.number, field.value) {
+                case (1, .integer(let number)): count = number
+                case (2, .bytes(let text)): message = String(decoding: text, as: UTF8.self)
+                default: break
                 }
-                return .takenInPart("\(count) of the events were rejected")
             }
         }
-        return .taken
+        return (count, message)
+    }
+
+    /// Some receivers respond in JSON whatever they were sent. nil if the body is no JSON object.
+    private static func rejection(inJSON body: [UInt8]) -> (count: UInt64, message: String)? {
+        var document: JSONDocument = JSONDocument()
+        let bytes: Span<UInt8> = body.span
+        guard (try? document.parse(bytes)) != nil, document.kind(document.root) == .object else {
+            return nil
+        }
+        guard let part = document.member("partialSuccess", of: document.root, in: bytes),
+            document.kind(part) == .object,
+            let node = document.member("rejectedLogRecords", of: part, in: bytes)
+        else { return (0, "") }
+        // Protobuf's JSON form writes integers of 64 bits as strings.
+        let digits: String =
+            document.string(node, from: bytes)
+            ?? String(decoding: body[document[node].range], as: UTF8.self)
+        var message: String?
+        if let text = document.member("errorMessage", of: part, in: bytes) {
+            message = document.string(text, from: bytes)
+        }
+        return (UInt64(digits) ?? 0, message ?? "")
     }
 }
 
@@ -155,6 +194,12 @@ struct ProtobufWriter {
         append(attribute: name, value, 6)
     }
 
+    mutating func append(attribute name: String, double number: Double) {
+        var value: ProtobufWriter = ProtobufWriter()
+        value.append(4, fixed: number.bitPattern)
+        append(attribute: name, value, 6)
+    }
+
     private mutating func append(attribute name: String, _ value: ProtobufWriter, _ field: Int) {
         var pair = ProtobufWriter()
         pair.append(1, name)
@@ -180,8 +225,13 @@ struct ProtobufReader {
     }
 
     private var rest: ArraySlice<UInt8>
+    private let mayBeCut: Bool
 
-    init(_ bytes: ArraySlice<UInt8>) { rest = bytes }
+    /// `mayBeCut`: of a last field that is longer than the bytes, what there is counts.
+    init(_ bytes: ArraySlice<UInt8>, mayBeCut: Bool = false) {
+        rest = bytes
+        self.mayBeCut = mayBeCut
+    }
 
     /// nil at the end, and where nobody can read on.
     mutating func next() -> (number: UInt64, value: Value)? {
@@ -190,8 +240,8 @@ struct ProtobufReader {
         case 0: return varint().map { (key >> 3, .integer($0)) }
         case 1: return take(8).map { (key >> 3, .bytes($0)) }
         case 2:
-            guard let count = varint(), count <= rest.count else { return nil }
-            return take(Int(count)).map { (key >> 3, .bytes($0)) }
+            guard let count = varint(), mayBeCut || count <= rest.count else { return nil }
+            return take(min(Int(clamping: count), rest.count)).map { (key >> 3, .bytes($0)) }
         case 5: return take(4).map { (key >> 3, .bytes($0)) }
         default: return nil
         }

@@ -9,34 +9,6 @@ package struct SinkRequest: Equatable, Sendable {
     package var body: [UInt8]
 }
 
-/// What became of events that were handed over.
-package enum SinkOutcome: Equatable, Sendable {
-    case taken
-    /// All were taken but some, which are never to be sent again.
-    case takenInPart(String)
-    /// Not now. `seconds`: the receiver asks for that much patience.
-    case later(String, seconds: UInt64? = nil)
-    /// One of the events will never be taken: this one, or nobody says which.
-    case refused(String, event: Int? = nil)
-    /// Somebody has to look first: the address or the secret is not good any more.
-    case paused(String)
-
-    /// By the status alone, as far as all receivers agree. Redirects are not followed: where events go is for
-    /// administrators to say.
-    init(_ head: HTTPResponseHead) {
-        let said = "HTTP \(head.status)"
-        switch head.status {
-        case 200..<300: self = .taken
-        case 300..<400: self = .later("\(said): redirects are not followed")
-        case 401, 403, 404, 410: self = .paused(said)
-        // The request has no fault that another one would not have.
-        case 405, 407, 408, 421, 425, 429, 500...:
-            self = .later(said, seconds: head.value("retry-after").flatMap(UInt64.init))
-        default: self = .refused(said)
-        }
-    }
-}
-
 /// Rows as one kind of receiver takes them, and what its answers mean. One is used for a sink again and again.
 package struct SinkEncoder: Sendable {
     /// Events in one request.
@@ -47,6 +19,7 @@ package struct SinkEncoder: Sendable {
     private let version: String
     private var events: CloudEventWriter
     private var facts = EventFacts()
+    private var requestedAt: Timestamp = .absent
 
     /// `cluster`: as others may know it.
     package init(_ sink: Sink, cluster: Identifier, version: String) {
@@ -79,6 +52,7 @@ package struct SinkEncoder: Sendable {
     package mutating func request(
         _ rows: [UInt8], _ secret: SinkSecret, at time: Timestamp
     ) -> SinkRequest {
+        requestedAt = time
         var rows = rows
         if sink.options.contains(.withoutNotes) { rows = facts.withoutNotes(rows.span) }
         if [.splunk, .syslog, .json].contains(sink.kind) { rows = withLogName(rows.span) }
@@ -120,7 +94,12 @@ package struct SinkEncoder: Sendable {
         return output
     }
 
+    /// What the response to the latest request means. `body` may be cut.
     package func outcome(_ head: HTTPResponseHead, _ body: [UInt8]) -> SinkOutcome {
+        outcomeByKind(head, body).waiting(forDateIn: head, at: requestedAt)
+    }
+
+    private func outcomeByKind(_ head: HTTPResponseHead, _ body: [UInt8]) -> SinkOutcome {
         switch sink.kind {
         case .webhook, .syslog: SinkOutcome(head)
         case .slack, .teams, .json: ChatEncoder.outcome(head, body, kind: sink.kind)

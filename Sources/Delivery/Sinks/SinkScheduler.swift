@@ -1,16 +1,15 @@
-import Bytes
-import ClusterClient
+package import ClusterClient
 package import Ledger
 package import PeerWire
 package import Records
 
 // Invariants:
-// - events go to a receiver only while this gateway holds the sink's lease, with certainty and for as long as an attempt
-//   may take: so one gateway at a time delivers, in order
-// - everything in front of a line's position was taken by the receiver, or developers were told that it never will be
+// - events go to a receiver only while this gateway's lease is valid for as long as an attempt may
+//   take: so one gateway at a time delivers, in order
+// - every selected event before a reported position was taken by the receiver, or is listed as skipped
 // - of one sink there is one attempt at a time
-// - an attempt has only rows that were requested after the newest known erasure, and begins only while this gateway
-//   would hear of another one
+// - an attempt has only rows that were requested after the newest known erasure, and begins only while
+//   this gateway would hear of another one
 
 /// What this gateway does about sinks: which it delivers to, what it reads for them, what it reports.
 ///
@@ -21,15 +20,6 @@ package struct SinkScheduler: Sendable {
     package static let sendingNanoseconds: UInt64 = 8_000_000_000
     /// Standard Webhooks ask for 15 to 30 seconds.
     package static let answerNanoseconds: UInt64 = 15_000_000_000
-    /// How far the clocks of two leaders may be apart: a lease counts for so much less.
-    private static let clockNanoseconds: UInt64 = 5_000_000_000
-    /// After so long without a yes developers are told.
-    static let troubleNanoseconds: UInt64 = 600_000_000_000
-    private static let longestPauseNanoseconds: UInt64 = 300_000_000_000
-    /// The longest time for which a receiver can ask.
-    private static let longestPatienceSeconds: UInt64 = 3_600
-    /// What the directory does not show is said again after so long.
-    private static let repeatNanoseconds: UInt64 = 1_000_000_000
     /// How long a sink that is free waits for a gateway that has fewer, for each that this one has.
     private static let courtesyNanoseconds: UInt64 = 300_000_000
     /// Between two looks at all sinks while nothing happens.
@@ -37,30 +27,43 @@ package struct SinkScheduler: Sendable {
     /// Without news from the cluster for so long, no attempt begins: an event may have been erased.
     private static let silenceNanoseconds: UInt64 = 3_000_000_000
     /// Bytes of rows that are read at a time.
-    static let readBytes: UInt32 = 512 * 1_024
+    private static let readBytes: UInt32 = 512 * 1_024
 
     /// Events on their way to a receiver.
     package struct Attempt: Sendable {
         package let sink: SubscriptionID
         package let name: String
+        /// Without its history, so that it changes only with the settings.
         package let form: Sink
         package let number: UInt64
         package let rows: [UInt8]
         /// The newest erasure that the rows reflect.
         package let erasedThrough: LogIndex
-        /// Where they end among those that were read, how many they are, and the last one's sequence.
-        fileprivate let end: Int
-        fileprivate let count: Int
-        fileprivate let last: Sequence
     }
 
+    /// A read of events for a sink.
     package struct Question: Sendable {
         package let exchange: ExchangeID
         package let row: SubscriptionRow
         /// The answer has to come from somebody who has all below this.
         package let known: Sequence
         package let from: Sequence
+        /// The end of a skipped range that is sent again; nil for new events.
+        package let until: Sequence?
         package let waits: Bool
+        fileprivate let matchLimit: UInt32
+        fileprivate let resources: EventFilter.Resources
+
+        /// What to ask a node. `filter` has the conditions of the row.
+        package func slice(filter: EventFilter) -> SliceRequest {
+            var slice: SliceRequest = SliceRequest(
+                from: from, until: until, form: .rows, byteLimit: SinkScheduler.readBytes,
+                filter: filter)
+            slice.filter.resources = resources
+            slice.matchLimit = matchLimit
+            slice.waits = waits
+            return slice
+        }
     }
 
     /// Names this gateway in leases.
@@ -69,151 +72,149 @@ package struct SinkScheduler: Sendable {
     package var names: Set<String> = [] {
         didSet { if names != oldValue { isDue = true } }
     }
+    /// The log's rules, as far as they are known.
+    package var rules: LogRules = .v3
     /// The newest erasure that this gateway knows of, and when that was last known to be true.
     package var erasedThrough: LogIndex = .zero
     package var heardAt: Instant = .zero
-    private var isClosed = false
-    private var lines: [SubscriptionID: Line] = [:]
+    private var isClosed: Bool = false
+    private var states: [SubscriptionID: SinkState] = [:]
     private var lastNumber: UInt64 = 0
-    private var nextLook = Instant.zero
-    private var isDue = true
+    private var lastLook: Moment = Moment(now: .zero, wall: Timestamp(microseconds: 0))
+    /// Of the directory at the last look.
+    private var version: UInt64 = 0
+    private var isDue: Bool = true
 
     /// To be carried out now.
     package var attempts: [Attempt] = []
     package var questions: [Question] = []
-    /// For the leader.
-    package var uses: [SubscriptionUse] = []
+    /// For the leader, in this order.
     package var reports: [MailReport] = []
+    package var leaseRequests: [LeaseRequest] = []
 
     package init(gateway: Identifier) { self.gateway = gateway }
 
     /// Whether events are on their way.
-    package var isTrying: Bool { lines.values.contains { $0.attempt != nil } }
+    package var isTrying: Bool { states.values.contains { $0.flight != nil } }
 
     /// This gateway is about to end: no further attempt begins.
     package mutating func close() { isClosed = true }
 
     /// What it says to the leader last. A sink with an attempt under way is free when its lease is over.
-    package func leave() -> [MailReport] {
-        lines.filter { $0.value.holdsUntil > .zero && $0.value.attempt == nil }.map { id, line in
-            .sink(
-                SinkReport(
-                    sink: id, reader: gateway, round: line.round, .released(line.position)))
+    package mutating func leave() -> [LeaseRequest] {
+        var releases: [LeaseRequest] = []
+        for id in states.keys.sorted() {
+            guard var state = states[id], state.flight == nil,
+                let release = state.lease.release(position: state.cursor.position, rules: rules)
+            else { continue }
+            releases.append(release)
+            states[id] = state
         }
+        return releases
     }
 
     // MARK: Deciding
 
     /// Decides what is to be done, by the directory as it is now.
     package mutating func advance(_ directory: Directory, at moment: Moment) {
-        guard isDue || moment.now >= nextLook else { return }
-        isDue = false
-        nextLook = moment.now.advanced(byNanoseconds: Self.lookNanoseconds)
-        let rows = directory.sinks
-        if lines.count > rows.count {
-            lines = lines.filter { id, _ in rows.contains { $0.id == id } }
+        let isLate: Bool = moment.now.nanoseconds(since: lastLook.now) >= Self.lookNanoseconds
+        guard isDue || isLate || directory.version != version else { return }
+        (isDue, lastLook, version) = (false, moment, directory.version)
+        // The state of a deleted sink stays until its attempt ends, for a new one of the same name.
+        for (id, state) in states where state.flight == nil && directory.subscription(id) == nil {
+            states[id] = nil
         }
-        let held = lines.values.count { $0.holdsUntil > moment.now }
-        for row in rows {
-            var line = lines[row.id] ?? Line(row)
-            advance(&line, row, directory, held: held, at: moment)
-            lines[row.id] = line
+        let heldCount: Int = states.values.count { $0.lease.isValid(now: moment.now) }
+        for row in directory.sinks {
+            guard let sink = row.sink else { continue }
+            var state: SinkState =
+                states.removeValue(forKey: row.id)
+                ?? SinkState(
+                    row, sink, lease: Lease(holder: gateway, record: row.lease, now: moment.now))
+            advance(&state, row, sink, heldCount: heldCount, at: moment)
+            states[row.id] = state
         }
     }
 
     private mutating func advance(
-        _ line: inout Line, _ row: SubscriptionRow, _ directory: Directory, held: Int,
+        _ state: inout SinkState, _ row: SubscriptionRow, _ sink: Sink, heldCount: Int,
         at moment: Moment
     ) {
-        guard let sink = row.sink else { return }
-        let now = moment.now
-        line.see(row, gateway, now: now)
-        let isMine = row.reader == gateway && line.holdsUntil > .zero
-        let isWanted = sink.pause == nil && names.contains(row.name) && !isClosed
-        if isMine || isWanted { use(&line, row, directory, held: held, at: moment) }
-        guard isWanted, isMine else { return }
-        if tell(&line, row, sink, now: now) { return }
-        let attemptNanoseconds = Self.sendingNanoseconds + Self.answerNanoseconds
-        guard now.advanced(byNanoseconds: attemptNanoseconds) <= line.holdsUntil,
-            line.attempt == nil, now >= line.pausesUntil
+        let now: Instant = moment.now
+        state.observe(row, sink, now: now)
+        let isWanted: Bool = sink.pause == nil && names.contains(row.name) && !isClosed
+        let isUnfinished: Bool = state.flight != nil || state.cursor.position > row.position
+        if isWanted || state.lease.isMine && isUnfinished,
+            let request = state.lease.request(
+                position: state.cursor.position,
+                claimDelayNanoseconds: UInt64(heldCount) * Self.courtesyNanoseconds, rules: rules,
+                at: moment)
+        {
+            leaseRequests.append(request)
+        }
+        guard state.lease.isMine else { return }
+        for news in state.news(sink, rules: rules, now: now) {
+            let report: SinkReport = SinkReport(
+                sink: row.id, reader: gateway, round: sink.round,
+                createdAt: rules >= .v4 ? row.createdAt : nil, news)
+            reports.append(.sink(report))
+        }
+        let duration: UInt64 = Self.sendingNanoseconds + Self.answerNanoseconds
+        guard isWanted, state.isReady(now: now),
+            state.lease.isValid(forNanoseconds: duration, now: now)
         else { return }
+        if state.cursor.hasRows, state.cursor.erasedThrough < erasedThrough {
+            state.cursor.discardRows()
+        }
+        if state.cursor.hasRows {
+            guard now.nanoseconds(since: heardAt) <= Self.silenceNanoseconds else { return }
+            beginAttempt(&state, row, sink)
+        } else if state.cursor.question == nil {
+            beginRead(&state, row, sink)
+        }
+    }
+
+    private mutating func beginAttempt(
+        _ state: inout SinkState, _ row: SubscriptionRow, _ sink: Sink
+    ) {
         lastNumber += 1
-        if line.erasedThrough < erasedThrough { line.discardRows() }
-        if line.offset < line.rows.count {
-            guard now <= heardAt.advanced(byNanoseconds: Self.silenceNanoseconds) else { return }
-            let attempt = line.attempt(row, sink, number: lastNumber)
-            line.attempt = attempt
-            attempts.append(attempt)
-        } else if line.question == nil {
-            // The low half of others' names is the place of a connection.
-            let exchange = ExchangeID(lastNumber << 32 | UInt64(UInt32.max))
-            line.question = exchange
-            line.erasedThrough = erasedThrough
-            questions.append(
-                Question(
-                    exchange: exchange, row: row, known: line.known, from: line.next,
-                    waits: line.next >= line.known))
-        }
+        let (batch, rows) = state.cursor.batch(limit: state.eventLimit)
+        state.flight = SinkState.Flight(number: lastNumber, batch: batch)
+        var settings: Sink = sink
+        settings.history = SinkHistory()
+        attempts.append(
+            Attempt(
+                sink: row.id, name: row.name, form: settings, number: lastNumber, rows: rows,
+                erasedThrough: state.cursor.erasedThrough))
     }
 
-    /// Claims the sink, keeps it, and has the log remember how far it is.
-    private mutating func use(
-        _ line: inout Line, _ row: SubscriptionRow, _ directory: Directory, held: Int,
-        at moment: Moment
-    ) {
-        let isMine = row.reader == gateway && line.holdsUntil > .zero
-        let use = SubscriptionUse(
-            subscription: row.id, reader: gateway, position: isMine ? line.position : .zero)
-        guard directory.isNews(use, at: moment.wall) else {
-            line.freeSince = nil
-            return
-        }
-        let now = moment.now
-        let free = line.freeSince ?? now
-        line.freeSince = free
-        let courtesy = isMine ? 0 : UInt64(held) * Self.courtesyNanoseconds
-        guard now >= free.advanced(byNanoseconds: courtesy),
-            Self.isOver(line.usedAt, Self.repeatNanoseconds, now)
-        else { return }
-        line.usedAt = now
-        line.askedAt = line.askedAt ?? now
-        uses.append(use)
-    }
-
-    /// Tells of what the directory does not show yet. True while nothing else may go on.
-    private mutating func tell(
-        _ line: inout Line, _ row: SubscriptionRow, _ sink: Sink, now: Instant
-    ) -> Bool {
-        var news: SinkReport.News?
-        if let refusal = line.refusal {
-            guard row.position <= refusal.sequence else {
-                line.pass(refusal.end, last: refusal.sequence)
-                line.refusal = nil
-                return false
-            }
-            news = .refused(refusal.sequence, refusal.reason)
-        } else if let reason = line.halt {
-            news = .paused(reason)
-        } else if let since = line.failingSince {
-            if sink.trouble == nil, Self.isOver(since, Self.troubleNanoseconds, now) {
-                news = .failing(line.reason)
-            }
-        } else if sink.trouble != nil, line.hasDelivered {
-            news = .recovered
-        }
-        if let news, Self.isOver(line.toldAt, Self.repeatNanoseconds, now) {
-            line.toldAt = now
-            reports.append(
-                .sink(SinkReport(sink: row.id, reader: gateway, round: sink.round, news)))
-        }
-        return line.refusal != nil || line.halt != nil
-    }
-
-    private static func isOver(_ since: Instant?, _ nanoseconds: UInt64, _ now: Instant) -> Bool {
-        since.map { now >= $0.advanced(byNanoseconds: nanoseconds) } ?? true
+    private mutating func beginRead(_ state: inout SinkState, _ row: SubscriptionRow, _ sink: Sink)
+    {
+        lastNumber += 1
+        // The low half of others' names is the place of a connection.
+        let exchange: ExchangeID = ExchangeID(lastNumber << 32 | UInt64(UInt32.max))
+        state.cursor.beginRead(exchange, erasedThrough: erasedThrough)
+        let cursor: SinkCursor = state.cursor
+        let isResend: Bool = cursor.resend != nil
+        // Nodes of older releases apply the conditions to administrative events, too.
+        let administration: EventFilter.Resources = rules >= .v4 ? .allAdministration : .all
+        questions.append(
+            Question(
+                exchange: exchange, row: row, known: cursor.known, from: cursor.next,
+                until: cursor.resend?.sequences.upperBound,
+                waits: !isResend && cursor.next >= cursor.known,
+                // Each request of a resend is logged, and the rest of its range is read anew.
+                matchLimit: isResend ? UInt32(state.eventLimit) : .max,
+                resources: sink.options.contains(.administration) ? administration : .auditEvents))
     }
 
     // MARK: What came of it
+
+    package mutating func receive(_ grant: LeaseGrant) {
+        guard case .subscription(let id) = grant.subject, states[id] != nil else { return }
+        isDue = true
+        states[id]?.lease.receive(grant)
+    }
 
     /// Whether a delivery of the cluster is for a sink.
     package static func isOfSink(_ exchange: ExchangeID) -> Bool {
@@ -222,170 +223,50 @@ package struct SinkScheduler: Sendable {
 
     /// Rows to be delivered; nil: nobody answered.
     package mutating func take(_ slice: Slice?, of exchange: ExchangeID, now: Instant) {
-        guard let id = lines.first(where: { $0.value.question == exchange })?.key else { return }
-        isDue = true
-        lines[id]?.question = nil
-        guard let slice else { return }
+        guard let id = endRead(exchange), let slice else { return }
         guard slice.head.outcome == .found else {
-            let reason = String(decoding: slice.rows, as: UTF8.self)
-            lines[id]?.fail("what is stored there is damaged: \(reason)", seconds: nil, now: now)
+            let reason: String = String(decoding: slice.rows, as: UTF8.self)
+            let moment: Moment = self.moment(now)
+            states[id]?.fail("what is stored there is damaged: \(reason)", seconds: nil, at: moment)
             return
         }
-        lines[id]?.take(slice)
+        states[id]?.take(slice)
     }
 
     /// A sink's read was refused: the sink is paused with the reason.
     package mutating func refuseRead(of exchange: ExchangeID, _ reason: String, now: Instant) {
-        guard let id = lines.first(where: { $0.value.question == exchange })?.key else { return }
-        take(nil, of: exchange, now: now)
-        lines[id]?.halt = reason
+        guard let id = endRead(exchange) else { return }
+        let moment: Moment = self.moment(now)
+        states[id]?.halt(reason, at: moment)
+    }
+
+    /// The sink that waited for this read; nil if it no longer does.
+    private mutating func endRead(_ exchange: ExchangeID) -> SubscriptionID? {
+        guard let id = states.first(where: { $0.value.cursor.question == exchange })?.key else {
+            return nil
+        }
+        isDue = true
+        states[id]?.cursor.question = nil
+        return id
     }
 
     /// An erasure overtook the attempt before its request was sent. That is no failure.
     package mutating func withdraw(_ attempt: Attempt) {
-        guard lines[attempt.sink]?.attempt?.number == attempt.number else { return }
+        guard states[attempt.sink]?.flight?.number == attempt.number else { return }
         isDue = true
-        lines[attempt.sink]?.attempt = nil
+        states[attempt.sink]?.flight = nil
     }
 
     package mutating func finished(_ attempt: Attempt, _ outcome: SinkOutcome, now: Instant) {
-        guard lines[attempt.sink]?.attempt?.number == attempt.number else { return }
+        guard states[attempt.sink]?.flight?.number == attempt.number else { return }
         isDue = true
-        lines[attempt.sink]?.finish(attempt, outcome, now: now)
+        let moment: Moment = self.moment(now)
+        states[attempt.sink]?.finish(outcome, of: attempt.form, at: moment)
     }
-}
 
-extension SinkScheduler {
-    /// One sink as this gateway sees it.
-    fileprivate struct Line: Sendable {
-        var round: UInt32
-        /// The lease as it was seen last, since when it is asked for, and how long it counts.
-        var readUntil = Timestamp.absent
-        var askedAt: Instant?
-        var holdsUntil = Instant.zero
-        var freeSince: Instant?
-        var usedAt: Instant?
-
-        /// Everything in front of it was taken.
-        var position: Sequence
-        /// Behind what was read.
-        var next: Sequence
-        /// Where the log ended when somebody said so last.
-        var known: Sequence
-        /// What was read, and how much of it was taken.
-        var rows: [UInt8] = []
-        var offset = 0
-        /// The newest erasure that was known when the rows were requested.
-        var erasedThrough: LogIndex = .zero
-        var question: ExchangeID?
-        var attempt: Attempt?
-
-        /// Of the next request: after a refusal fewer, until the event stands alone.
-        var eventLimit = 1
-        var pausesUntil = Instant.zero
-        var failures: UInt32 = 0
-        var failingSince: Instant?
-        var reason = ""
-        var refusal: (sequence: Sequence, reason: String, end: Int)?
-        var halt: String?
-        var toldAt: Instant?
-        var hasDelivered = false
-
-        init(_ row: SubscriptionRow) {
-            round = row.sink?.round ?? 0
-            (position, next, known) = (row.position, row.position, row.position)
-            eventLimit = row.sink.map(SinkEncoder.eventLimit) ?? 1
-        }
-
-        /// A lease that this gateway asked for counts from when it asked, never from when it heard.
-        mutating func see(_ row: SubscriptionRow, _ gateway: Identifier, now: Instant) {
-            if let sink = row.sink, sink.round != round || sink.pause != nil {
-                round = sink.round
-                (halt, failingSince, failures, pausesUntil) = (nil, nil, 0, .zero)
-            }
-            guard row.reader == gateway else {
-                // Whoever has it now goes on from what the log says.
-                if holdsUntil > .zero { self = Line(row) }
-                // A claim that another gateway won must not date a later lease.
-                if row.readUntil != readUntil { (readUntil, askedAt) = (row.readUntil, nil) }
-                return
-            }
-            guard row.readUntil != readUntil else { return }
-            readUntil = row.readUntil
-            guard let asked = askedAt else { return }
-            askedAt = nil
-            if holdsUntil == .zero {
-                (position, next, known) = (row.position, row.position, row.position)
-            }
-            let length = UInt64(SubscriptionRow.lease) * 1_000 - SinkScheduler.clockNanoseconds
-            holdsUntil = asked.advanced(byNanoseconds: length)
-        }
-
-        mutating func take(_ slice: Slice) {
-            rows = slice.rows
-            offset = 0
-            next = slice.head.next
-            known = max(known, slice.head.end)
-            if rows.isEmpty { position = next }
-        }
-
-        /// Forgets the rows that were not delivered, so that they are read again.
-        mutating func discardRows() { (rows, offset, next) = ([], 0, position) }
-
-        /// As many of the next events as go into one request.
-        func attempt(_ row: SubscriptionRow, _ sink: Sink, number: UInt64) -> Attempt {
-            var (count, end, start) = (0, offset, offset)
-            let bytes = rows.span
-            while count < eventLimit, end < bytes.count {
-                start = end
-                end = bytes.lineFeed(from: end, end: bytes.count) + 1
-                count += 1
-            }
-            let last = RowSequence(bytes.extracting(start..<end - 1)).value
-            return Attempt(
-                sink: row.id, name: row.name, form: sink, number: number,
-                rows: Array(rows[offset..<end]), erasedThrough: erasedThrough, end: end,
-                count: count, last: Sequence(last))
-        }
-
-        /// Everything in front of `end` is done with.
-        mutating func pass(_ end: Int, last: Sequence) {
-            position = last.advanced(by: 1)
-            offset = end
-            guard offset >= rows.count else { return }
-            (rows, offset) = ([], 0)
-            position = next
-        }
-
-        mutating func finish(_ attempt: Attempt, _ outcome: SinkOutcome, now: Instant) {
-            self.attempt = nil
-            switch outcome {
-            case .taken:
-                pass(attempt.end, last: attempt.last)
-                (failures, failingSince, hasDelivered) = (0, nil, true)
-                eventLimit = min(eventLimit * 2, SinkEncoder.eventLimit(attempt.form))
-            case .takenInPart(let reason): refusal = (attempt.last, reason, attempt.end)
-            case .refused(let reason, let event):
-                guard attempt.count > 1 else {
-                    refusal = (attempt.last, reason, attempt.end)
-                    return
-                }
-                // Those in front of it first, which may come twice; then it is the first one, and stands alone.
-                let wanted = event.map { min(max($0, 1), attempt.count - 1) }
-                eventLimit = wanted ?? attempt.count / 2
-            case .later(let reason, let seconds): fail(reason, seconds: seconds, now: now)
-            case .paused(let reason): halt = reason
-            }
-        }
-
-        mutating func fail(_ reason: String, seconds: UInt64?, now: Instant) {
-            failingSince = failingSince ?? now
-            self.reason = reason
-            let pause = min(
-                1_000_000_000 << UInt64(min(failures, 10)), SinkScheduler.longestPauseNanoseconds)
-            failures += 1
-            let asked = min(seconds ?? 0, SinkScheduler.longestPatienceSeconds) * 1_000_000_000
-            pausesUntil = now.advanced(byNanoseconds: max(pause, asked))
-        }
+    /// `now` with its time of day, counted from the last look.
+    private func moment(_ now: Instant) -> Moment {
+        let elapsed: Int = Int(now.nanoseconds(since: lastLook.now) / 1_000)
+        return Moment(now: now, wall: lastLook.wall.advanced(byMicroseconds: elapsed))
     }
 }

@@ -7,6 +7,8 @@ import Records
 enum SplunkEncoder {
     /// What Splunk says of one event, and not of the token, its index or its channel.
     private static let codesOfEvents: [Int64] = [6, 12, 13, 15]
+    /// The success of the health endpoint, which stores nothing.
+    private static let healthyCode: Int64 = 17
 
     static func request(
         _ rows: Span<UInt8>, _ lines: [Range<Int>], _ facts: inout EventFacts, _ secret: SinkSecret
@@ -46,17 +48,23 @@ enum SplunkEncoder {
     }
 
     static func outcome(_ head: HTTPResponseHead, _ body: [UInt8]) -> SinkOutcome {
-        guard head.status == 400 else { return SinkOutcome(head) }
-        var document = JSONDocument()
-        guard (try? document.parse(body.span)) != nil else { return .refused("HTTP 400") }
+        var document: JSONDocument = JSONDocument()
+        let isJSON: Bool = (try? document.parse(body.span)) != nil
         func number(_ name: StaticString) -> Int64? {
-            document.member(name, of: document.root, in: body.span).flatMap {
+            guard isJSON, document.kind(document.root) == .object else { return nil }
+            return document.member(name, of: document.root, in: body.span).flatMap {
                 document.integer($0, from: body.span)
             }
         }
-        guard let code = number("code") else { return .refused("HTTP 400") }
-        let said = "HTTP 400 with Splunk's code \(code)"
-        guard codesOfEvents.contains(code) else { return .paused(said) }
-        return .refused(said, event: number("invalid-event-number").flatMap(Int.init(exactly:)))
+        if (200..<300).contains(head.status) {
+            guard number("code") == healthyCode else {
+                return SinkOutcome.webPage(head, body) ?? .taken
+            }
+            return .later("HTTP \(head.status) from Splunk's health check: check the address")
+        }
+        guard head.status == 400, let code = number("code") else { return SinkOutcome(head) }
+        let reason: String = "HTTP 400 with Splunk's code \(code)"
+        guard codesOfEvents.contains(code) else { return .paused(reason) }
+        return .refused(reason, event: number("invalid-event-number").flatMap(Int.init(exactly:)))
     }
 }

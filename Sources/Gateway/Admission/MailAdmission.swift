@@ -99,10 +99,7 @@ enum MailRow {
             object.member("user_id", user.description, to: &output)
         }
         if !notification.rule.isEmpty {
-            let name: StaticString =
-                notification.state == .witnessConflict
-                ? "witness" : notification.isOfSink ? "sink" : "alert"
-            object.member(name, notification.rule, to: &output)
+            object.member(notification.subjectMember, notification.rule, to: &output)
         }
         if let sequence = notification.sequence {
             object.member("sequence", sequence.value, to: &output)
@@ -155,8 +152,15 @@ enum MailRow {
 }
 
 extension Notification {
-    /// Whether it is about a sink.
-    var isOfSink: Bool { [.sinkFailing, .sinkPaused, .sinkRefused].contains(state) }
+    /// The member that has its `rule`.
+    var subjectMember: StaticString {
+        switch state {
+        case .sinkFailing, .sinkPaused, .sinkRefused, .sinkCompacted: "sink"
+        case .subscriptionCompacted: "subscription"
+        case .witnessConflict: "witness"
+        default: "alert"
+        }
+    }
 
     private var isOfChat: Bool { user == nil && ChatTarget(recipient) != nil }
 
@@ -171,7 +175,8 @@ extension Notification {
         case .retrying where isOfChat: "An alert did not reach its webhook; it is tried again."
         case .delivered where isOfChat: "An alert reached its webhook late."
         case .givenUp where isOfChat: "An alert did not reach its webhook in 24 hours: given up."
-        case .dropped where isOfChat: "Too many alerts wait for webhooks: further ones are not sent."
+        case .dropped where isOfChat:
+            "Too many alerts wait for webhooks: further ones are not sent."
         case .watchesDropped: "A rule was changed: it no longer waits for some running events."
         case .retrying: "Mail could not be handed over; that is tried again."
         case .delivered: "Mail was handed over late."
@@ -184,7 +189,10 @@ extension Notification {
         case .witnessConflict: "A witness signed a checkpoint that this log does not continue."
         case .filesRepaired: "A node's files were altered. It has repaired them from its peers."
         case .filesAltered: "A node's files were altered, and it has not been able to repair them."
-        case .sinkRefused: "A sink refused events for good: they were passed over."
+        case .sinkRefused: "A sink's receiver refused events, and they were skipped."
+        case .sinkCompacted: "A compaction removed revisions that a sink may not have delivered."
+        case .subscriptionCompacted:
+            "A compaction removed revisions that a subscriber may not have read."
         }
     }
 }

@@ -37,9 +37,10 @@ extension GatewayCore {
         case .indexAllSubscriptions: return .answer(listAllSubscriptions())
         case .aboutSelf: return .answer(answerSelf(credential))
         case .volume: return try admitVolume(credential, query)
-        case .createSink, .indexSinks, .deleteSink, .pauseSink, .resumeSink, .testSink:
+        case .createSink, .indexSinks, .deleteSink, .pauseSink, .resumeSink, .testSink,
+            .updateSink, .indexSkipped, .resendSkipped, .dismissSkipped:
             return try admitSink(
-                route, head, body, bytes, credential, requestID: requestID, entropy)
+                route, query, head, body, bytes, credential, requestID: requestID, entropy)
         case .nativeEvent:
             let uniqueID = try subject(route, head, bytes)
             var faults: [ParameterFault] = []

@@ -7,7 +7,7 @@ struct QuotingRecord: Sendable {
     /// Records of looking at events. All others are the trail of who changed what, and stay.
     private static let erasableActions: Set<String> = [
         "events/export", "events/replay", "audit_events_fmp/index", "audit_events_fmp/counts",
-        "subscriptions/create", "sinks/create",
+        "subscriptions/create", "sinks/create", "sinks/update",
     ]
 
     /// The parameters of reads, by action. Release 0.2.0 also recorded any others, which it ignored.

@@ -268,18 +268,6 @@ enum AnswerSchemas {
         .optional("behind", .integer()),
     ])
 
-    private static let sink = Schema.object([
-        .required("name", .text()), .required("kind", .words(Sink.Kind.allCases.map(\.slug))),
-        .required("address", .text()), .required("filters", .array(.text())),
-        .optional("search.term", .text()), .required("batch", .flag),
-        .required("without_notes", .flag), .required("administration", .flag),
-        .required("newline_framing", .flag),
-        .required("made_by", .text()), .required("created_at", .time),
-        .required("next_sequence", .integer()), .required("behind", .integer()),
-        .required("state", .words(["delivering", "waiting", "failing", "paused"])),
-        .optional("reason", .text()),
-    ])
-
     private static let exported = Schema.object([
         .required("events", .array(.either([.reference("Event"), administration]))),
         .required(
@@ -334,10 +322,12 @@ enum AnswerSchemas {
         case .indexSubscriptions, .indexAllSubscriptions:
             .object([.required("subscriptions", .array(subscription))])
         case .deleteSubscription, .deleteSink: .object([.required("deleted", .constant(true))])
-        case .createSink, .pauseSink, .resumeSink: sink
+        case .createSink, .pauseSink, .resumeSink, .updateSink, .resendSkipped, .dismissSkipped:
+            SinkSchemas.sink
+        case .indexSkipped: SinkSchemas.skipped
         case .volume: volume
         case .aboutSelf: aboutSelf
-        case .indexSinks: .object([.required("sinks", .array(sink))])
+        case .indexSinks: .object([.required("sinks", .array(SinkSchemas.sink))])
         case .testSink:
             .object([.required("taken", .constant(true)), .required("acknowledged", .flag)])
         case .readSubscription:
@@ -441,7 +431,7 @@ enum AnswerSchemas {
             .required("next_sequence", .integer()), .required("nodes", .array(.reference("Node"))),
             .required("upgrade", upgrade), .optional("access", access),
             .optional("retention", retention),
-            .optional("sinks", .array(sink)),
+            .optional("sinks", .array(SinkSchemas.sink)),
             .required("doubted_settings", .array(doubt)),
             .optional("certificates", .array(certificate)), .optional("gateway_sends_mail", .flag),
             .optional("gateway_library_error", .text()),

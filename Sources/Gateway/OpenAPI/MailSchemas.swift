@@ -13,6 +13,7 @@ enum MailSchemas {
         .required("id", .text()), .required("state", .text()), .required("message", .text()),
         .optional("mail", .integer()), .required("recipient", .text()),
         .optional("user_id", .text()), .optional("alert", .text()), .optional("sink", .text()),
+        .optional("subscription", .text()),
         .optional("sequence", .integer()), .required("attempts", .integer()),
         .required("reason", .text()), .required("created_at", .time),
         .required("updated_at", .time), .optional("read_at", .time),

@@ -127,6 +127,13 @@ enum NativeParameters {
                 "buckets", .number(VolumeSearch.largestCount), "parts of that time; 60 by default")
         ]
     static let sink: [NativeParameter] = [.path("name", "the sink's")]
+    static let sinkResumption: [NativeParameter] =
+        sink + [.query("from", .number(.max >> 2), "continue there; by default where it stopped")]
+    static let skipped: [NativeParameter] =
+        sink + [
+            .query("from", .number(.max >> 2), "the first sequence"),
+            .query("until", .number(.max >> 2), "the sequence to stop at, itself excluded"),
+        ]
     static let hold: [NativeParameter] = [subject]
     static let holds: [NativeParameter] = [
         .query("after", .text, "list those behind this unique_id")

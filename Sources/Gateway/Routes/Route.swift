@@ -25,6 +25,7 @@ package enum RouteAction: Sendable {
     case createSubscription, indexSubscriptions, deleteSubscription, readSubscription, acknowledge
     case indexAllSubscriptions
     case createSink, indexSinks, deleteSink, pauseSink, resumeSink, testSink
+    case updateSink, indexSkipped, resendSkipped, dismissSkipped
 }
 
 /// What the body of a route's requests is.
@@ -234,7 +235,20 @@ package enum RouteTable {
             query: NativeParameters.sink),
         native(
             .resumeSink, [.post], "/v1/sinks/", "/resume", permission: ("sinks", "update"),
+            query: NativeParameters.sinkResumption),
+        native(
+            .updateSink, [.post], "/v1/sinks/", "/update", form: .parameters,
+            permission: ("sinks", "update"), parameters: RouteParameters.sinkUpdate,
             query: NativeParameters.sink),
+        native(
+            .indexSkipped, [.get, .head], "/v1/sinks/", "/skipped", permission: ("sinks", "index"),
+            query: NativeParameters.sink),
+        native(
+            .dismissSkipped, [.delete], "/v1/sinks/", "/skipped", permission: ("sinks", "update"),
+            query: NativeParameters.skipped),
+        native(
+            .resendSkipped, [.post], "/v1/sinks/", "/resend", permission: ("sinks", "update"),
+            query: NativeParameters.skipped),
         native(
             .testSink, [.post], "/v1/sinks/", "/test", permission: ("sinks", "test"),
             query: NativeParameters.sink),

@@ -126,6 +126,9 @@ enum RouteParameters {
         .optional(.withoutNotes, .flag), .optional(.administration, .flag),
         .optional(.newlineFraming, .flag),
     ]
+    static let sinkUpdate: [RouteParameter] = sink.filter {
+        $0.name != .name && $0.name != .kind && $0.name != .from
+    }
     static let acknowledgement: [RouteParameter] = [
         .required(.sequence, .integer), .required(.lease, .slug),
     ]

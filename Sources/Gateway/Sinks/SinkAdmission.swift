@@ -10,8 +10,8 @@ import Records
 
 extension GatewayCore {
     mutating func admitSink(
-        _ route: Route, _ head: HTTPHead, _ body: Range<Int>, _ bytes: Span<UInt8>,
-        _ credential: Credential, requestID: String, _ entropy: () -> [UInt8]
+        _ route: Route, _ query: NativeQuery, _ head: HTTPHead, _ body: Range<Int>,
+        _ bytes: Span<UInt8>, _ credential: Credential, requestID: String, _ entropy: () -> [UInt8]
     ) throws(Refusal) -> Admission {
         guard knowsOwners, let directory else {
             throw Refusal(.notReady, "Sinks need `daybook upgrade finish` first.")
@@ -26,18 +26,33 @@ extension GatewayCore {
             return .answer(problem(404, "no-such-sink", "There is none of this name.", requestID))
         }
         let answer = Admission.subscription(name, of: Sink.application)
+        var order: SinkOrder?
         switch route.action {
         case .testSink: return .trySink(row)
         case .deleteSink:
             return change(
                 .deleteSubscription(row.id), "sinks/delete", name, Array("{}".utf8), credential,
                 request, then: .answer(Self.json(Array("{\"deleted\":true}".utf8))))
+        case .indexSkipped:
+            try requireSinkHistories()
+            return .answer(Self.json(SinkAnswer.list(row.sink?.history.skipped ?? [])))
+        case .updateSink: order = try update(row, route, body, bytes, credential)
+        case .resendSkipped, .dismissSkipped:
+            order = try self.order(forSkipped: row, query, isResend: route.action == .resendSkipped)
         default:
             let isPaused = route.action == .pauseSink
-            return change(
-                .pauseSink(row.id, isPaused), isPaused ? "sinks/pause" : "sinks/resume", name,
-                Array("{}".utf8), credential, request, then: answer)
+            guard !isPaused, let from = try resumePosition(query) else {
+                return change(
+                    .pauseSink(row.id, isPaused), isPaused ? "sinks/pause" : "sinks/resume", name,
+                    Array("{}".utf8), credential, request, then: answer)
+            }
+            if let check = check(position: from, of: "from") { return check }
+            order = try resume(row, from: from)
         }
+        guard let order else { return answer }
+        return change(
+            .changeSink(row.id, order.change), order.action, name, order.details, credential,
+            request, then: answer)
     }
 
     private mutating func createSink(
@@ -72,15 +87,7 @@ extension GatewayCore {
         for (name, option) in Sink.Options.named where flag(name) ?? false {
             options.insert(option)
         }
-        if options.contains(.batches), kind != .webhook, kind != .json {
-            fault(.batch, .notAllowed, "of the kinds webhook and json; others take batches anyway")
-        }
-        if options.contains(.newlineFraming), kind != .syslog {
-            fault(.newlineFraming, .notAllowed, "only for a syslog sink")
-        } else if options.contains(.newlineFraming), logRules < .v4 {
-            // Older gateways would send the other framing.
-            fault(.newlineFraming, .notAllowed, "only after `daybook upgrade finish`")
-        }
+        validate(options, of: kind)
         let (filters, term) = subscriptionFilters(route, bytes, credential.application)
         let from = number(.from, in: 0...Int64(Sequence.greatest.value), bytes)
         let sink = Sink(kind ?? .webhook, address: address, options: options)
@@ -105,13 +112,7 @@ extension GatewayCore {
 
     /// What to read next for a sink.
     package mutating func slice(for question: SinkScheduler.Question) -> SliceRequest {
-        var filter = filter(of: question.row)
-        if question.row.sink?.options.contains(.administration) ?? false { filter.resources = .all }
-        var slice = SliceRequest(
-            from: question.from, until: nil, form: .rows, byteLimit: SinkScheduler.readBytes,
-            filter: filter)
-        slice.waits = question.waits
-        return slice
+        question.slice(filter: filter(of: question.row))
     }
 
     /// What came of a trial, and nothing of what the receiver said: its address may be another one's.
@@ -119,7 +120,7 @@ extension GatewayCore {
         switch outcome {
         case .taken:
             return Self.json(Array("{\"taken\":true,\"acknowledged\":\(isAcknowledged)}".utf8))
-        case .takenInPart(let reason), .later(let reason, _), .refused(let reason, _),
+        case .takenInPart(let reason, _, _), .later(let reason, _), .refused(let reason, _),
             .paused(let reason):
             return problem(502, "sink-not-reached", reason, requestID)
         }
@@ -180,14 +181,17 @@ enum SinkAnswer {
         object.member("created_at", RFC3339.text(row.createdAt), to: &output)
         object.member("next_sequence", row.position.value, to: &output)
         object.member("behind", row.behind(logEnd), to: &output)
-        let state =
+        let failure: String? =
+            sink.history.health.isFailing ? sink.history.health.lastError : sink.trouble
+        let state: String =
             sink.pause != nil
             ? "paused"
-            : sink.trouble != nil ? "failing" : row.readUntil > time ? "delivering" : "waiting"
+            : failure != nil ? "failing" : row.readUntil > time ? "delivering" : "waiting"
         object.member("state", state, to: &output)
-        if let reason = sink.pause ?? sink.trouble, !reason.isEmpty {
+        if let reason = sink.pause ?? failure, !reason.isEmpty {
             object.member("reason", reason, to: &output)
         }
+        append(sink.history, in: &object, to: &output)
         object.close(to: &output)
     }
 

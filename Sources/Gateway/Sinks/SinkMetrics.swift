@@ -1,4 +1,4 @@
-import Delivery
+package import Delivery
 import Ledger
 package import Records
 
@@ -40,6 +40,21 @@ package struct SinkMetrics: Sendable {
         for row in sinks {
             let isTroubled = row.sink?.pause != nil || row.sink?.trouble != nil
             text.sample("{sink=\"\(row.name)\"}", isTroubled ? 1 : 0)
+        }
+        text.metric(
+            "daybook_sink_skipped_events", "gauge",
+            "Events that a sink has skipped, until they are resent or dismissed.")
+        for row in sinks {
+            text.sample("{sink=\"\(row.name)\"}", row.sink?.history.skippedCount ?? 0)
+        }
+        text.metric(
+            "daybook_sink_last_success_timestamp_seconds", "gauge",
+            "When a sink's receiver last took events.")
+        for row in sinks {
+            guard let time = row.sink?.history.health.lastSuccessAt, time != .absent else {
+                continue
+            }
+            text.sample("{sink=\"\(row.name)\"}", UInt64(clamping: time.microseconds / 1_000_000))
         }
         text.metric(
             "daybook_sink_requests_total", "counter", "Requests of this gateway, by outcome.")

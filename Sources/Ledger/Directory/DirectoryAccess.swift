@@ -10,6 +10,7 @@ extension Directory {
         var cursor = ByteCursor(0..<bytes.count)
         try self.init(&cursor, bytes, format: .rules)
         if cursor.remaining > 0 { try readAccess(&cursor, bytes) }
+        try readSinkHistories(&cursor, bytes)
         try mail.readAlertSection(&cursor, bytes)
         try cursor.finish()
     }
@@ -19,6 +20,7 @@ extension Directory {
     package var whole: [UInt8] {
         var bytes: [UInt8] = []
         append(to: &bytes, format: knowsOwners ? .removals : .rules)
+        appendSinkHistories(to: &bytes)
         mail.appendAlertSection(to: &bytes)
         return bytes
     }

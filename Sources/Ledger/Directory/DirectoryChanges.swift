@@ -81,6 +81,7 @@ extension Directory {
         case .useSubscriptions(let uses): for use in uses { note(use, at: time) }
         case .leases(let changes): for change in changes { note(change, at: time) }
         case .pauseSink(let id, let isPaused): pause(sink: id, isPaused, at: time)
+        case .changeSink(let id, let change): apply(change, to: id, at: time)
         }
         return true
     }

@@ -22,6 +22,7 @@ extension Directory {
         switch report {
         case .doubt(let doubt): isNews(doubt)
         case .sink(let report): isNews(report)
+        case .compactionPassed(let sequences): !readers(passedBy: sequences).isEmpty
         default: mail.isNews(report, at: time)
         }
     }
@@ -40,6 +41,9 @@ extension Directory {
     /// Tells developers of doubts and sinks among the reports; one that is no news by now changes nothing.
     mutating func note(_ reports: [MailReport], at time: Timestamp) {
         for case .sink(let report) in reports { note(report, at: time) }
+        for case .compactionPassed(let sequences) in reports {
+            noteCompaction(of: sequences, at: time)
+        }
         for case .doubt(let doubt) in reports where isNews(doubt) {
             let notification = mail.notify(
                 .wrongSetting, at: time, reason: "\(doubt.message); \(doubt.command)")

@@ -158,6 +158,7 @@ extension Directory {
         case .recordReads: guard knowsOwners else { throw .permission }
         case .createSubscription(let row): try judge(row, author)
         case .deleteSubscription(let id): try judge(deletionOf: id, author)
+        case .changeSink(let id, let change): try validate(change, of: id)
         case .pauseSink(let id, _):
             guard subscription(id)?.sink != nil else { throw .unknownSubscription }
         case .mail, .knowOwners, .useSubscriptions, .leases: throw .permission
@@ -258,7 +259,7 @@ extension DirectoryChange {
         case .mail, .knowOwners: ("alerts", "update")
         case .recordReads: ("cluster", "settings")
         case .createSubscription(let row) where row.sink != nil: ("sinks", "create")
-        case .pauseSink: ("sinks", "update")
+        case .pauseSink, .changeSink: ("sinks", "update")
         // Applications' tokens may have them, too: judged by itself.
         case .createSubscription, .deleteSubscription, .useSubscriptions, .leases: nil
         }

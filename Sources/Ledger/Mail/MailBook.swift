@@ -74,6 +74,9 @@ package struct Notification: Equatable, Identifiable, Sendable {
         case filesRepaired = 10
         /// A node's files were altered, and it cannot repair them.
         case filesAltered = 11
+        /// A compaction removed revisions that a sink, or a subscription, had not got.
+        case sinkCompacted = 12
+        case subscriptionCompacted = 13
         /// A witness has signed a checkpoint that the log does not continue.
         case witnessConflict = 20
         /// An edit of the rules left running events without a rule that waits for them.
@@ -90,6 +93,8 @@ package struct Notification: Equatable, Identifiable, Sendable {
             case .sinkFailing: "sink-failing"
             case .sinkPaused: "sink-paused"
             case .sinkRefused: "sink-refused"
+            case .sinkCompacted: "sink-compacted"
+            case .subscriptionCompacted: "subscription-compacted"
             case .filesRepaired: "files-repaired"
             case .filesAltered: "files-altered"
             case .witnessConflict: "witness-conflict"
@@ -173,7 +178,7 @@ package struct MailBook: Equatable, Sendable {
                 $0.state == .witnessConflict && $0.rule.hasSameBytes(as: witness)
                     && ($0.readAt == nil || $0.reason == Self.conflictReason(size))
             }
-        case .doubt, .sink: return false
+        case .doubt, .sink, .compactionPassed: return false
         }
     }
 
@@ -208,7 +213,9 @@ package struct MailBook: Equatable, Sendable {
         case .eraseHosts(let ids):
             notifications.removeAll { $0.state == .wrongSetting && ids.contains($0.id) }
         case .throttled(let rule, let sequence, let reason):
-            notify(.heldBack, at: time, reason: reason) { ($0.rule, $0.sequence) = (rule, sequence) }
+            notify(.heldBack, at: time, reason: reason) {
+                ($0.rule, $0.sequence) = (rule, sequence)
+            }
         case .watchesDropped(let rule, let count):
             let reason: String = "running events that no new rule is known to match: \(count)"
             notify(.watchesDropped, at: time, reason: reason) { $0.rule = rule }
@@ -277,7 +284,7 @@ package struct MailBook: Equatable, Sendable {
                 $0.rule = witness
             }
         // The directory knows applications and sinks.
-        case .doubt, .sink: break
+        case .doubt, .sink, .compactionPassed: break
         }
     }
 

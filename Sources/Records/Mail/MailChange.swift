@@ -135,6 +135,9 @@ package enum MailReport: Equatable, Sendable {
     /// An attempt takes longer than whoever waits for it can wait.
     case slow(UInt64)
     case sink(SinkReport)
+    /// A compaction is about to remove revisions among these sequences. Only the leader reports it,
+    /// from `LogRules.v4` on.
+    case compactionPassed(Range<Sequence>)
     /// The witness has signed a checkpoint of this size, which the log does not continue. From
     /// `LogRules.v4` on.
     case witnessConflict(witness: String, size: UInt64)
@@ -153,7 +156,7 @@ package enum MailReport: Equatable, Sendable {
         case .slow(let mail): .overdue(mail)
         case .witnessConflict: nil
         case .upgradeAlerts, .targetBusy: nil
-        case .doubt, .sink: nil
+        case .doubt, .sink, .compactionPassed: nil
         case .claim, .delivered, .failed, .overdue, .release: self
         }
     }
@@ -185,6 +188,7 @@ package enum MailReport: Equatable, Sendable {
         case 6: self = .doubt(try SettingDoubt(&cursor, bytes))
         case 9: self = .slow(try cursor.integer(bytes))
         case 10: self = .sink(try SinkReport(&cursor, bytes))
+        case 40: self = .compactionPassed(try cursor.sequences(bytes))
         case 30: self = .upgradeAlerts
         case 31:
             let name: String = try cursor.text(bytes)
@@ -224,6 +228,9 @@ package enum MailReport: Equatable, Sendable {
         case .doubt(let doubt):
             bytes.append(6)
             doubt.append(to: &bytes)
+        case .compactionPassed(let sequences):
+            bytes.append(40)
+            bytes.append(sequences: sequences)
         case .sink(let report):
             bytes.append(10)
             report.append(to: &bytes)

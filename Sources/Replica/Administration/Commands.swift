@@ -79,6 +79,8 @@ extension ReplicatedLog {
                     ? .objected(.malformed) : nil
             case .createSubscription(let row) where row.sink?.kind.hasSecretURL ?? false:
                 return ledger.rules.version < .v4 ? .refused : nil
+            case .changeSink where ledger.rules.version < .v4: return .refused
+            case .changeSink(_, .resume(let from)) where from > ledger.nextSequence: return .refused
             case .createSession(_, .some) where ledger.rules.version < .v4: return .refused
             default: return nil
             }

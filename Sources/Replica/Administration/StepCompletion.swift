@@ -29,6 +29,7 @@ struct StepCompletion {
     /// Proposes the entry and returns its index; nil while it has to wait for a command.
     func propose(_ log: inout ReplicatedLog, _ turn: inout Turn) -> LogIndex? {
         if removals != nil, Self.mayVoidStep(log.openCommand?.change) { return nil }
+        reportPassedReaders(&log, &turn)
         let records: [RemovalRecord] = records(log.ledger)
         var body: [UInt8] = []
         for record in records {
@@ -40,6 +41,18 @@ struct StepCompletion {
             compaction: open.index, outputs: outputs, isRecorded: removals != nil
         ).append(to: &body)
         return log.propose(.compactDone, records: records.count, body: body, &turn)
+    }
+
+    /// Notifies of the sinks and subscriptions that the step overtakes. The entry comes before the
+    /// COMPACT_DONE, so no change of leader can lose it while the removal stays.
+    private func reportPassedReaders(_ log: inout ReplicatedLog, _ turn: inout Turn) {
+        guard open.compaction.isStepOfRun, let ranges = removals,
+            let from = ranges.map(\.first).min(),
+            let until = ranges.map(\.sequences.upperBound).max()
+        else { return }
+        let report: MailReport = .compactionPassed(from..<until)
+        guard log.ledger.directory.isNews(report, at: turn.wall) else { return }
+        log.propose(DirectoryChange.mail(.reports([report])), &turn)
     }
 
     private static func mayVoidStep(_ proposed: DirectoryCommand.Change?) -> Bool {

@@ -23,6 +23,7 @@ extension Replica {
     package mutating func noteMail(_ reports: [MailReport]) {
         guard log.serves else { return }
         let knowsAll = log.ledger.rules.version >= .v3
+        let reports: [MailReport] = reports.compactMap(admitted)
         for report in knowsAll ? reports : reports.compactMap(\.older)
         where mailing.reports.count < PendingMail.limit && !mailing.reports.contains(report) {
             if case .witnessConflict = report, log.ledger.rules.version < .v4 { continue }
@@ -32,6 +33,16 @@ extension Replica {
             if case .sink(let report) = report, case .released = report.news {
                 subscribing.forget(report.sink)
             }
+        }
+    }
+
+    /// What counts of a gateway's report about sinks.
+    private func admitted(_ report: MailReport) -> MailReport? {
+        switch report {
+        case .compactionPassed: nil
+        case .sink(let report):
+            log.ledger.directory.report(report, under: log.ledger.rules.version).map { .sink($0) }
+        default: report
         }
     }
 

@@ -9,7 +9,7 @@ final class ClusterNotice: Sendable {
         "erase", "compact", "hold remove", "token revoke", "user update", "user delete",
         "role update", "role delete", "application update", "application delete", "alert set",
         "sink pause", "sink delete", "member add", "member move", "member promote", "member remove",
-        "upgrade finish",
+        "upgrade finish", "sink update", "sink dismiss",
     ]
 
     private let isDestructive: Bool
@@ -20,9 +20,11 @@ final class ClusterNotice: Sendable {
 
     convenience init(_ command: Command, _ arguments: Arguments) {
         let changesSettings = command.name == "settings" && !arguments.positional.isEmpty
+        let movesSink: Bool = command.name == "sink resume" && arguments.value("from") != nil
         self.init(
             isDestructive: !arguments.isSet("dry-run")
-                && (changesSettings || Self.destructiveCommands.contains(command.name)))
+                && (changesSettings || movesSink || Self.destructiveCommands.contains(command.name))
+        )
     }
 
     /// Throws if a destructive command's cluster is ambiguous or cannot be reached.

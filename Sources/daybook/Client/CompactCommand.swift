@@ -13,6 +13,7 @@ enum CompactCommand {
         }
         let client = try HTTPClient(arguments)
         if arguments.isSet("dry-run") { return try estimate(policy, client, arguments) }
+        LaggingReaders.warn(client)
         let answer = try JSONAnswer(
             try client.answer(to: RetentionRequest.post("/v1/compactions", [("policy", policy)])))
         let run = answer.text("run", answer.document.root)
@@ -53,7 +54,7 @@ enum CompactCommand {
         StandardStream.output.write(
             arguments.isSet("json") ? total.json(policy) : total.text)
         warnOfObstacles(policy, client)
-        warnOfSinks(client)
+        LaggingReaders.warn(client)
         return .done
     }
 
@@ -64,18 +65,6 @@ enum CompactCommand {
         let isByAge: Bool = CompactionOrder(policy, sealsFirst: true)?.policy == .newerThan
         for warning in CompactionObstacles(status: status).dryRunWarnings(isByAge: isByAge) {
             StandardStream.error.write("warning: \(warning)\n")
-        }
-    }
-
-    /// Names the sinks that have yet to take events: what a run removes never reaches them.
-    private static func warnOfSinks(_ client: HTTPClient) {
-        guard let body = try? client.answer(to: HTTPRequest(target: "/v1/sinks")),
-            let answer = try? JSONAnswer(body)
-        else { return }
-        for sink in answer.elements("sinks", answer.document.root)
-        where answer.text("behind", sink) != "0" {
-            StandardStream.error.write(
-                SinkCommand.line(answer, sink) + ": it will not get what this removes there\n")
         }
     }
 }

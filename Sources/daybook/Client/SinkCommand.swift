@@ -5,6 +5,12 @@ import Records
 
 /// `daybook sink …`: receivers that gateways hand events to.
 enum SinkCommand {
+    /// The options of a sink, as flags and as members.
+    static let options: [(flag: String, member: String)] = [
+        ("batch", "batch"), ("without-notes", "without_notes"),
+        ("administration", "administration"), ("newline-framing", "newline_framing"),
+    ]
+
     static func create(_ arguments: Arguments) throws -> ExitCode {
         guard let kind = arguments.value("kind") else { throw UsageError("--kind is missing") }
         var body: [UInt8] = []
@@ -21,10 +27,7 @@ enum SinkCommand {
         if let from = try arguments.number("from", in: 0...(.max >> 2)) {
             object.member("from", from, to: &body)
         }
-        for (flag, name) in [
-            ("batch", "batch"), ("without-notes", "without_notes"),
-            ("administration", "administration"), ("newline-framing", "newline_framing"),
-        ] where arguments.isSet(flag) {
+        for (flag, name) in options where arguments.isSet(flag) {
             object.name(name, to: &body)
             JSONWriter.append(true, to: &body)
         }
@@ -41,12 +44,21 @@ enum SinkCommand {
             let answer = try JSONAnswer(body)
             var table = Table([
                 ("NAME", .left), ("KIND", .left), ("STATE", .left), ("BEHIND", .right),
-                ("ADDRESS", .left), ("REASON", .left),
+                ("ADDRESS", .left), ("REASON", .left), ("SKIPPED", .right),
+                ("LAST SUCCESS", .left), ("LAST ERROR", .left),
             ])
             for sink in answer.elements("sinks", answer.document.root) {
+                let members: [StaticString] = [
+                    "name", "kind", "state", "behind", "address", "reason", "skipped",
+                ]
+                let errorTime: String = seconds(answer.text("last_error_at", sink))
+                let error: String = "\(errorTime) \(answer.text("last_error", sink))"
                 table.append(
-                    (["name", "kind", "state", "behind", "address", "reason"] as [StaticString])
-                        .map { answer.text($0, sink) })
+                    members.map { answer.text($0, sink) }
+                        + [
+                            seconds(answer.text("last_success_at", sink)),
+                            errorTime == "-" ? "-" : error,
+                        ])
             }
             return table.text()
         }
@@ -65,10 +77,6 @@ enum SinkCommand {
 
     static func pause(_ arguments: Arguments) throws -> ExitCode {
         try act(arguments, "pause", line)
-    }
-
-    static func resume(_ arguments: Arguments) throws -> ExitCode {
-        try act(arguments, "resume", line)
     }
 
     static func delete(_ arguments: Arguments) throws -> ExitCode {
@@ -96,9 +104,25 @@ enum SinkCommand {
 
     static func line(_ answer: JSONAnswer, _ sink: Int) -> String {
         let reason = answer.text("reason", sink)
+        var skips: String = ""
+        if hasSkipped(answer, sink) {
+            let resending: String = answer.text("resending", sink)
+            skips = ", \(answer.text("skipped", sink)) skipped"
+            if resending != "0" { skips += ", \(resending) to be resent" }
+        }
         return Printable.text(
             "sink \(answer.text("name", sink)): \(answer.text("state", sink)), "
-                + "\(answer.text("behind", sink)) behind" + (reason == "-" ? "" : " (\(reason))"))
+                + "\(answer.text("behind", sink)) behind" + skips
+                + (reason == "-" ? "" : " (\(reason))"))
+    }
+
+    static func hasSkipped(_ answer: JSONAnswer, _ sink: Int) -> Bool {
+        !["0", "-"].contains(answer.text("skipped", sink))
+    }
+
+    /// A time of a response without its fraction of a second; a dash stays.
+    static func seconds(_ time: String) -> String {
+        time.utf8.count > 20 ? time.prefix(19) + "Z" : time
     }
 }
 
@@ -129,7 +153,8 @@ extension CommandTable {
                     + "--search error --from 0",
             ], run: SinkCommand.create),
         Command(
-            words: ["sink", "list"], summary: "list the sinks, and how far each is behind",
+            words: ["sink", "list"],
+            summary: "list the sinks with their lag, skips, last success and last error",
             flags: Flag.connection + [.json],
             examples: ["daybook sink list", "daybook sink list --json"], run: SinkCommand.list),
         Command(
@@ -143,12 +168,6 @@ extension CommandTable {
             flags: Flag.connection + [.json],
             examples: ["daybook sink pause siem", "daybook sink pause siem --json"],
             run: SinkCommand.pause),
-        Command(
-            words: ["sink", "resume"], operands: "NAME", operandCount: 1,
-            summary: "go on delivering to a sink, with what it missed",
-            flags: Flag.connection + [.json],
-            examples: ["daybook sink resume siem", "daybook sink resume siem --json"],
-            run: SinkCommand.resume),
         Command(
             words: ["sink", "delete"], operands: "NAME", operandCount: 1,
             summary: "deliver nothing more to a sink, and forget it",

@@ -206,7 +206,9 @@ enum StatusCommand {
     /// One line for each sink that does not get its events.
     private static func sinks(_ answer: JSONAnswer) -> String {
         answer.elements("sinks", answer.document.root)
-            .filter { answer.text("state", $0) != "delivering" }
+            .filter {
+                answer.text("state", $0) != "delivering" || SinkCommand.hasSkipped(answer, $0)
+            }
             .map { SinkCommand.line(answer, $0) + "\n" }.joined()
     }
 

@@ -250,6 +250,17 @@ extension ClusterExamination {
     private mutating func look(atSink sink: Int) {
         let (name, state) = (answer.text("name", sink), answer.text("state", sink))
         let behind = answer.text("behind", sink)
+        if SinkCommand.hasSkipped(answer, sink) {
+            findings.append(
+                Finding(
+                    name: "sink-skipped",
+                    problem:
+                        "The sink \(name) has skipped \(Counted.text(answer.text("skipped", sink), "event")).",
+                    meaning:
+                        "Its receiver lacks them. Remove the cause and run `daybook sink resend`, or give "
+                        + "them up with `daybook sink dismiss`.",
+                    command: daybook("sink skipped \(ShellWord.quoted(name))")))
+        }
         guard state == "failing" || (state != "delivering" && behind != "0") else { return }
         let reason = answer.text("reason", sink)
         let help = help(forSink: ShellWord.quoted(name), state)

@@ -133,6 +133,8 @@ extension GatewayServer {
         sinks.note(erasedThrough: cluster.erasedThrough, heardAt: core.heardAt)
         guard !directory.sinkIDs.isEmpty else { return }
         sinks.findSecrets(now: now)
+        sinks.desk.rules = core.logRules
+        for grant in cluster.leaseGrants { sinks.desk.receive(grant) }
         sinks.desk.advance(directory, at: moment(now))
         sinks.perform(now: now)
         for question in sinks.desk.questions {
@@ -141,10 +143,10 @@ extension GatewayServer {
                 exchange: question.exchange, now: now)
         }
         sinks.desk.questions.removeAll(keepingCapacity: true)
-        cluster.report(sinks.desk.uses)
-        sinks.desk.uses.removeAll(keepingCapacity: true)
         cluster.report(sinks.desk.reports)
         sinks.desk.reports.removeAll(keepingCapacity: true)
+        cluster.report(sinks.desk.leaseRequests)
+        sinks.desk.leaseRequests.removeAll(keepingCapacity: true)
     }
 
     /// An attempt is over.
@@ -152,13 +154,9 @@ extension GatewayServer {
         guard let outcome else { return sinks.desk.withdraw(attempt) }
         sinks.metrics.count(outcome, of: attempt.name)
         sinks.desk.finished(attempt, outcome, now: now)
-        switch outcome {
-        case .taken: return
-        case .takenInPart(let reason), .later(let reason, _), .refused(let reason, _),
-            .paused(let reason):
-            log.write(
-                .warning, "a sink did not take events", [("sink", attempt.name), ("why", reason)])
-        }
+        guard let reason = outcome.reason else { return }
+        let why: String = reason + (outcome.receiverMessage.map { ": \($0)" } ?? "")
+        log.write(.warning, "a sink did not take events", [("sink", attempt.name), ("why", why)])
     }
 
     func test(_ row: SubscriptionRow, _ connection: ClientConnection) {
@@ -168,7 +166,8 @@ extension GatewayServer {
     }
 
     /// A trial of a sink is over.
-    func answer(_ outcome: SinkOutcome, of kind: Sink.Kind?, to exchange: ExchangeID, now: Instant) {
+    func answer(_ outcome: SinkOutcome, of kind: Sink.Kind?, to exchange: ExchangeID, now: Instant)
+    {
         guard let connection = connection(exchange), case .thread = connection.exchange else {
             return
         }

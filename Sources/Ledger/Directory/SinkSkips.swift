@@ -1,0 +1,140 @@
+import Bytes
+import Records
+
+// Invariants:
+// - a sink's position passes an event that its receiver lacks only in the change that lists it as skipped
+// - a range leaves the list only if it was delivered, will be delivered again, or was dismissed
+// - sinks without a history add nothing to a state table, so older logs keep their digests
+
+extension Directory {
+    // MARK: Reports of gateways
+
+    /// Whether `sequences` are the start of a range that waits to be sent again, and contain `missing`.
+    static func isResend(
+        _ sequences: Range<Sequence>, missing: SkippedRange?, of history: SinkHistory
+    ) -> Bool {
+        guard let range = history.skipped.first(where: { $0.isResent(from: sequences.lowerBound) }),
+            !sequences.isEmpty, sequences.upperBound <= range.sequences.upperBound
+        else { return false }
+        guard let missing else { return true }
+        let addsRange: Bool = sequences.upperBound < range.sequences.upperBound
+        return missing.isWithin(sequences) && !(addsRange && history.isFull)
+    }
+
+    mutating func skip(_ range: SkippedRange, of row: SubscriptionRow, at time: Timestamp) {
+        subscriptionTable.update(row.id) {
+            $0.position = range.sequences.upperBound
+            $0.sink?.history.skipped.append(range.listed(at: time))
+        }
+        mail.tell(.sinkRefused, of: row.name, range.reason, at: time, sequence: range.last)
+    }
+
+    mutating func finishResend(
+        _ sequences: Range<Sequence>, missing: SkippedRange?, of row: SubscriptionRow,
+        at time: Timestamp
+    ) {
+        guard var skipped = row.sink?.history.skipped,
+            let index = skipped.firstIndex(where: { $0.isResent(from: sequences.lowerBound) })
+        else { return }
+        let rest: SkippedRange? = skipped[index].clamped(
+            to: sequences.upperBound..<Sequence.greatest)
+        skipped.replaceSubrange(
+            index...index, with: [missing?.listed(at: time), rest].compactMap { $0 })
+        setSkipped(skipped, of: row, at: time)
+        guard let missing else { return }
+        mail.tell(.sinkRefused, of: row.name, missing.reason, at: time, sequence: missing.last)
+    }
+
+    private mutating func setSkipped(
+        _ skipped: [SkippedRange], of row: SubscriptionRow, at time: Timestamp
+    ) {
+        subscriptionTable.update(row.id) { $0.sink?.history.skipped = skipped }
+        let hadSkipped: Bool = !(row.sink?.history.skipped.isEmpty ?? true)
+        if hadSkipped, skipped.isEmpty { mail.settle(.sinkRefused, of: row.name, at: time) }
+    }
+
+    // MARK: Changes by administrators
+
+    func validate(_ change: SinkChange, of id: SubscriptionID) throws(DirectoryObjection) {
+        guard let row = subscription(id), let sink = row.sink else { throw .unknownSubscription }
+        if case .resume(let from) = change, from > row.position, sink.history.isFull { throw .full }
+    }
+
+    mutating func apply(_ change: SinkChange, to id: SubscriptionID, at time: Timestamp) {
+        guard let row = subscription(id), var history = row.sink?.history else { return }
+        switch change {
+        case .update(let update):
+            subscriptionTable.update(id) { update.apply(to: &$0) }
+            beginRound(of: id, at: time)
+        case .resume(let from):
+            history.dropSkipped(from: from)
+            if from > row.position {
+                let gap: SkippedRange = SkippedRange(
+                    row.position..<from, cause: .passed, reason: "resumed from \(from)")
+                history.skipped.append(gap.listed(at: time))
+            }
+            subscriptionTable.update(id) { $0.position = from }
+            pause(sink: id, false, at: time)
+        case .resend(let sequences):
+            for index in history.skipped.indices
+            where history.skipped[index].sequences.overlaps(sequences) {
+                history.skipped[index].isResending = true
+            }
+            return setSkipped(history.skipped, of: row, at: time)
+        case .dismiss(let sequences):
+            history.skipped.removeAll { $0.isWithin(sequences) }
+            return setSkipped(history.skipped, of: row, at: time)
+        }
+        setSkipped(history.skipped, of: row, at: time)
+        subscriptionTable.update(id) { changed in
+            let round: UInt32 = changed.sink?.round ?? 0
+            changed.sink?.history.restartRound = round
+        }
+    }
+
+    // MARK: The state table and the way to gateways
+
+    /// The first byte of the section.
+    private static let sinkHistoryTag: UInt8 = 3
+
+    /// Reads what `appendSinkHistories` wrote, which may be nothing.
+    mutating func readSinkHistories(
+        _ cursor: inout ByteCursor, _ bytes: Span<UInt8>
+    ) throws(ByteDefect) {
+        guard cursor.remaining > 0, bytes[cursor.offset] == Self.sinkHistoryTag else { return }
+        _ = try cursor.take(1)
+        for _ in 0..<(try cursor.integer(bytes, as: UInt32.self)) {
+            let offset: Int = cursor.offset
+            let id: SubscriptionID = SubscriptionID(try cursor.integer(bytes))
+            let history: SinkHistory = try SinkHistory(&cursor, bytes)
+            guard let row = subscription(id), row.sink != nil,
+                history.skipped.last?.sequences.upperBound ?? .zero <= row.position
+            else { throw ByteDefect(offset: offset) }
+            subscriptionTable.update(id) { $0.sink?.history = history }
+        }
+    }
+
+    func appendSinkHistories(to bytes: inout [UInt8]) {
+        let rows: [SubscriptionRow] = sinks.filter { $0.sink?.history != SinkHistory() }
+        guard !rows.isEmpty else { return }
+        bytes.append(Self.sinkHistoryTag)
+        bytes.append(littleEndian: UInt32(rows.count))
+        for row in rows {
+            bytes.append(littleEndian: row.id.value)
+            row.sink?.history.append(to: &bytes)
+        }
+    }
+}
+
+extension SkippedRange {
+    fileprivate func isResent(from sequence: Sequence) -> Bool {
+        isResending && sequences.lowerBound == sequence
+    }
+
+    fileprivate func listed(at time: Timestamp) -> SkippedRange {
+        var range: SkippedRange = self
+        range.skippedAt = time
+        range.isResending = false
+        return range
+    }
+}

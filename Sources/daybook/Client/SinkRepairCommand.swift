@@ -1,0 +1,179 @@
+import Bytes
+import Gateway
+import JSON
+import Linux
+import Records
+
+/// `daybook sink update`, `resume`, `skipped`, `resend` and `dismiss`: what puts a sink right again.
+enum SinkRepairCommand {
+    static func update(_ arguments: Arguments) throws -> ExitCode {
+        var body: [UInt8] = []
+        var object: JSONObjectWriter = JSONObjectWriter(to: &body)
+        if let address = arguments.value("address") { object.member("address", address, to: &body) }
+        let filters: [String] = arguments.all("filter")
+        if try isChanged("filter", isGiven: !filters.isEmpty, arguments) {
+            object.member("filters", filters, to: &body)
+        }
+        let term: String? = arguments.value("search")
+        if try isChanged("search", isGiven: term != nil, arguments) {
+            object.member("search.term", term ?? "", to: &body)
+        }
+        for (member, isOn) in try options(arguments) {
+            object.name(member, to: &body)
+            JSONWriter.append(isOn, to: &body)
+        }
+        object.close(to: &body)
+        guard body.count > 2 else { throw UsageError("name a setting to change") }
+        let request: HTTPRequest = RetentionRequest.post(target(arguments, "update"), body)
+        return try HTTPClient.show(request, arguments) { response throws(CommandFailure) in
+            "updated \(try SinkCommand.line(JSONAnswer(response)))\n"
+        }
+    }
+
+    /// Whether `--FLAG` sets a condition or `--no-FLAG` removes it.
+    private static func isChanged(
+        _ flag: String, isGiven: Bool, _ arguments: Arguments
+    ) throws -> Bool {
+        let isRemoved: Bool = arguments.isSet("no-\(flag)")
+        if isGiven, isRemoved { throw UsageError("--\(flag) and --no-\(flag) exclude each other") }
+        return isGiven || isRemoved
+    }
+
+    private static func options(_ arguments: Arguments) throws -> [(member: String, isOn: Bool)] {
+        let enabled: [String] = arguments.all("enable")
+        let disabled: [String] = arguments.all("disable")
+        let known: [String] = SinkCommand.options.map(\.flag)
+        if let unknown = (enabled + disabled).first(where: { !known.contains($0) }) {
+            throw UsageError(
+                "an option is one of \(known.joined(separator: ", ")), not \"\(unknown)\"")
+        }
+        if let both = enabled.first(where: disabled.contains) {
+            throw UsageError("\(both) cannot be both enabled and disabled")
+        }
+        return SinkCommand.options.filter { (enabled + disabled).contains($0.flag) }
+            .map { ($0.member, enabled.contains($0.flag)) }
+    }
+
+    static func resume(_ arguments: Arguments) throws -> ExitCode {
+        guard let from = try arguments.number("from", in: 0...(.max >> 2)) else {
+            return try send("POST", target(arguments, "resume"), arguments)
+        }
+        // Gateways of release 0.2.0 would ignore `from` and resume. They lack this route.
+        _ = try HTTPClient(arguments).answer(to: HTTPRequest(target: target(arguments, "skipped")))
+        return try send("POST", target(arguments, "resume?from=\(from)"), arguments)
+    }
+
+    static func resend(_ arguments: Arguments) throws -> ExitCode {
+        try send("POST", target(arguments, "resend") + range(arguments), arguments)
+    }
+
+    static func dismiss(_ arguments: Arguments) throws -> ExitCode {
+        try send("DELETE", target(arguments, "skipped") + range(arguments), arguments)
+    }
+
+    static func skipped(_ arguments: Arguments) throws -> ExitCode {
+        let request: HTTPRequest = HTTPRequest(target: target(arguments, "skipped"))
+        return try HTTPClient.show(request, arguments) { body throws(CommandFailure) in
+            let response: JSONAnswer = try JSONAnswer(body)
+            var table: Table = Table([
+                ("FIRST", .right), ("LAST", .right), ("EVENTS", .right), ("SKIPPED", .left),
+                ("RESENDING", .left), ("REASON", .left),
+            ])
+            for range in response.elements("skipped", response.document.root) {
+                table.append([
+                    response.text("first_sequence", range), response.text("last_sequence", range),
+                    response.text("count", range),
+                    SinkCommand.seconds(response.text("skipped_at", range)),
+                    response.isTrue("resending", range) ? "yes" : "no",
+                    response.text("reason", range),
+                ])
+            }
+            return table.text()
+        }
+    }
+
+    private static func target(_ arguments: Arguments, _ action: String) -> String {
+        "/v1/sinks/\(PercentEncoding.encode(arguments.positional[0]))/\(action)"
+    }
+
+    /// The query string for `--from` and `--until`.
+    private static func range(_ arguments: Arguments) throws -> String {
+        var parameters: [String] = []
+        for name in ["from", "until"] {
+            guard let value = try arguments.number(name, in: 0...(.max >> 2)) else { continue }
+            parameters.append("\(name)=\(value)")
+        }
+        return parameters.isEmpty ? "" : "?" + parameters.joined(separator: "&")
+    }
+
+    private static func send(
+        _ method: String, _ target: String, _ arguments: Arguments
+    ) throws -> ExitCode {
+        let request: HTTPRequest = HTTPRequest(
+            method: method, target: target, headers: [RetentionRequest.key])
+        return try HTTPClient.show(request, arguments) { body throws(CommandFailure) in
+            try SinkCommand.line(JSONAnswer(body)) + "\n"
+        }
+    }
+}
+
+extension CommandTable {
+    private static let skippedRangeFlags: [Flag] =
+        Flag.connection + [
+            .value("from", "SEQUENCE", "only from this sequence on"),
+            .value("until", "SEQUENCE", "only before this sequence"), .json,
+        ]
+
+    static let sinkRepairCommands: [Command] = [
+        Command(
+            words: ["sink", "resume"], operands: "NAME", operandCount: 1,
+            summary: "go on delivering to a sink, with what it missed",
+            details:
+                "An earlier --from delivers events again. A later one lists the events in between as "
+                + "skipped.",
+            flags: Flag.connection + [
+                .value("from", "SEQUENCE", "continue there; by default where it stopped"), .json,
+            ],
+            examples: ["daybook sink resume siem", "daybook sink resume siem --from 1200"],
+            run: SinkRepairCommand.resume),
+        Command(
+            words: ["sink", "update"], operands: "NAME", operandCount: 1,
+            summary: "change a sink's address, conditions or options",
+            details:
+                "It keeps its position and its skipped events, and stays paused if it is. OPTION is "
+                + "batch,\nwithout-notes, administration or newline-framing.",
+            flags: Flag.connection + [
+                .value("address", "ADDRESS", "the receiver's new address"), .filter,
+                .toggle("no-filter", "remove its filters; --filter replaces them"),
+                .value("search", "TEXT", "events with this text alone"),
+                .toggle("no-search", "remove its search text"),
+                .repeated("enable", "OPTION", "turn an option on"),
+                .repeated("disable", "OPTION", "turn an option off"), .json,
+            ],
+            examples: [
+                "daybook sink update siem --address https://splunk.example.com:8089",
+                "daybook sink update errors --enable without-notes --no-filter",
+            ], run: SinkRepairCommand.update),
+        Command(
+            words: ["sink", "skipped"], operands: "NAME", operandCount: 1,
+            summary: "list the events that a sink has skipped", flags: Flag.connection + [.json],
+            examples: ["daybook sink skipped siem", "daybook sink skipped siem --json"],
+            run: SinkRepairCommand.skipped),
+        Command(
+            words: ["sink", "resend"], operands: "NAME", operandCount: 1,
+            summary: "send a sink's skipped events again",
+            details:
+                "Those that the receiver takes leave the list. A paused sink sends them once it is resumed.",
+            flags: skippedRangeFlags,
+            examples: [
+                "daybook sink resend siem", "daybook sink resend siem --from 1200 --until 1300",
+            ],
+            run: SinkRepairCommand.resend),
+        Command(
+            words: ["sink", "dismiss"], operands: "NAME", operandCount: 1,
+            summary: "forget a sink's skipped events without sending them",
+            flags: skippedRangeFlags,
+            examples: ["daybook sink dismiss siem", "daybook sink dismiss siem --until 1200"],
+            run: SinkRepairCommand.dismiss),
+    ]
+}
