@@ -125,6 +125,45 @@ package enum PlantedBug: String, CaseIterable, Sendable {
     case leaseOutlivesTerm = "lease-outlives-term"
     /// A late position counts for a sink that was rewound, or deleted and created again.
     case positionIgnoresGeneration = "position-ignores-generation"
+    /// A leader never ends the lease of a holder that is gone.
+    case leaseNeverExpires = "lease-never-expires"
+    /// Every renewal of a lease is an entry.
+    case renewalsLogged = "renewals-logged"
+
+    // MARK: Sinks
+
+    /// A sink's position moves when events are read, not when they are delivered.
+    case positionBeforeResponse = "position-before-response"
+    /// An attempt that failed or got no response counts as delivered.
+    case failureCountsAsDelivered = "failure-counts-as-delivered"
+    /// A redirect counts as delivered.
+    case redirectCountsAsDelivered = "redirect-counts-as-delivered"
+    /// A success that rejects some events counts for all of them.
+    case partialSuccessIgnored = "partial-success-ignored"
+    /// Every client error skips an event, also one that says nothing about it.
+    case anyClientErrorSkips = "any-client-error-skips"
+    /// A refused batch is skipped as a whole, with its good events.
+    case refusalSkipsBatch = "refusal-skips-batch"
+    /// A receiver that refuses everything makes the sink skip everything.
+    case refusalsNeverPause = "refusals-never-pause"
+    /// A sink goes past a refused event without waiting for the log to list it.
+    case skipNotListed = "skip-not-listed"
+    /// Of several skipped events only the last stays listed.
+    case onlyLastSkipListed = "only-last-skip-listed"
+    /// A skipped event leaves the list when it is sent again, even if it is refused again.
+    case failedResendUnlisted = "failed-resend-unlisted"
+    /// Resuming at a later sequence does not list the gap.
+    case resumeGapNotListed = "resume-gap-not-listed"
+    /// After a rewind the holder goes on where it was.
+    case rewindKeepsCursor = "rewind-keeps-cursor"
+    /// Rows that were read and then dropped, as after an erasure, are not read again.
+    case droppedRowsNotReread = "dropped-rows-not-reread"
+    /// Rows that were read before an erasure are sent after it.
+    case rowsOutliveErasure = "rows-outlive-erasure"
+    /// A sink's conditions also select administrative events, so it never hears of erasures.
+    case filterHidesErasures = "filter-hides-erasures"
+    /// A compaction removes what a sink has not delivered, and nobody is notified.
+    case compactionPassesSilently = "compaction-passes-silently"
 
     // MARK: Disk
 

@@ -1,3 +1,4 @@
+import BugZoo
 import Bytes
 import ClusterClient
 import PeerWire
@@ -41,6 +42,7 @@ struct SinkCursor: Sendable {
     /// Forgets the rows that were not delivered and the read under way, so that they are read again.
     mutating func discardRows() {
         (rows, offset, question) = ([], 0, nil)
+        if PlantedBug.droppedRowsNotReread.isPlanted, resend == nil, next > position { return }
         next = resend?.sequences.lowerBound ?? position
     }
 
@@ -60,7 +62,9 @@ struct SinkCursor: Sendable {
         (rows, offset) = (slice.rows, 0)
         next = min(slice.head.next, resend?.sequences.upperBound ?? .greatest)
         known = max(known, slice.head.end)
-        if rows.isEmpty, resend == nil { position = next }
+        if rows.isEmpty || PlantedBug.positionBeforeResponse.isPlanted, resend == nil {
+            position = next
+        }
     }
 
     /// The next rows, `limit` at most.

@@ -1,3 +1,4 @@
+import BugZoo
 import Bytes
 import HTTPWire
 import Records
@@ -21,9 +22,11 @@ package enum SinkOutcome: Equatable, Sendable {
         let status: String = "HTTP \(head.status)"
         switch head.status {
         case 200..<300: self = .taken
+        case 300..<400 where PlantedBug.redirectCountsAsDelivered.isPlanted: self = .taken
         case 300..<400: self = .later("\(status): redirects are not followed")
         case 400, 413, 422: self = .refused(status)
         case 401, 403, 410: self = .paused(status)
+        case 400..<500 where PlantedBug.anyClientErrorSkips.isPlanted: self = .refused(status)
         default: self = .later(status, seconds: head.value("retry-after").flatMap(UInt64.init))
         }
     }

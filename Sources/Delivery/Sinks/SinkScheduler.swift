@@ -1,3 +1,4 @@
+import BugZoo
 package import ClusterClient
 package import Ledger
 package import PeerWire
@@ -97,6 +98,11 @@ package struct SinkScheduler: Sendable {
     /// Whether events are on their way.
     package var isTrying: Bool { states.values.contains { $0.flight != nil } }
 
+    /// Whether this gateway may rely on the sink's lease now.
+    package func holds(_ sink: SubscriptionID, now: Instant) -> Bool {
+        states[sink]?.lease.isValid(now: now) ?? false
+    }
+
     /// This gateway is about to end: no further attempt begins.
     package mutating func close() { isClosed = true }
 
@@ -163,7 +169,9 @@ package struct SinkScheduler: Sendable {
         guard isWanted, state.isReady(now: now),
             state.lease.isValid(forNanoseconds: duration, now: now)
         else { return }
-        if state.cursor.hasRows, state.cursor.erasedThrough < erasedThrough {
+        if state.cursor.hasRows, state.cursor.erasedThrough < erasedThrough,
+            !PlantedBug.rowsOutliveErasure.isPlanted
+        {
             state.cursor.discardRows()
         }
         if state.cursor.hasRows {
@@ -197,7 +205,8 @@ package struct SinkScheduler: Sendable {
         let cursor: SinkCursor = state.cursor
         let isResend: Bool = cursor.resend != nil
         // Nodes of older releases apply the conditions to administrative events, too.
-        let administration: EventFilter.Resources = rules >= .v4 ? .allAdministration : .all
+        let administration: EventFilter.Resources =
+            rules >= .v4 && !PlantedBug.filterHidesErasures.isPlanted ? .allAdministration : .all
         questions.append(
             Question(
                 exchange: exchange, row: row, known: cursor.known, from: cursor.next,

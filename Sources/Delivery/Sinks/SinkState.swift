@@ -1,3 +1,4 @@
+import BugZoo
 import PeerWire
 import Records
 
@@ -72,6 +73,7 @@ struct SinkState: Sendable {
         switch lease.observe(row.lease, now: now) {
         case .unchanged: break
         case .newRound where sink.history.restartRound <= round: resume(sink)
+        case .newRound where PlantedBug.rewindKeepsCursor.isPlanted: resume(sink)
         case .acquired, .lost, .recreated, .newRound: restart(row, sink)
         }
         isListFull = sink.history.isFull
@@ -199,13 +201,16 @@ struct SinkState: Sendable {
             eventLimit = min(eventLimit * 2, SinkEncoder.eventLimit(sink))
             guard let range = cursor.resend else { return cursor.pass(batch) }
             log(.resend(range.sequences.lowerBound..<cursor.sequence(after: batch), missing: nil))
+        case .takenInPart where PlantedBug.partialSuccessIgnored.isPlanted: cursor.pass(batch)
+        case .later where PlantedBug.failureCountsAsDelivered.isPlanted: cursor.pass(batch)
         case .takenInPart(let reason, let rejected, _):
             if rejected < batch.count { succeed(at: moment) }
             let range: SkippedRange = SkippedRange(
                 batch.sequences, count: min(rejected, UInt64(batch.count)),
                 cause: batch.count == 1 ? .refused : .rejected, reason: reason)
             skip(range, batch, at: moment)
-        case .refused(let reason, _) where batch.count == 1:
+        case .refused(let reason, _)
+        where batch.count == 1 || PlantedBug.refusalSkipsBatch.isPlanted:
             let range: SkippedRange = SkippedRange(batch.sequences, cause: .refused, reason: reason)
             skip(range, batch, at: moment)
         case .refused(_, let event):
@@ -233,9 +238,10 @@ struct SinkState: Sendable {
         health.noteError(range.reason, isRetried: false, at: moment.wall)
         if let resend = cursor.resend { return keep(range, of: resend) }
         refusalCount += 1
-        guard refusalCount <= Self.refusalLimit else {
+        guard refusalCount <= Self.refusalLimit || PlantedBug.refusalsNeverPause.isPlanted else {
             return halt("\(refusalCount) refusals in a row: \(range.reason)")
         }
+        if PlantedBug.skipNotListed.isPlanted { return cursor.pass(batch) }
         log(.skip(range, batch))
     }
 

@@ -49,6 +49,7 @@ extension Directory {
     /// Whether a change would alter anything at `time`. If not, it need not go into the log.
     package func isNews(_ change: LeaseChange, at time: Timestamp) -> Bool {
         guard let record = lease(of: change.subject) else { return false }
+        if PlantedBug.renewalsLogged.isPlanted { return true }
         return record.applying(change, at: time) != record
     }
 

@@ -1,3 +1,4 @@
+import BugZoo
 import Records
 
 // Sinks and subscriptions that a compaction overtakes: they will never get the revisions it removed.
@@ -9,7 +10,8 @@ extension Directory {
 
     /// The readers that have yet to get events among `sequences`.
     func readers(passedBy sequences: Range<Sequence>) -> [SubscriptionRow] {
-        subscriptions.filter { $0.firstMissing(in: sequences) != nil }
+        if PlantedBug.compactionPassesSilently.isPlanted { return [] }
+        return subscriptions.filter { $0.firstMissing(in: sequences) != nil }
     }
 
     /// Tells developers that revisions among `sequences` are being removed.

@@ -1,3 +1,4 @@
+import BugZoo
 import Bytes
 import Records
 
@@ -24,6 +25,7 @@ extension Directory {
     mutating func skip(_ range: SkippedRange, of row: SubscriptionRow, at time: Timestamp) {
         subscriptionTable.update(row.id) {
             $0.position = range.sequences.upperBound
+            if PlantedBug.onlyLastSkipListed.isPlanted { $0.sink?.history.skipped = [] }
             $0.sink?.history.skipped.append(range.listed(at: time))
         }
         mail.tell(.sinkRefused, of: row.name, range.reason, at: time, sequence: range.last)
@@ -38,8 +40,9 @@ extension Directory {
         else { return }
         let rest: SkippedRange? = skipped[index].clamped(
             to: sequences.upperBound..<Sequence.greatest)
+        let kept: SkippedRange? = PlantedBug.failedResendUnlisted.isPlanted ? nil : missing
         skipped.replaceSubrange(
-            index...index, with: [missing?.listed(at: time), rest].compactMap { $0 })
+            index...index, with: [kept?.listed(at: time), rest].compactMap { $0 })
         setSkipped(skipped, of: row, at: time)
         guard let missing else { return }
         mail.tell(.sinkRefused, of: row.name, missing.reason, at: time, sequence: missing.last)
@@ -68,7 +71,7 @@ extension Directory {
             beginRound(of: id, at: time)
         case .resume(let from):
             history.dropSkipped(from: from)
-            if from > row.position {
+            if from > row.position, !PlantedBug.resumeGapNotListed.isPlanted {
                 let gap: SkippedRange = SkippedRange(
                     row.position..<from, cause: .passed, reason: "resumed from \(from)")
                 history.skipped.append(gap.listed(at: time))

@@ -1,3 +1,4 @@
+import BugZoo
 import Consensus
 import Ledger
 package import PeerWire
@@ -134,6 +135,7 @@ struct LeaseKeeper {
                 tenure = known
             }
             current[record.subject] = tenure
+            if PlantedBug.leaseNeverExpires.isPlanted { continue }
             if tenure.endsAt <= now { releases.append(record.change(.release, by: record.holder)) }
         }
         tenures = current
