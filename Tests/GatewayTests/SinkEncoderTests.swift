@@ -84,9 +84,9 @@ import Testing
         #expect(Hex.encode(request.body) == Self.protobuf.filter { $0 != "\n" })
     }
 
-    @Test func `what has one application and host is one resource`() throws {
+    @Test func `a run of one application and host is one resource`() throws {
         let other = Self.row.replacing("fms-01", with: "fms-02")
-        let body = try request(.otlp, "", rows: [Self.row, other, Self.row]).body
+        let body = try request(.otlp, "", rows: [Self.row, Self.row, other, Self.row]).body
         var reader = ProtobufReader(body[...])
         var records: [Int] = []
         while let field = reader.next() {
@@ -100,7 +100,7 @@ import Testing
                 records.append(count)
             }
         }
-        #expect(records == [2, 1])
+        #expect(records == [2, 1, 1])
     }
 
     @Test func `a syslog message has its length in front, and leaves out notes that are too long`()
@@ -132,6 +132,8 @@ import Testing
         (302, "", .later("HTTP 302: redirects are not followed")),
         (400, "", .refused("HTTP 400")), (413, "", .refused("HTTP 413")),
         (401, "", .paused("HTTP 401")), (410, "", .paused("HTTP 410")),
+        (422, "", .refused("HTTP 422")), (404, "", .later("HTTP 404")),
+        (402, "", .later("HTTP 402")), (415, "", .later("HTTP 415")),
         (429, "7", .later("HTTP 429", seconds: 7)), (503, "soon", .later("HTTP 503")),
     ])
     func `an answer means what its status says`(
@@ -142,6 +144,31 @@ import Testing
         for kind in [Sink.Kind.webhook, .splunk, .otlp] where status != 204 || kind == .webhook {
             let form = SinkEncoder(Sink(kind, address: ""), cluster: Self.cluster, version: "")
             #expect(form.outcome(head, []) == outcome)
+        }
+    }
+
+    @Test(arguments: 0..<20 as Range<UInt64>)
+    func `a date in Retry-After counts from the response's date`(seed: UInt64) {
+        var random: RandomSource = RandomSource(seed: seed)
+        let start: Int64 = random.below(4_000_000_000)
+        let seconds: Int64 = 1 + random.below(100_000)
+        var date: HTTPDate = HTTPDate()
+        var head: HTTPResponseHead = HTTPResponseHead(status: 503)
+        for (name, time) in [("date", start), ("retry-after", start + seconds)] {
+            date.advance(to: Timestamp(microseconds: time * 1_000_000))
+            head.headers.append((name, date.text))
+        }
+        let form: SinkEncoder = SinkEncoder(
+            Sink(.webhook, address: ""), cluster: Self.cluster, version: "")
+        #expect(form.outcome(head, []) == .later("HTTP 503", seconds: UInt64(seconds)))
+        for _ in 0..<200 {
+            var damaged: [UInt8] = Array(date.text.utf8)
+            damaged[random.below(damaged.count)] = UInt8(32 + random.below(95 as Int))
+            let text: String = String(decoding: damaged, as: UTF8.self)
+            guard let time = HTTPDate.timestamp(text), time.microseconds >= 0 else { continue }
+            var again: HTTPDate = HTTPDate()
+            again.advance(to: time)
+            #expect(again.text.dropFirst(5) == text.suffix(24))
         }
     }
 
@@ -161,7 +188,16 @@ import Testing
         #expect(outcome(.otlp, 200, [0x0A, 0]) == .taken)
         #expect(
             outcome(.otlp, 200, [0x0A, 5, 8, 2, 0x12, 1, 0x78])
-                == .takenInPart("2 of the events were rejected"))
+                == .takenInPart("2 of the events were rejected", rejected: 2, message: "x"))
+        // A response that was cut, and one in JSON.
+        #expect(outcome(.otlp, 200, [0x0A, 90, 8, 2, 0x12, 86, 0x78]).receiverMessage == "x")
+        let json: String = #"{"partialSuccess":{"rejectedLogRecords":"3"}}"#
+        #expect(outcome(.otlp, 202, Array(json.utf8)).reason == "3 of the events were rejected")
+        for kind in [Sink.Kind.otlp, .splunk] {
+            #expect(outcome(kind, 200, Array("\n<HTML><p>Log in".utf8)).reason != nil)
+            #expect(outcome(kind, 200, Array(#"{"text":"Success","code":0}"#.utf8)) == .taken)
+        }
+        #expect(outcome(.splunk, 200, Array(#"{"code":17}"#.utf8)).reason != nil)
         #expect(outcome(.otlp, 200, [0x0A, 0xFF, 0xFF]) == .taken)
     }
 
@@ -178,9 +214,9 @@ import Testing
 
     /// The request for `row`, as opentelemetry-proto of PyPI serialises it.
     private static let protobuf = """
-        0a81060a520a190a0c736572766963652e6e616d6512090a07706c616e6f78320a1e0a11736572766963652e
+        0aa8060a520a190a0c736572766963652e6e616d6512090a07706c616e6f78320a1e0a11736572766963652e
         6e616d65737061636512090a07646179626f6f6b0a150a09686f73742e6e616d6512080a06666d732d303112
-        aa050a0e0a07646179626f6f6b1203302e32129705098034fffe82f3ea1810091a04494e464f2a3d0a3b5374
+        d1050a0e0a07646179626f6f6b1203302e3212be05098034fffe82f3ea1810091a04494e464f2a3d0a3b5374
         6172747570206f6e20666d732d303120696e20506c616e6f58322e666d7031323a2066696e69736865642061
         667465722035392e3837372073321d0a0e6c6f672e7265636f72642e756964120b0a09434153452d61312f32
         321e0a11646179626f6f6b2e756e697175655f696412090a07434153452d613132200a13646179626f6f6b2e
@@ -194,8 +230,9 @@ import Testing
         7474656e5f627912120a103030313132323333343435353636616132570a11646179626f6f6b2e6c6561665f
         6861736812420a40383430303766663239343336663263316534386130343561386463633637323731336165
         3464616338383430386635666266353836663461313162653234653132310a0b646179626f6f6b2e6c6f6712
-        220a203030303130323033303430353036303730383039306130623063306430653066598034fffe82f3ea18
-        6216646179626f6f6b2e6576656e742e7265636f72646564
+        220a20303030313032303330343035303630373038303930613062306330643065306632250a18646179626f
+        6f6b2e6475726174696f6e5f7365636f6e6473120921c74b378941f04d40598034fffe82f3ea186216646179
+        626f6f6b2e6576656e742e7265636f72646564
         """
 }
 

@@ -1,95 +1,12 @@
-import Bytes
 import Ledger
-import PeerWire
 import Records
 import Testing
 
 @testable import Delivery
-@testable import Gateway
-
-/// Gateways with sinks, a log that they report to, and one clock that the test moves.
-private struct Post {
-    static let row = SubscriptionRow(
-        name: "siem", application: Sink.application, reach: .all, filters: [], term: "",
-        maker: "1", position: Sequence(10),
-        sink: Sink(.splunk, address: "https://example.com"))
-
-    var directory = Directory()
-    var desks: [SinkScheduler]
-    var now = Instant(nanoseconds: 100_000_000_000)
-    var hearsCluster = true
-    /// What is under way, by desk.
-    var attempts: [(desk: Int, attempt: SinkScheduler.Attempt)] = []
-    var questions: [(desk: Int, question: SinkScheduler.Question)] = []
-
-    init(desks count: UInt64 = 2, _ row: SubscriptionRow = Post.row) {
-        desks = (1...count).map { number in
-            var desk = SinkScheduler(gateway: Identifier(high: number, low: number))
-            desk.names = ["siem"]
-            return desk
-        }
-        make(.knowOwners)
-        make(.createSubscription(row))
-    }
-
-    var wall: Timestamp { Timestamp(microseconds: Int64(now.nanoseconds / 1_000)) }
-    var sink: SubscriptionRow? { directory.sink("siem") }
-    var told: [(state: String, reason: String)] {
-        directory.mail.notifications.filter { $0.readAt == nil }.map { ($0.state.slug, $0.reason) }
-    }
-
-    mutating func make(_ change: DirectoryChange) {
-        let fits = directory.apply(.directory(change), at: wall)
-        precondition(fits, "\(change)")
-    }
-
-    /// Lets time pass for these desks; what they report is in the log at once.
-    mutating func pass(seconds: Double = 1, _ numbers: [Int] = [0]) {
-        for _ in 1...max(Int(seconds * 4), 1) {
-            now = now.advanced(byNanoseconds: 250_000_000)
-            for number in numbers {
-                if hearsCluster { desks[number].heardAt = now }
-                desks[number].advance(directory, at: Moment(now: now, wall: wall))
-                attempts += desks[number].attempts.map { (number, $0) }
-                questions += desks[number].questions.map { (number, $0) }
-                let uses = desks[number].uses.filter { directory.isNews($0, at: wall) }
-                let reports = desks[number].reports.filter { directory.isNews($0, at: wall) }
-                if !uses.isEmpty { make(.useSubscriptions(uses)) }
-                if !reports.isEmpty { make(.mail(.reports(reports))) }
-                desks[number].attempts = []
-                desks[number].questions = []
-                desks[number].uses = []
-                desks[number].reports = []
-            }
-        }
-    }
-
-    /// Answers the last question with events of these sequences.
-    mutating func answer(_ sequences: ClosedRange<UInt64>) {
-        guard let (number, question) = questions.popLast() else { return }
-        let next = Sequence(sequences.upperBound + 1)
-        var slice = Slice(head: RowsHead(id: 1, outcome: .found))
-        slice.head.next = next
-        slice.head.end = next
-        slice.rows = sequences.flatMap { Array("{\"unique_id\":\"u\",\"sequence\":\($0)}\n".utf8) }
-        desks[number].take(slice, of: question.exchange, now: now)
-    }
-
-    mutating func finish(_ outcome: SinkOutcome) {
-        guard let (number, attempt) = attempts.popLast() else { return }
-        desks[number].finished(attempt, outcome, now: now)
-    }
-
-    /// The sequences that the last attempt has.
-    var sent: [UInt64] {
-        guard let rows = attempts.last?.attempt.rows else { return [] }
-        return SinkEncoder.lines(of: rows.span).map { RowSequence(rows.span.extracting($0)).value }
-    }
-}
 
 @Suite struct SinkSchedulerTests {
     @Test func `events go out in order, and the log knows what was taken`() {
-        var post = Post()
+        var post = SinkBench()
         post.pass()
         #expect(post.questions.last?.question.from == Sequence(10))
         post.answer(10...12)
@@ -106,15 +23,15 @@ private struct Post {
     }
 
     @Test func `one gateway delivers, and another goes on when its lease is over`() {
-        var post = Post()
+        var post = SinkBench()
         post.pass(seconds: 5, [0, 1])
         #expect(post.questions.map(\.desk) == [0])
         post.answer(10...20)
         post.pass(seconds: 1, [0, 1])
         // It is gone, with what it had under way.
-        post.pass(seconds: 50, [1])
+        post.pass(seconds: 25, [1])
         #expect(post.questions.isEmpty && post.attempts.map(\.desk) == [0])
-        post.pass(seconds: 20, [1])
+        post.pass(seconds: 8, [1])
         #expect(
             post.questions.last?.desk == 1 && post.questions.last?.question.from == Sequence(10))
         // It was not gone, and heard late: what it says changes nothing.
@@ -124,16 +41,16 @@ private struct Post {
     }
 
     @Test func `a gateway that lost the first claim delivers as soon as it has the lease`() {
-        var post = Post()
+        var post = SinkBench()
         post.desks[1].advance(post.directory, at: Moment(now: post.now, wall: post.wall))
-        #expect(post.desks[1].uses.count == 1)
+        #expect(post.desks[1].leaseRequests.count == 1)
         post.pass(seconds: 1, [0, 1])
-        post.pass(seconds: 62, [1])
+        post.pass(seconds: 32, [1])
         #expect(post.questions.map(\.desk) == [0, 1])
     }
 
     @Test func `a gateway that ends leaves its sinks to others at once`() {
-        var post = Post()
+        var post = SinkBench()
         post.pass()
         post.answer(10...10)
         post.pass()
@@ -141,14 +58,14 @@ private struct Post {
         post.desks[0].close()
         post.pass()
         #expect(post.questions.isEmpty && !post.desks[0].isTrying)
-        post.make(.mail(.reports(post.desks[0].leave())))
+        for release in post.desks[0].leave() { post.receive(release, from: 0) }
         post.pass(seconds: 2, [1])
         #expect(
             post.questions.last?.desk == 1 && post.questions.last?.question.from == Sequence(11))
     }
 
     @Test func `a receiver that is down gets everything later, and is told of after ten minutes`() {
-        var post = Post()
+        var post = SinkBench()
         post.pass()
         post.answer(10...11)
         post.pass()
@@ -174,7 +91,7 @@ private struct Post {
     }
 
     @Test func `an event that is refused for good stands alone, is told of and passed over`() {
-        var post = Post()
+        var post = SinkBench()
         post.pass()
         post.answer(10...17)
         var taken: [UInt64] = []
@@ -194,7 +111,7 @@ private struct Post {
     }
 
     @Test func `a receiver that names the event gets those in front of it first`() {
-        var post = Post()
+        var post = SinkBench()
         post.pass()
         post.answer(10...17)
         post.pass()
@@ -212,7 +129,7 @@ private struct Post {
     }
 
     @Test func `a secret that is not good any more pauses the sink until it is resumed`() {
-        var post = Post()
+        var post = SinkBench()
         post.pass()
         post.answer(10...11)
         post.pass()
@@ -220,13 +137,13 @@ private struct Post {
         post.pass(seconds: 100)
         #expect(post.sink?.sink?.pause == "HTTP 401" && post.attempts.isEmpty)
         #expect(post.told.map(\.state) == ["sink-paused"])
-        post.make(.pauseSink(Post.row.id, false))
+        post.make(.pauseSink(SinkBench.row.id, false))
         post.pass(seconds: 3)
         #expect(post.told.isEmpty && post.sent == [10, 11])
     }
 
     @Test func `rows that were read or requested before an erasure are read again`() {
-        var post = Post()
+        var post = SinkBench()
         post.pass()
         post.answer(10...11)
         post.pass()
@@ -244,7 +161,7 @@ private struct Post {
     }
 
     @Test func `a gateway that would not hear of an erasure begins no request`() {
-        var post = Post()
+        var post = SinkBench()
         post.pass()
         post.hearsCluster = false
         post.pass(seconds: 4)
@@ -257,7 +174,7 @@ private struct Post {
     }
 
     @Test func `a read that crashed a node pauses the sink, and is not asked again`() throws {
-        var post = Post()
+        var post = SinkBench()
         post.pass()
         let exchange = try #require(post.questions.last).question.exchange
         post.questions = []
@@ -268,9 +185,9 @@ private struct Post {
     }
 
     @Test func `a webhook gets one event at a time, and without a secret nobody delivers`() {
-        var row = Post.row
+        var row = SinkBench.row
         row.sink = Sink(.webhook, address: "https://example.com")
-        var post = Post(desks: 1, row)
+        var post = SinkBench(desks: 1, row)
         post.desks[0].names = []
         post.pass(seconds: 3)
         #expect(post.questions.isEmpty && post.sink?.readUntil == .absent)
@@ -279,7 +196,7 @@ private struct Post {
         post.answer(10...12)
         post.pass()
         #expect(post.sent == [10])
-        post.finish(.takenInPart("1 of the events was rejected"))
+        post.finish(.takenInPart("1 of the events was rejected", rejected: 1))
         post.pass(seconds: 2)
         #expect(post.sent == [11] && post.told.map(\.state) == ["sink-refused"])
     }

@@ -68,7 +68,8 @@ class Sweep:
         """Values with which the request reaches the node, where it can."""
         fresh = f"new{next(self.numbers)}"
         is_new = operation.path.endswith(("/create", "/v1/sinks", "/v1/subscriptions"))
-        is_removal = operation.method == "DELETE" or operation.path.endswith(("/delete", "/revoke"))
+        is_deletion = operation.method == "DELETE" and not operation.path.endswith("/skipped")
+        is_removal = is_deletion or operation.path.endswith(("/delete", "/revoke"))
         name = fresh if is_new or is_removal else "known"
         values = event(fresh if is_new or operation.is_bulk else "longest") | {
             "name": name, "slug": name, "email": f"{fresh}@example.com", "id": LOGIN["email"],

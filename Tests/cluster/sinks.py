@@ -210,7 +210,7 @@ def survive(suite: Suite, place: Place) -> None:
         if syslog:
             syslog.start()
         begun = time.monotonic()
-        # The leases of the gateway that is gone last for a minute, and pauses behind failures double.
+        # The leases of the gateway that is gone last for 30 s, and pauses behind failures double.
         for name, receiver in place.all.items():
             wait_for(receiver, names, 200, name)
             taken = receiver.taken[before[name] :]

@@ -15,7 +15,8 @@ ZONES = ("UTC", "Europe/Vienna", "Asia/Kolkata", "Pacific/Kiritimati", "America/
 # These are read by POST.
 POSTED_READS = tuple(f"{EVENTS}/{action}" for action in ("read", "history", "index", "counts"))
 # Reading a subscription takes its lease, so that is an operation of its own.
-NOT_DRAWN = ("/v1/subscriptions/{name}/events",)
+# The skipped events of a sink are read where its deliveries are checked.
+NOT_DRAWN = ("/v1/subscriptions/{name}/events", "/v1/sinks/{name}/skipped")
 
 
 class Parameter(NamedTuple):

@@ -172,6 +172,7 @@ function tasks(cluster) {
     if (Math.abs(node.clock_ahead_ms ?? 0) >= 1000) found.push({ state: "warn", text: `The clock of node ${node.id} is wrong by ${Math.round(Math.abs(node.clock_ahead_ms) / 1000)} s.`, runbook: "a-wrong-clock" });
   }
   for (const sink of cluster.sinks ?? []) {
+    if (sink.skipped) found.push({ state: "warn", text: `The sink ${sink.name} has skipped events: daybook sink skipped ${sink.name}` });
     if (sink.state !== "delivering") found.push({ state: "warn", text: sink.state === "waiting" ? `No gateway delivers to the sink ${sink.name}.` : `The sink ${sink.name} is ${sink.state}${sink.reason ? `: ${sink.reason}` : ""}.`, href: "#/sinks", runbook: "a-sink-gets-no-events" });
   }
   const mail = cluster.mail ?? {};

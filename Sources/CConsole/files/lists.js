@@ -92,7 +92,7 @@ export async function showNotifications(signal) {
   };
   show("Notifications", "Mail that failed, sinks that do not get their events, and settings that are probably wrong.",
     table(["Since", "What", "Why", "For", ""], rows.map((/** @type {Row} */ row) => [
-      moment(row.created_at), row.message, row.reason, row.sink ?? row.recipient,
+      moment(row.created_at), row.message, row.reason, row.sink ?? row.subscription ?? row.recipient,
       row.read_at ? "read" : make("button", { onclick: () => read(row) }, "Mark as read"),
     ]), "There are none."));
 }
@@ -109,9 +109,10 @@ export async function showSinks(signal) {
     await showSinks(signal);
   };
   show("Sinks", "Systems that get every event: Splunk, OpenTelemetry, webhooks, syslog.",
-    table(["Name", "Kind", "State", "Behind", "Address", ""], sinks.map((/** @type {Row} */ sink) => [
+    table(["Name", "Kind", "State", "Behind", "Skipped", "Last success", "Address", ""], sinks.map((/** @type {Row} */ sink) => [
       make("b", null, sink.name), sink.kind, [make("i", { class: `dot ${sink.state === "delivering" ? "good" : "warn"}` }), sink.state, sink.reason ? `: ${sink.reason}` : ""],
-      sink.behind.toLocaleString("en"), make("span", { class: "mono" }, sink.address),
+      sink.behind.toLocaleString("en"), (sink.skipped ?? 0).toLocaleString("en"), sink.last_success_at ? moment(sink.last_success_at) : "none",
+      make("span", { class: "mono" }, sink.address),
       make("span", { class: "actions" }, make("button", { onclick: () => act(sink, "test") }, "Test"),
         make("button", { onclick: () => act(sink, sink.state === "paused" ? "resume" : "pause") }, sink.state === "paused" ? "Resume" : "Pause")),
     ]), "There are none. Create one with: daybook sink create"));

@@ -41,7 +41,7 @@ struct SinkState: Sendable {
     var flight: Flight?
     /// Events in the next request. A refusal lowers it until the refused event stands alone.
     private(set) var eventLimit: Int
-    private var round: UInt32
+    private let restartRound: UInt32
     private var health: SinkHealth
     /// Whether the list of skipped ranges can take no more.
     private var isListFull: Bool = false
@@ -63,7 +63,7 @@ struct SinkState: Sendable {
         self.lease = lease
         cursor = SinkCursor(position: row.position)
         eventLimit = SinkEncoder.eventLimit(sink)
-        round = sink.round
+        restartRound = sink.history.restartRound
         health = sink.history.health
     }
 
@@ -72,7 +72,7 @@ struct SinkState: Sendable {
     mutating func observe(_ row: SubscriptionRow, _ sink: Sink, now: Instant) {
         switch lease.observe(row.lease, now: now) {
         case .unchanged: break
-        case .newRound where sink.history.restartRound <= round: resume(sink)
+        case .newRound where sink.history.restartRound == restartRound: resume()
         case .newRound where PlantedBug.rewindKeepsCursor.isPlanted: resume(sink)
         case .acquired, .lost, .recreated, .newRound: restart(row, sink)
         }
@@ -103,8 +103,7 @@ struct SinkState: Sendable {
     }
 
     /// An administrator resumed the sink where it stood.
-    private mutating func resume(_ sink: Sink) {
-        round = sink.round
+    private mutating func resume() {
         if case .pause = unlogged { unlogged = nil }
         (failingSince, failureCount, refusalCount, retryAt) = (nil, 0, 0, .zero)
         health.isFailing = false

@@ -95,7 +95,7 @@ struct ErasedQuotes {
         case "record" where page.isTrue("awaits_upgrade", holder):
             waitingRecords[name, default: []].append(page.text("sequence", holder))
         case "record": keptRecords[name, default: []].append(page.text("sequence", holder))
-        case "sink": notes.append("the sink \(name): delete it, then repeat this command")
+        case "sink": notes.append("the sink \(name): delete or update it, then repeat this command")
         case "subscription":
             let owner: String =
                 page.member("application", holder).map { _ in

@@ -271,6 +271,12 @@ enum AccessCases {
             body: "{\"name\":\"new\",\"kind\":\"otlp\",\"address\":\"https://example.com\"}"),
         AccessCase(route: "POST /v1/sinks/*/pause", path: "splunk/pause"),
         AccessCase(route: "POST /v1/sinks/*/resume", path: "splunk/resume"),
+        AccessCase(
+            route: "POST /v1/sinks/*/update", path: "splunk/update",
+            body: "{\"without_notes\":true}"),
+        AccessCase(route: "GET /v1/sinks/*/skipped", path: "splunk/skipped"),
+        AccessCase(route: "DELETE /v1/sinks/*/skipped", path: "splunk/skipped"),
+        AccessCase(route: "POST /v1/sinks/*/resend", path: "splunk/resend"),
         AccessCase(route: "POST /v1/sinks/*/test", path: "splunk/test"),
         AccessCase(route: "DELETE /v1/sinks/", path: "splunk"),
         permissions("of oneself", ""),

@@ -21,6 +21,7 @@ struct AccessGateway {
     init() {
         gateway = TestGateway(hasDirectory: false)
         gateway.core.directory = AccessDirectory.directory()
+        gateway.core.logRules = .v4
         let writers = [
             (AccessEvents.ofToken, "imports"), (AccessEvents.ofOtherToken, "orders"),
             (AccessEvents.ofPerson, "somebody"),

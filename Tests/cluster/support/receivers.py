@@ -49,13 +49,12 @@ def splunk(headers: dict[str, str], body: bytes) -> list[str]:
 def otlp(headers: dict[str, str], body: bytes) -> list[str]:
     """The records of OpenTelemetry's own message."""
     assert headers["Content-Type"] == "application/x-protobuf" and headers["X-Key"] == "k", headers
-    found: list[tuple[int, str]] = []
-    for resource in ExportLogsServiceRequest.FromString(body).resource_logs:
-        for record in resource.scope_logs[0].log_records:
-            values = {pair.key: pair.value for pair in record.attributes}
-            sequence = values["daybook.sequence"].int_value
-            found.append((sequence, values["daybook.unique_id"].string_value))
-    return [name for _, name in sorted(found)]
+    return [
+        next(pair.value.string_value for pair in record.attributes if pair.key == "daybook.unique_id")
+        for resource in ExportLogsServiceRequest.FromString(body).resource_logs
+        for record in resource.scope_logs[0].log_records
+        if any(pair.key == "daybook.unique_id" for pair in record.attributes)
+    ]
 
 
 class Receiver:

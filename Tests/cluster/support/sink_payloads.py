@@ -9,6 +9,7 @@ import hmac
 import json
 import re
 import socketserver
+import struct
 import threading
 from collections.abc import Callable, Iterator
 from http.server import BaseHTTPRequestHandler
@@ -91,13 +92,15 @@ def protobuf_fields(message: bytes) -> dict[int, list[bytes]]:
 
 
 def otlp_attributes(pairs: list[bytes]) -> Json:
-    """Strings as they are, integers as numbers."""
+    """Strings as they are, integers and doubles as numbers."""
     attributes: Json = {}
     for pair in map(protobuf_fields, pairs):
         value = protobuf_fields(pair[2][0])
-        attributes[pair[1][0].decode()] = (
-            value[1][0].decode() if 1 in value else read_varint(value[3][0], 0)[0]
-        )
+        name = pair[1][0].decode()
+        if 4 in value:
+            attributes[name] = struct.unpack("<d", value[4][0])[0]
+        else:
+            attributes[name] = value[1][0].decode() if 1 in value else read_varint(value[3][0], 0)[0]
     return attributes
 
 
