@@ -34,7 +34,9 @@ struct ExportRunTests {
                     EventPlace(sequence: Sequence(UInt64($0)), startedAt: .absent)
                 }
             }
-            (slice.head.next, slice.head.end) = (Sequence(UInt64(next)), Sequence(UInt64(ids.count)))
+            (slice.head.next, slice.head.end) = (
+                Sequence(UInt64(next)), Sequence(UInt64(ids.count))
+            )
             slice.rows = export.encoded
             return slice
         }

@@ -288,13 +288,15 @@ struct QueryTrial {
     private func compareExport(_ slices: [Slice], _ request: SliceRequest) throws -> Int {
         let options: ExportOptions = request.export
         let removed: [Event] = events.filter { mayMatch(removed: $0, request) }
-        let showsErased: Bool = options.includesRemoved || request.filter.acceptsErased(isNamed: true)
+        let showsErased: Bool =
+            options.includesRemoved || request.filter.acceptsErased(isNamed: true)
         let isShown = { (event: Event) in event.isErased ? showsErased : options.includesRemoved }
         var shown: [Event] = events.filter { matches($0, request) } + removed.filter(isShown)
         if options.listsRevisions {
             shown = shown.flatMap { newest in
                 newest.isErased
-                    ? [newest] : events.filter { $0.id == newest.id && $0.sequence <= newest.sequence }
+                    ? [newest]
+                    : events.filter { $0.id == newest.id && $0.sequence <= newest.sequence }
             }
         }
         let expected: [Sequence] = shown.map(\.sequence).filter { $0 >= options.rowsFrom }.sorted()
@@ -308,7 +310,9 @@ struct QueryTrial {
         ]
         let leftOut: [Event] = removed.filter { !isShown($0) }
         let erased: Int = leftOut.count(where: \.isErased)
-        let wanted: [Int] = [leftOut.count - erased, erased, options.listsRevisions ? 0 : found.count]
+        let wanted: [Int] = [
+            leftOut.count - erased, erased, options.listsRevisions ? 0 : found.count,
+        ]
         try check(counts == wanted, "compacted, erased and rows are \(counts), not \(wanted)")
         return found.count
     }

@@ -142,7 +142,9 @@ def check_erased(suite: Suite, server: Server) -> None:
         token = json.loads(run(server, "token", "create", *flags).stdout)["token"]
         for revisions in ("all", "newest", "history"):
             equal(export(server, token, revisions=revisions), ([], NOTHING), revisions)
-            equal(export(server, token, revisions=revisions, include_removed="true"), ([], NOTHING), revisions)
+            equal(
+                export(server, token, revisions=revisions, include_removed="true"), ([], NOTHING), revisions
+            )
 
 
 def check_compaction_meanwhile(suite: Suite, server: Server) -> None:
@@ -168,7 +170,10 @@ def cutting_proxy(port: int, limit: int) -> Iterator[tuple[int, list[bytes]]]:
     def serve() -> None:
         with suppress(OSError):
             while True:
-                with listener.accept()[0] as client, socket.create_connection(("127.0.0.1", port)) as upstream:
+                with (
+                    listener.accept()[0] as client,
+                    socket.create_connection(("127.0.0.1", port)) as upstream,
+                ):
                     request = b""
                     while b"\r\n\r\n" not in request and (part := client.recv(65_536)):
                         request += part

@@ -275,6 +275,9 @@ enum AnswerSchemas {
             .object([
                 .required("rows", .integer()), .optional("first_sequence", .integer()),
                 .optional("last_sequence", .integer()),
+                .optional(
+                    "left_out",
+                    .object([.required("compacted", .integer()), .required("erased", .integer())])),
             ])),
     ])
 

@@ -193,7 +193,7 @@ private struct Operation {
             append(
                 [("Daybook-Log", true)] + headers(code) + handlingHeaders(code), &response,
                 to: &output)
-            if method != .head {
+            if method != .head, code != 204 {
                 response.name("content", to: &output)
                 append(content(code), to: &output)
             }
@@ -285,6 +285,7 @@ extension Route {
         if surface == .compatible { codes.formUnion([500, 503]) }
         switch action {
         case .ready: codes.insert(503)
+        case .replayEvents: codes.insert(204)
         case .checkpoint, .logKey, .inclusionProof, .tile: codes.insert(404)
         case .readSession, .deleteSession, .registerClient, .permissions: codes.insert(403)
         default: break

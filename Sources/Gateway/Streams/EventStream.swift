@@ -11,7 +11,9 @@ package enum EventStream {
     package static let retry: [UInt8] = Array(": not-ready\nretry: 1000\n".utf8)
 
     /// A block without data: it sets the client's last id, and is no event.
-    package static func id(_ sequence: Sequence) -> [UInt8] { Array("id: \(sequence.value)\n\n".utf8) }
+    package static func id(_ sequence: Sequence) -> [UInt8] {
+        Array("id: \(sequence.value)\n\n".utf8)
+    }
 
     static func isAccepted(_ head: HTTPHead, _ bytes: Span<UInt8>) -> Bool {
         let accepted = head.list("accept", in: bytes).first {

@@ -4,7 +4,7 @@ import HTTPWire
 import JSON
 import Ledger
 import PeerWire
-package import Records
+import Records
 
 // Subscriptions: events that the log remembers a reader to have taken.
 

@@ -30,9 +30,7 @@ def check_promises(suite: Suite, console: Console) -> None:
     cluster = console.cluster
     host = {"host_name": "promised"}
     append(cluster, [event(f"run-{number}", **host) for number in range(6)])
-    append(
-        cluster, [event(f"run-{number}", **host, stop_time="2026-11-24T04:00:00Z") for number in range(4)]
-    )
+    append(cluster, [event(f"run-{number}", **host, stop_time="2026-11-24T04:00:00Z") for number in range(4)])
     append(cluster, [event("run-5", **host, notes=["half done"])])
     with suite.check("a file has the rows that the page promises"), console.page(cluster.admin_token) as page:
         page.goto(f"{console.url}#/export?f=running&f=host_name:promised")
