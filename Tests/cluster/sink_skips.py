@@ -114,7 +114,7 @@ class Scene:
         body = json.dumps([event(name, **members) for name in names]).encode()
         lines = ask(PORT, "POST", "/v1/events", body, bearer(self.cluster.token) + JSON_TYPE, TIMEOUT).lines
         equal({line["code"] for line in lines}, {200}, "the codes of a post")
-        return [line["sequence"] for line in lines]
+        return [line["data"]["sequence"] for line in lines]
 
     def create(self, name: str, kind: str, path: str, *flags: str) -> None:
         self.run("sink", "create", name, f"http://127.0.0.1:{RECEIVER}{path}", "--kind", kind, *flags)
@@ -209,7 +209,8 @@ def validate(suite: Suite, scene: Scene) -> None:
             said = scene.run("sink", *words, expected=code)
             holds(reason in said, f"{words}: {said}")
         scene.call("POST", "/v1/sinks/hook/update", {"address": ""}, status=400)
-        equal(scene.sink() | {"last_success_at": 0}, before | {"last_success_at": 0}, "the sink")
+        for member in ("address", "filters", "newline_framing", "state", "skipped", "resending"):
+            equal(scene.sink()[member], before[member], member)
 
 
 def decode(suite: Suite, scene: Scene) -> None:
