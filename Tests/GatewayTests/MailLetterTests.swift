@@ -30,7 +30,7 @@ import Testing
         #expect(lines.contains("Date: Tue, 24 Nov 2026 10:12:25 GMT"))
         #expect(lines.contains("Message-ID: <m-1@example.com>"))
         #expect(lines.contains("X-Daybook-Mail: m-1"))
-        #expect(lines.allSatisfy { $0.utf8.count <= 78 && !$0.hasPrefix(".") })
+        #expect(lines.allSatisfy { $0.utf8.count <= 76 && !$0.hasPrefix(".") })
         let end = try #require(lines.firstIndex(of: ""))
         let body = try #require(Base64.decode(lines[(end + 1)...].joined()))
         #expect(String(decoding: body, as: UTF8.self).hasPrefix("Hello Jürgen ßßß"))
@@ -46,6 +46,44 @@ import Testing
             let bytes = try #require(Base64.decode(String(text)))
             #expect(String(validating: bytes, as: UTF8.self) != nil)
         }
+    }
+
+    @Test func `every line break of the text is CRLF`() throws {
+        let lines: [String] = try lines("a\nb\rc\r\nd")
+        let end: Int = try #require(lines.firstIndex(of: ""))
+        let body: [UInt8] = try #require(Base64.decode(lines[(end + 1)...].joined()))
+        #expect(body.starts(with: "Hello a\r\nb\r\nc\r\nd,\r\n\r\nyou".utf8))
+        #expect(body.count { $0 == 0x0A } == body.count { $0 == 0x0D })
+    }
+
+    @Test func `a line with a name and an address never exceeds 76 bytes`() throws {
+        for count in 1...90 {
+            let lines: [String] = try lines(String(repeating: "x", count: count))
+            #expect(lines.allSatisfy { $0.utf8.count <= 76 }, "a name of \(count) bytes")
+            #expect(lines.contains { $0.hasSuffix(" <a@b.c>") })
+        }
+    }
+
+    private func letter(from sender: String, to recipient: String) throws -> MailLetter {
+        let order: MailOrder = MailOrder(recipient: recipient, subject: .welcome(UserID(1)))
+        return MailLetter(
+            name: "m-1", recipient: recipient, text: MailText(order, user: nil),
+            rules: try MailRules("from = \(sender)"))
+    }
+
+    @Test(arguments: ["a@b.c\r\nDATA", "a@b.c>", "<a@b.c", "a\t@b.c", "a\0@b.c"])
+    func `an address that would leave its brackets is invalid`(address: String) throws {
+        #expect(try letter(from: "d@e.f", to: address).hasValidRecipient == false)
+    }
+
+    @Test func `an address beyond ASCII needs SMTPUTF8, and stays out of EHLO`() throws {
+        let plain: MailLetter = try letter(from: "d@e-1.f", to: "a@b.c")
+        #expect(!plain.needsUTF8 && plain.domain == "e-1.f")
+        let recipient: MailLetter = try letter(from: "d@e.f", to: "jörg@b.c")
+        #expect(recipient.needsUTF8 && recipient.hasValidRecipient)
+        let sender: MailLetter = try letter(from: "d@müller.test", to: "a@b.c")
+        #expect(sender.needsUTF8 && sender.domain == nil)
+        #expect(try letter(from: "d@e/f?g", to: "a@b.c").domain == nil)
     }
 }
 

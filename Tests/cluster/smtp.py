@@ -1,152 +1,248 @@
 #!/usr/bin/env python3
-"""Alerts by SMTP: to the server of aiosmtpd, by STARTTLS with a login, and by TLS from the beginning."""
+"""Alerts by SMTP where libcurl's defaults would be wrong: logins, TLS, refusals, tokens. See also exim.py."""
 
 from __future__ import annotations
 
 import email
-import json
 import os
-import ssl
-import subprocess
+import re
 import sys
 import tempfile
-from email.message import EmailMessage
 from email.policy import default
 from pathlib import Path
+from unittest.mock import patch
 
-from aiosmtpd.controller import Controller
-from aiosmtpd.smtp import SMTP, AuthResult, Envelope, LoginPassword, Session
-from support.harness import BINARY, Cluster, Daybook, Suite, until
-from support.ports import allocate
-from support.wire import CREATE, ask, equal, event, holds, post
+from support.harness import Daybook, Suite, until
+from support.single_server import Server
+from support.smtp_alerts import (
+    DEVELOPERS,
+    Certificate,
+    alert,
+    alerting,
+    deliver,
+    failures,
+    make_certificate,
+    owed,
+    refusal,
+)
+from support.smtp_mock import HANG_UP, SILENCE, mock_server, token_endpoint
+from support.wire import equal, holds, sensitive
 
-PORT = allocate(20)
-GATEWAY, RELAY, SECURE = PORT + 9, PORT + 10, PORT + 11
-RULES = 'from = Prüfung <audit@example.com>\nalert = notes contains "error" -> devs@example.com, gone@example.com\n'
-
-
-class Relay:
-    """Keeps the mail that it gets."""
-
-    def __init__(self) -> None:
-        self.mails: list[EmailMessage] = []
-
-    async def handle_RCPT(
-        self, _server: SMTP, _session: Session, envelope: Envelope, address: str, _options: list[str]
-    ) -> str:
-        if address.startswith("gone@"):
-            return "550 5.1.1 there is nobody"
-        envelope.rcpt_tos.append(address)
-        return "250 OK"
-
-    async def handle_DATA(self, _server: SMTP, _session: Session, envelope: Envelope) -> str:
-        content = envelope.content
-        self.mails.append(email.message_from_bytes(content, policy=default))  # type: ignore[arg-type]
-        return "250 OK"
+INSECURE = "--insecure-plain-mail"
+SECRET = "a&b=c+ü~secret"
 
 
-def judge(_server: SMTP, _session: Session, _envelope: Envelope, _mechanism: str, data: object) -> AuthResult:
-    # Not handled: it is the server that answers.
-    return AuthResult(success=data == LoginPassword(b"daybook", b"secret"), handled=False)
-
-
-def daybook(*words: str) -> None:
-    subprocess.run([BINARY, *words], check=True, capture_output=True, timeout=60)
-
-
-def notifications(cluster: Cluster) -> list[tuple[str, str, str]]:
-    body = json.dumps({"token": cluster.admin_token}).encode()
-    answer = ask(PORT, "POST", "/api/v1/notifications/index", body, [("Content-Type", "application/json")])
-    return [(row["recipient"], row["state"], row["reason"]) for row in answer.json["data"]["results"]]
-
-
-def check(suite: Suite, cluster: Cluster, directory: Path, relay: Relay) -> None:
-    genesis = os.path.join(cluster.directory, "genesis")
-    (directory / "login").write_text("daybook\nsecret\n")
-    (directory / "wrong").write_text("daybook\nguess\n")
-    authority = ["--smtp-ca", str(directory / "tls" / "ca.pem")]
-
-    def gateway(server: str, *flags: str) -> Daybook:
-        return Daybook(
-            "gateway",
-            "--genesis",
-            genesis,
-            "--listen",
-            f"127.0.0.1:{GATEWAY}",
-            "--smtp-server",
-            server,
-            *flags,
-        )
-
-    with suite.check("a login that is refused keeps the mail, and its words are not told"):
-        with gateway(f"smtp://127.0.0.1:{RELAY}", "--smtp-login-file", str(directory / "wrong"), *authority):
-            answer = post(
-                PORT, CREATE, event("one", token=cluster.token, notes=["an error: Übung"]), timeout=60
-            )
-            equal(
-                answer.json["status"], "mandrill-email-failed", "the status of the event, which is recorded"
-            )
-            until(lambda: any("AUTH" in row[2] for row in notifications(cluster)), 60, "the reason")
-        equal(relay.mails, [], "mail")
-    login = ["--smtp-login-file", str(directory / "login"), *authority]
+def check_logins(suite: Suite, tls: Certificate, login: tuple[str, str]) -> None:
     with (
-        suite.check("by STARTTLS and a login mail arrives whole; an address without anybody is given up"),
-        gateway(f"smtp://127.0.0.1:{RELAY}", *login),
+        suite.check("PLAIN is chosen over CRAM-MD5 and NTLM, and a silent QUIT does not hold the mail back"),
+        mock_server(tls, "AUTH NTLM CRAM-MD5 LOGIN PLAIN", replies={"QUIT": SILENCE}) as mock,
+        alerting(*mock.flags, *login) as server,
     ):
-        until(lambda: len(relay.mails) == 1, 60, "the mail")
-        mail = relay.mails[0]
-        equal((mail["From"], mail["To"]), ("Prüfung <audit@example.com>", "devs@example.com"), "whose it is")
-        holds("unique_id: one\n" in mail.get_content(), mail.get_content())
-        given = ("gone@example.com", "given-up", "SMTP 550 to RCPT TO")
-        until(lambda: given in notifications(cluster), 60, f"a notification: {notifications(cluster)}")
-    with suite.check("by TLS from the beginning, and never to a server that another authority certifies"):
-        with gateway(f"smtps://127.0.0.1:{SECURE}", *authority):
-            post(PORT, CREATE, event("two", token=cluster.token, notes=["an error"]), timeout=60)
-            until(lambda: len(relay.mails) == 2, 60, "the mail")
-        with gateway(f"smtps://127.0.0.1:{SECURE}") as stranger:
-            post(PORT, CREATE, event("three", token=cluster.token, notes=["an error"]), timeout=60)
-            until(lambda: "TLS: " in stranger.said(), 60, "a refused attempt")
-        equal(len(relay.mails), 2, "mail")
+        deliver(server, "one")
+        equal(mock.logins, [("PLAIN", "\0daybook\0secret")], "logins")
+        equal(mock.commands[0], "EHLO example.com", "the greeting")
+        equal(len(mock.messages), 1, "messages")
+    no_login = "the server offers no login by PLAIN or LOGIN"
+    for name, offer, replies, reason in (
+        ("no AUTH", (), {}, no_login),
+        ("other mechanisms", ("AUTH CRAM-MD5",), {}, f"{no_login}, only by CRAM-MD5"),
+        ("no EHLO", (), {"EHLO": "502 5.5.1 say HELO"}, "SMTP 502 5.5.1 to EHLO"),
+    ):
+        with (
+            suite.check(f"a server with {name} gets no mail without the configured login"),
+            mock_server(tls, *offer, replies=replies) as mock,
+            alerting(*mock.flags, *login) as server,
+        ):
+            equal(refusal(server), reason, "the reason")
+            equal(mock.verbs(), {"EHLO"}, "commands")
+
+
+def check_encryption(suite: Suite, tls: Certificate, login: tuple[str, str], stranger: Certificate) -> None:
+    authority = ("--smtp-ca", tls.authority)
+    with (
+        suite.check(f"{INSECURE} still uses STARTTLS where it is offered"),
+        mock_server(tls, "STARTTLS", "AUTH PLAIN") as mock,
+        alerting(*mock.flags, *login, INSECURE) as server,
+    ):
+        deliver(server, "one")
+        equal(mock.verbs(only_clear=True), {"EHLO", "STARTTLS"}, "commands in the clear")
+        equal((len(mock.logins), len(mock.messages)), (1, 1), "logins and messages")
+    refused = {"STARTTLS": "454 4.7.0 not now"}
+    with (
+        suite.check("mail without a login goes on in the clear after a refused STARTTLS"),
+        mock_server(tls, "STARTTLS", replies=refused) as mock,
+        alerting(*mock.flags) as server,
+    ):
+        deliver(server, "one")
+        equal(len(mock.messages), 1, "messages")
+    for name, certificate, offer, replies, flags, reason in (
+        ("a refused STARTTLS", tls, ("STARTTLS",), refused, (), "SMTP 454 4.7.0 to STARTTLS"),
+        ("--smtp-ca and no STARTTLS", tls, (), {}, authority, "the server does not offer STARTTLS"),
+        ("another authority", stranger, ("STARTTLS",), {}, authority, "TLS: certificate verify failed"),
+    ):
+        with (
+            suite.check(f"with {name} no login is sent, despite {INSECURE}"),
+            mock_server(certificate, *offer, "AUTH PLAIN", replies=replies) as mock,
+            alerting(*mock.flags, *login, *flags, INSECURE) as server,
+        ):
+            found = refusal(server)
+            holds(found.startswith(reason), found)
+            equal(mock.verbs() - {"STARTTLS"}, {"EHLO"}, "commands")
+
+
+def check_refusals(suite: Suite, tls: Certificate) -> None:
+    cases = {
+        "gone@example.com": ("550 5.1.1 <gone@example.com>", "given-up", "SMTP 550 5.1.1 to RCPT TO"),
+        "busy@example.com": ("451 4.3.0 later", "retrying", "SMTP 451 4.3.0 to RCPT TO"),
+        "far@example.com": ("550-5.7.1 no\r\n550 5.7.1 relay", "retrying", "SMTP 550 5.7.1 to RCPT TO"),
+        "a@müller.test": (
+            "250 ok",
+            "retrying",
+            "an address is not ASCII, and the server does not offer SMTPUTF8",
+        ),
+    }
+    replies = {f"RCPT TO:<{address}>": case[0] for address, case in cases.items()}
+    with (
+        suite.check("each recipient has an outcome of its own, and only an unknown one is given up"),
+        mock_server(tls, replies=replies) as mock,
+        alerting(*mock.flags, recipients=[*cases, DEVELOPERS]) as server,
+    ):
+        alert(server, "one")
+        until(lambda: len(failures(server)) == 4 and owed(server) == 3, 60, "five outcomes")
+        rows = {row["recipient"]: row for row in failures(server)}
+        equal(
+            {address: (row["state"], row["reason"]) for address, row in rows.items()},
+            {address: case[1:] for address, case in cases.items()},
+            "the notifications",
+        )
+        holds("refused for good" in rows["gone@example.com"]["message"], rows["gone@example.com"])
+        equal([recipient for recipient, _ in mock.messages], [DEVELOPERS], "messages")
+        holds(all(command.isascii() for command in mock.commands), mock.commands)
+        holds("gone@" not in server.process.said(), "an address is in the log")
+    for reply, reason in (
+        ("554 5.7.1 spam", "SMTP 554 5.7.1 to the mail"),
+        (HANG_UP, "no reply to the mail: "),
+    ):
+        with (
+            suite.check(f"a mail is kept after '{reply}' at its end"),
+            mock_server(tls, replies={".": reply}) as mock,
+            alerting(*mock.flags) as server,
+        ):
+            found = refusal(server)
+            holds(found.startswith(reason), found)
+
+
+def register(server: Server, address: str) -> None:
+    """Creates a user who becomes a client, and so is owed a welcome."""
+    user = {"email": address, "password": "a-good-password"}
+    server.call("POST", "/api/v1/users/create", user)
+    session = sensitive(server.port, "sessions/create", {**user, "application": "planox2"}, key="login")
+    names = {"token": session.json["session"]["token"], "first_name": "Ada", "last_name": "Lovelace"}
+    sensitive(server.port, "users/client_register", names, key="register")
+
+
+def check_texts(suite: Suite, tls: Certificate) -> None:
+    with mock_server(tls) as mock, alerting(*mock.flags) as server:
+        with suite.check("subjects arrive as they were written, in short lines; the text has CRLF"):
+            for number, script in enumerate(("Übung " * 11, "x" * 80, "=?utf-8?Q?a?=")):
+                deliver(server, f"event-{number}", script_name=script)
+                content = mock.messages[number][1]
+                holds(all(len(line) <= 76 for line in content.split(b"\r\n") if b"=?" in line), content)
+                message = email.message_from_bytes(content, policy=default)
+                equal(message["Subject"], f"Daybook: {script} on fms-01", "the subject")
+                text = message.get_content()
+                holds(f"unique_id: event-{number}\r\n" in text and "\n" not in text.replace("\r\n", ""), text)
+        with suite.check("a user's address cannot add to a command"):
+            server.call("POST", "/api/v1/alerts/update", {"rules": "from = a@example.com\nwelcome = on\n"})
+            before = len(mock.commands)
+            register(server, "ada@example.com>NOTIFY=NEVER")
+            rows = until(lambda: failures(server), 60, "a notification")
+            equal([row["state"] for row in rows], ["given-up"], "the notifications")
+            equal(mock.commands[before:], [], "commands")
+
+
+def check_oauth(suite: Suite, tls: Certificate, directory: Path) -> None:
+    def flags(url: str, secret: str = SECRET) -> list[str]:
+        (directory / "oauth").write_text(f"audit@example.com\nclient-1\n{secret}\n", encoding="utf-8")
+        return [
+            *("--smtp-oauth-file", str(directory / "oauth"), "--smtp-oauth-url", url),
+            *("--smtp-oauth-scope", "https://example.com/.default"),
+            *("--smtp-oauth-ca", tls.authority, "--smtp-ca", tls.authority),
+        ]
+
+    with (
+        suite.check("a token is fetched once, replaced after a refusal, and renewed when it expires"),
+        mock_server(tls, "STARTTLS", "AUTH PLAIN OAUTHBEARER XOAUTH2") as mock,
+        token_endpoint(tls, mock, SECRET) as endpoint,
+        alerting(*mock.flags, *flags(endpoint.url)) as server,
+    ):
+        deliver(server, "one")
+        deliver(server, "two")
+        form = {"client_id": "client-1", "client_secret": SECRET, "scope": "https://example.com/.default"}
+        equal(endpoint.requests, [{"grant_type": "client_credentials", **form}], "token requests")
+        response = f"user=audit@example.com\x01auth=Bearer {mock.tokens.pop()}\x01\x01"
+        equal(mock.logins, [("XOAUTH2", response)] * 2, "logins")
+        endpoint.lifetime_seconds = 1
+        alert(server, "three")
+        until(lambda: owed(server) == 0, 60, "a second attempt")
+        deliver(server, "four")
+        equal(
+            (len(endpoint.requests), len(mock.logins), len(mock.messages)), (3, 5, 4), "tokens, logins, mail"
+        )
+        log = server.process.said()
+        holds("AUTH failed" in log and "token-" not in log and SECRET not in log, log)
+    for offer, secret, reason in (
+        ("AUTH PLAIN", SECRET, "the server offers no login by XOAUTH2, only by PLAIN"),
+        ("AUTH XOAUTH2", "wrong", "no OAuth token: HTTP 401 invalid_client"),
+    ):
+        with (
+            suite.check(f"mail is kept, and no other login tried: {reason}"),
+            mock_server(tls, "STARTTLS", offer) as mock,
+            token_endpoint(tls, mock, SECRET) as endpoint,
+            alerting(*mock.flags, *flags(endpoint.url, secret)) as server,
+        ):
+            equal(refusal(server), reason, "the reason")
+            equal((mock.logins, mock.messages), ([], []), "logins and messages")
+    with suite.check("OAuth flags that would expose the secret or have no effect are refused"):
+        for more, message in (
+            (flags("http://127.0.0.1:1/token"), "takes https://"),
+            ([*flags("https://127.0.0.1:1/token"), INSECURE], "excludes"),
+            (["--smtp-oauth-scope", "x"], "of no use without --smtp-oauth-file"),
+        ):
+            data = ("--data", str(directory / "data"), "--listen", "127.0.0.1:0")
+            with Daybook("serve", *data, "--smtp-server", "smtp://127.0.0.1:1", *more) as process:
+                holds(process.wait(60) != 0 and message in process.said(), process.said())
+
+
+def check_library(tls: Certificate, directory: Path) -> None:
+    with mock_server(tls) as mock:
+        with alerting(*mock.flags) as server:
+            deliver(server, "one")
+            path = re.findall(r"/\S+/libcurl\.so\S*", Path(f"/proc/{server.process.pid}/maps").read_text())[0]
+        # A copy that does not list the protocol stands in for Fedora's libcurl-minimal.
+        (directory / "libcurl.so.4").write_bytes(Path(path).read_bytes().replace(b"smtp\0", b"none\0"))
+        with patch.dict(os.environ, LD_LIBRARY_PATH=str(directory)), alerting(*mock.flags) as server:
+            until(lambda: "libcurl-minimal" in server.process.said(), 60, "a warning at the start")
+            reason = refusal(server)
+        holds(reason.startswith("this libcurl has no smtp: install libcurl"), reason)
 
 
 def main() -> int:
     suite = Suite()
-    relay = Relay()
-    with Cluster(PORT, suite=suite) as cluster, tempfile.TemporaryDirectory() as name:
+    with tempfile.TemporaryDirectory() as name:
         directory = Path(name)
-        daybook("tls", "make-ca", "--dir", str(directory / "tls"))
-        daybook("tls", "issue", "--dir", str(directory / "tls"), "--web", "--host", "127.0.0.1")
-        (directory / "rules").write_text(RULES)
-        token = os.path.join(cluster.directory, "admin-token")
-        daybook(
-            "alert",
-            "set",
-            str(directory / "rules"),
-            "--to",
-            f"http://127.0.0.1:{PORT}",
-            "--token-file",
-            token,
-        )
-        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        certificate = directory / "tls" / "web-127.0.0.1"
-        context.load_cert_chain(f"{certificate}.pem", f"{certificate}.key")
-        starting = Controller(
-            relay,
-            hostname="127.0.0.1",
-            port=RELAY,
-            tls_context=context,
-            require_starttls=True,
-            authenticator=judge,
-            auth_required=True,
-        )
-        secure = Controller(relay, hostname="127.0.0.1", port=SECURE, ssl_context=context)
-        starting.start()
-        secure.start()
-        try:
-            check(suite, cluster, directory, relay)
-        finally:
-            starting.stop()
-            secure.stop()
+        tls, stranger = make_certificate(directory / "tls"), make_certificate(directory / "stranger")
+        (directory / "login").write_text("daybook\nsecret\n")
+        login = ("--smtp-login-file", str(directory / "login"))
+        check_logins(suite, tls, login)
+        check_encryption(suite, tls, login, stranger)
+        check_refusals(suite, tls)
+        check_texts(suite, tls)
+        check_oauth(suite, tls, directory)
+        with suite.check(
+            "with a libcurl without SMTP the gateway runs, keeps the mail and says what to install"
+        ):
+            check_library(tls, directory)
     return int(suite.finish())
 
 

@@ -17,7 +17,7 @@ from checks.schedule import Lane, Row, select
 WAITING_SCRIPTS = (
     *("sinks", "mail", "minority", "repair", "members", "streams", "subscriptions", "endurance"),
     *("syslog_ng", "sink_skips", "can_stop", "cut_links"),
-    *("disk_full", "smtp", "node_health", "differing", "receipts", "complete_exports"),
+    *("disk_full", "smtp", "exim", "node_health", "differing", "receipts", "complete_exports"),
 )
 # Other long ones start first, so that none of them runs alone at the end.
 SLOW_SCRIPTS = ("console", "contract", "openapi", "package", "exports", "hostile", "backup")

@@ -2,13 +2,13 @@ import Ledger
 import Records
 
 /// Why an attempt did not hand its mail over, and what that means for the next.
-package struct MailFailure: Equatable, Sendable {
+package struct MailFailure: Error, Equatable, Sendable {
     package enum Kind: Sendable {
         /// The mail was not taken, and may be taken later.
         case passing
-        /// Mandrill got the mail and did not say whether it takes it.
+        /// The service got the mail and did not say whether it takes it.
         case unanswered
-        /// Mandrill will never take it.
+        /// The service will never take it.
         case lasting
     }
 

@@ -17,51 +17,87 @@ package struct MailLetter: Sendable {
         self.rules = rules
     }
 
-    /// The domain of the sender.
-    package var domain: String {
-        rules.sender.split(separator: "@").last.map(String.init) ?? "localhost"
+    /// The sender's domain, if it is a plain host name: EHLO and Message-ID take no other.
+    package var domain: String? {
+        let domain: [UInt8] = Array(rules.sender.utf8.drop { $0 != UInt8(ascii: "@") }.dropFirst())
+        let isPlain: Bool = domain.split(separator: 0x2E, omittingEmptySubsequences: false)
+            .allSatisfy { (label: ArraySlice<UInt8>) in
+                !label.isEmpty && label.allSatisfy { $0.isLetterOrDigit || $0 == 0x2D }
+            }
+        return isPlain ? String(decoding: domain, as: UTF8.self) : nil
     }
 
-    /// The mail as servers take it (RFC 5322, RFC 2045): ASCII alone, in short lines of which none begins with a
-    /// full stop.
+    /// Whether the recipient fits between the angle brackets of a command or header. The rules check
+    /// their own addresses, but those of users can contain line breaks.
+    package var hasValidRecipient: Bool {
+        recipient.utf8.allSatisfy { $0 > 0x20 && $0 != 0x7F && !"<>".utf8.contains($0) }
+    }
+
+    /// Whether the server must support SMTPUTF8 (RFC 6531).
+    package var needsUTF8: Bool { (rules.sender + recipient).utf8.contains { $0 >= 0x80 } }
+
+    /// The mail as servers take it (RFC 5322, RFC 2045): short lines, of which none begins with a
+    /// full stop. Only the addresses can be other than ASCII.
     package func message(at time: Timestamp) -> [UInt8] {
         var date = HTTPDate()
         date.advance(to: time)
         var lines = [
-            "From: \(Self.word(rules.senderName))<\(rules.sender)>",
-            "To: \(Self.word(text.recipientName))<\(recipient)>",
-            "Subject: \(Self.encoded(text.subject))",
+            Self.header("From", name: rules.senderName, address: rules.sender),
+            Self.header("To", name: text.recipientName, address: recipient),
+            "Subject: \(Self.subject(text.subject))",
             // Such a zone is what RFC 5322 calls obsolete, and takes.
-            "Date: \(date.text)", "Message-ID: <\(name)@\(domain)>",
+            "Date: \(date.text)", "Message-ID: <\(name)@\(domain ?? "daybook.invalid")>",
             "\(Mandrill.header): \(name)",
             // Nobody's holiday answers an alert (RFC 3834).
             "Auto-Submitted: auto-generated", "MIME-Version: 1.0",
             "Content-Type: text/plain; charset=utf-8", "Content-Transfer-Encoding: base64", "",
         ]
-        let body = Array(Base64.encode(Array(text.body.utf8)).utf8)
-        for start in stride(from: 0, to: body.count, by: 76) {
-            lines.append(
-                String(decoding: body[start..<min(start + 76, body.count)], as: UTF8.self))
+        let body = Array(Base64.encode(Self.canonical(text.body)).utf8)
+        for start in stride(from: 0, to: body.count, by: Self.lineBytes) {
+            let end: Int = min(start + Self.lineBytes, body.count)
+            lines.append(String(decoding: body[start..<end], as: UTF8.self))
         }
         return lines.flatMap { Array("\($0)\r\n".utf8) }
     }
 
-    private static func word(_ name: String) -> String {
-        name.isEmpty ? "" : encoded(name, isAlways: true) + " "
+    /// The longest line with an encoded word (RFC 2047 section 2) or of base64.
+    private static let lineBytes: Int = 76
+    /// Bytes of text in an encoded word, so that it fits into a line after "Subject: ".
+    private static let wordBytes: Int = 39
+
+    private static func header(_ field: String, name: String, address: String) -> String {
+        guard !name.isEmpty else { return "\(field): <\(address)>" }
+        let start: String = "\(field): \(encoded(name))"
+        let lastLineBytes: Int = start.utf8.reversed().prefix { $0 != 0x0A }.count
+        let fits: Bool = lastLineBytes + " <\(address)>".utf8.count <= lineBytes
+        return "\(start)\(fits ? "" : "\r\n") <\(address)>"
     }
 
-    /// Text in a header as encoded words (RFC 2047): each of 75 characters at most, and with whole letters.
-    private static func encoded(_ text: String, isAlways: Bool = false) -> String {
-        guard
-            isAlways || text.utf8.count > 60
-                || !text.utf8.allSatisfy({ (0x20...0x7E).contains($0) })
-        else { return text }
+    /// Text that looks like an encoded word is encoded too, or readers would decode it.
+    private static func subject(_ text: String) -> String {
+        let isPlain: Bool =
+            text.utf8.count <= 60 && text.utf8.allSatisfy { (0x20...0x7E).contains($0) }
+            && !text.contains("=?")
+        return isPlain ? text : encoded(text)
+    }
+
+    /// Encoded words (RFC 2047) of whole letters, one on each line.
+    private static func encoded(_ text: String) -> String {
         var words: [[UInt8]] = [[]]
         for scalar in text.unicodeScalars {
             let bytes = Array(String(scalar).utf8)
-            if words[words.count - 1].count + bytes.count > 45 { words.append([]) }
+            if words[words.count - 1].count + bytes.count > wordBytes { words.append([]) }
             words[words.count - 1] += bytes
         }
         return words.map { "=?utf-8?B?\(Base64.encode($0))?=" }.joined(separator: "\r\n ")
+    }
+
+    /// Text with CRLF for each line break, as it must be before encoding (RFC 2049 section 4).
+    private static func canonical(_ text: String) -> [UInt8] {
+        let breaks: [Character] = ["\n", "\r", "\r\n"]
+        let lines: [Substring] = text.split(omittingEmptySubsequences: false) {
+            breaks.contains($0)
+        }
+        return Array(lines.joined(separator: "\r\n").utf8)
     }
 }

@@ -22,9 +22,20 @@ enum MailFlags {
         .value(
             "smtp-ca", "FILE",
             "the authority that certifies the SMTP server; the system's by default"),
+        .credential(
+            "smtp-oauth-file", "log in by XOAUTH2: user, client id and client secret, a line each"),
+        .value("smtp-oauth-url", "URL", "the token endpoint for --smtp-oauth-file"),
+        .value("smtp-oauth-scope", "SCOPE", "the scope to request there"),
+        .value(
+            "smtp-oauth-ca", "FILE",
+            "the authority that certifies the token endpoint; the system's by default"),
         .toggle(
             "insecure-plain-mail",
-            "hand mail over to other hosts without TLS, for all to read: key, addresses, texts"),
+            "allow other hosts without TLS, for all to read: key or login, addresses, texts"),
+    ]
+
+    private static let oauthFlags: [String] = [
+        "smtp-oauth-url", "smtp-oauth-scope", "smtp-oauth-ca",
     ]
 
     /// Bytes of a file with a key.
@@ -32,7 +43,8 @@ enum MailFlags {
 
     static func delivery(_ arguments: Arguments) throws -> MailDelivery? {
         if let server = arguments.value("smtp-server") { return try smtp(server, arguments) }
-        for flag in ["smtp-login-file", "smtp-ca"] where arguments.value(flag) != nil {
+        for flag in ["smtp-login-file", "smtp-ca", "smtp-oauth-file"] + oauthFlags
+        where arguments.value(flag) != nil {
             throw UsageError("--\(flag) is of no use without --smtp-server")
         }
         guard let path = arguments.value("mandrill-key-file") else {
@@ -62,9 +74,9 @@ enum MailFlags {
                         + "clear: write https://, or say --insecure-plain-mail")
             }
         }
-        let security = endpoint.isSecure ? try TLSContext.client(authority: authority) : nil
         return MailDelivery(
-            endpoint: endpoint, .mandrill(key: try key(path)), security: security)
+            endpoint: endpoint, .mandrill(key: try key(path)),
+            outbound: try OutboundFlags.settings(arguments, authorityFlag: "mandrill-ca"))
     }
 
     private static func smtp(_ server: String, _ arguments: Arguments) throws -> MailDelivery {
@@ -77,23 +89,63 @@ enum MailFlags {
         } catch {
             throw UsageError("--smtp-server: \(error)")
         }
-        var login: MailLogin?
-        if let path = arguments.value("smtp-login-file") {
-            let lines = try TextFile.read(path, limit: keyFileBytes)
-                .split(whereSeparator: \.isNewline)
-            guard lines.count == 2 else {
-                throw UsageError(
-                    "\(path) holds no user in its first line and password in its second")
-            }
-            login = MailLogin(user: String(lines[0]), password: String(lines[1]))
-        }
+        return MailDelivery(
+            endpoint: endpoint, .smtp(encryption(to: endpoint, arguments), try login(arguments)),
+            outbound: try OutboundFlags.settings(arguments, authorityFlag: "smtp-ca"))
+    }
+
+    private static func encryption(
+        to endpoint: ServiceAddress, _ arguments: Arguments
+    ) -> SMTPEncryption {
+        if endpoint.isSecure { return .implicit }
+        if arguments.value("smtp-ca") != nil { return .required }
         // Relays on the same machine seldom have a certificate.
-        let isPlain =
-            endpoint.scheme == .smtp
-            && (SocketAddress.isLoopback(endpoint.authority)
-                && arguments.value("smtp-ca") == nil || arguments.isSet("insecure-plain-mail"))
-        let security = isPlain ? nil : try TLSContext.client(authority: arguments.value("smtp-ca"))
-        return MailDelivery(endpoint: endpoint, .smtp(login), security: security)
+        let allowsPlain: Bool =
+            arguments.isSet("insecure-plain-mail") || SocketAddress.isLoopback(endpoint.authority)
+        return allowsPlain ? .opportunistic : .required
+    }
+
+    private static func login(_ arguments: Arguments) throws -> MailLogin? {
+        if let path = arguments.value("smtp-oauth-file") { return try oauth(path, arguments) }
+        for flag in oauthFlags where arguments.value(flag) != nil {
+            throw UsageError("--\(flag) is of no use without --smtp-oauth-file")
+        }
+        guard let path = arguments.value("smtp-login-file") else { return nil }
+        guard let lines = try lines(of: path, count: 2) else {
+            throw UsageError("\(path) holds no user in its first line and password in its second")
+        }
+        return .password(CurlCredentials(user: lines[0], password: lines[1]))
+    }
+
+    private static func oauth(_ path: String, _ arguments: Arguments) throws -> MailLogin {
+        guard arguments.value("smtp-login-file") == nil, !arguments.isSet("insecure-plain-mail")
+        else {
+            throw UsageError(
+                "--smtp-oauth-file excludes --smtp-login-file and --insecure-plain-mail")
+        }
+        guard let url = arguments.value("smtp-oauth-url") else {
+            throw UsageError("--smtp-oauth-file needs --smtp-oauth-url")
+        }
+        // The text is not quoted: it may hold a secret.
+        guard let endpoint = try? ServiceAddress(url, [.https]) else {
+            throw UsageError("--smtp-oauth-url takes https://HOST/PATH, without a user")
+        }
+        guard let lines = try lines(of: path, count: 3) else {
+            throw UsageError("\(path) must hold user, client id and client secret, a line each")
+        }
+        let client: OAuthClient = OAuthClient(
+            id: lines[1], secret: lines[2], scope: arguments.value("smtp-oauth-scope"))
+        let outbound: OutboundSettings = try OutboundFlags.settings(
+            arguments, authorityFlag: "smtp-oauth-ca")
+        return .oauth(
+            user: lines[0], MailTokens(endpoint: endpoint, client: client, outbound: outbound))
+    }
+
+    /// The lines of a file that are not empty; nil unless there are `count`, without a zero byte.
+    private static func lines(of path: String, count: Int) throws -> [String]? {
+        let text: String = try TextFile.read(path, limit: keyFileBytes)
+        let lines: [String] = text.split(whereSeparator: \.isNewline).map { String($0) }
+        return lines.count == count && !text.utf8.contains(0) ? lines : nil
     }
 
     private static func key(_ path: String) throws -> [UInt8] {

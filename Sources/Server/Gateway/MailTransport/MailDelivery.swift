@@ -1,5 +1,4 @@
-import Delivery
-package import Gateway
+package import Delivery
 package import Linux
 
 /// How a gateway hands mail over.
@@ -7,7 +6,7 @@ package struct MailDelivery: Sendable {
     package enum Way: Sendable {
         /// By Mandrill's API, with the account's key; never logged, never told.
         case mandrill(key: [UInt8])
-        case smtp(MailLogin?)
+        case smtp(SMTPEncryption, MailLogin?)
     }
 
     /// Of Mandrill's API, or of what stands in for it.
@@ -15,13 +14,17 @@ package struct MailDelivery: Sendable {
 
     package let endpoint: ServiceAddress
     let way: Way
-    /// nil for plain text.
-    let security: TLSContext?
-    let names = AddressBook()
+    let outbound: OutboundSettings
 
-    package init(endpoint: ServiceAddress, _ way: Way, security: TLSContext?) {
+    package init(endpoint: ServiceAddress, _ way: Way, outbound: OutboundSettings) {
         self.endpoint = endpoint
         self.way = way
-        self.security = security
+        self.outbound = outbound
     }
+}
+
+/// How a gateway logs in to an SMTP server.
+package enum MailLogin: Sendable {
+    case password(CurlCredentials)
+    case oauth(user: String, MailTokens)
 }

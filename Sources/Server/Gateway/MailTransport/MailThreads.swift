@@ -35,7 +35,8 @@ final class MailThreads: Sendable {
         let failure: MailFailure? =
             switch delivery.way {
             case .mandrill(let key): post(job.letter, delivery, key)
-            case .smtp(let login): SMTPExchange.post(job.letter, by: delivery, login)
+            case .smtp(let encryption, let login):
+                SMTPExchange.post(job.letter, by: delivery, encryption, login)
             }
         return Result(attempt: job.attempt, failure: failure, thread: job.thread)
     }

@@ -1,0 +1,170 @@
+// Invariants:
+// - a mail counts as delivered only after a positive reply to the message itself
+// - if a login is configured, the dialogue ends unless the server has accepted it
+// - an address beyond ASCII goes only to a server that offers SMTPUTF8
+// - a failure never quotes the server's text, which can contain addresses
+
+/// When a connection to an SMTP server is encrypted.
+package enum SMTPEncryption: Sendable {
+    /// From the start, with a verified certificate.
+    case implicit
+    /// By STARTTLS, with a verified certificate.
+    case required
+    /// By STARTTLS if the server offers it, with any certificate (RFC 7435).
+    case opportunistic
+}
+
+/// Follows the replies to one mail for one recipient, and decides what became of it.
+///
+/// libcurl sends the commands. Left alone, it skips a login that the server does not offer, and its
+/// error codes do not tell an unknown address from a temporary refusal.
+package struct SMTPDialogue: Sendable {
+    /// What the next reply responds to.
+    private enum Step: String, Sendable {
+        case greeting = "the connection"
+        case hello = "EHLO"
+        case startTLS = "STARTTLS"
+        case login = "AUTH"
+        case sender = "MAIL FROM"
+        case recipient = "RCPT TO"
+        case data = "DATA"
+        case message = "the mail"
+    }
+
+    /// Words of the reply to EHLO that are kept; further ones count as not offered.
+    private static let offerLimit: Int = 128
+    /// Bytes of such a word (RFC 4422 section 3.1); longer ones are ignored.
+    private static let keywordBytes: Int = 20
+
+    private let encryption: SMTPEncryption
+    /// The SASL mechanisms that the login can use; empty without a login.
+    private let mechanisms: [String]
+    private let needsUTF8: Bool
+
+    private var step: Step = .greeting
+    private var isEncrypted: Bool
+    private var offeredExtensions: [String] = []
+    private var offeredMechanisms: [String] = []
+    private var failure: MailFailure?
+    private var isAccepted: Bool = false
+
+    package init(encryption: SMTPEncryption, mechanisms: [String], needsUTF8: Bool) {
+        self.encryption = encryption
+        self.mechanisms = mechanisms
+        self.needsUTF8 = needsUTF8
+        isEncrypted = encryption == .implicit
+    }
+
+    /// Whether a login was begun and not accepted.
+    package var isLoginPending: Bool { step == .login }
+
+    /// Takes the server's next line. Returns false if the transfer must be aborted.
+    package mutating func receive(_ line: [UInt8]) -> Bool {
+        guard !isAccepted, failure == nil else { return isAccepted }
+        guard let reply = SMTPReply(line) else {
+            failure = interruption("the server speaks no SMTP")
+            return false
+        }
+        if step == .hello { noteOffer(reply) }
+        if reply.isLast { advance(reply) }
+        return failure == nil
+    }
+
+    /// Why the mail was not delivered; nil if it was. `transferError` is libcurl's.
+    package func outcome(transferError: String?) -> MailFailure? {
+        if isAccepted { return nil }
+        return failure ?? interruption(transferError ?? "the server did not confirm the mail")
+    }
+
+    private func interruption(_ reason: String) -> MailFailure {
+        switch step {
+        case .greeting, .hello: MailFailure(.passing, reason)
+        case .message: MailFailure(.unanswered, "no reply to the mail: \(reason)")
+        default: MailFailure(.passing, "\(step.rawValue) failed: \(reason)")
+        }
+    }
+
+    private mutating func noteOffer(_ reply: SMTPReply) {
+        guard let keyword = reply.words.first.flatMap(Self.keyword) else { return }
+        if offeredExtensions.count < Self.offerLimit { offeredExtensions.append(keyword) }
+        guard keyword == "AUTH" else { return }
+        let names: [String] = reply.words.dropFirst().compactMap(Self.keyword)
+        offeredMechanisms += names.prefix(Self.offerLimit - offeredMechanisms.count)
+    }
+
+    private static func keyword(_ word: [UInt8]) -> String? {
+        let isValid: Bool = word.allSatisfy { (byte: UInt8) in
+            byte.isLetterOrDigit || "-_".utf8.contains(byte)
+        }
+        guard isValid, word.count <= keywordBytes else { return nil }
+        return String(decoding: word, as: UTF8.self).uppercased()
+    }
+
+    private mutating func advance(_ reply: SMTPReply) {
+        switch (step, reply.code) {
+        case (.greeting, 220): step = .hello
+        case (.hello, 250): encrypt()
+        case (.startTLS, 220):
+            // Offers made in the clear no longer count (RFC 3207 section 4.2).
+            isEncrypted = true
+            offeredExtensions = []
+            offeredMechanisms = []
+            step = .hello
+        case (.startTLS, 400...) where encryption == .opportunistic && mechanisms.isEmpty: begin()
+        case (.login, 334): break
+        case (.login, 235): step = .sender
+        case (.sender, 250): step = .recipient
+        case (.recipient, 250...252): step = .data
+        case (.data, 354): step = .message
+        case (.message, 200..<300): isAccepted = true
+        default: failure = refusal(reply)
+        }
+    }
+
+    private mutating func encrypt() {
+        if !isEncrypted, offeredExtensions.contains("STARTTLS") {
+            step = .startTLS
+        } else if isEncrypted || encryption == .opportunistic {
+            begin()
+        } else {
+            failure = MailFailure(.passing, "the server does not offer STARTTLS")
+        }
+    }
+
+    /// Checks the final offer, before the login and the addresses are sent.
+    private mutating func begin() {
+        if !mechanisms.isEmpty, !mechanisms.contains(where: { offeredMechanisms.contains($0) }) {
+            let wanted: String = mechanisms.joined(separator: " or ")
+            let others: String = offeredMechanisms.joined(separator: ", ")
+            failure = MailFailure(
+                .passing,
+                "the server offers no login by \(wanted)"
+                    + (others.isEmpty ? "" : ", only by \(others)"))
+        } else if needsUTF8, !offeredExtensions.contains("SMTPUTF8") {
+            failure = MailFailure(
+                .passing, "an address is not ASCII, and the server does not offer SMTPUTF8")
+        } else {
+            step = mechanisms.isEmpty ? .sender : .login
+        }
+    }
+
+    private func refusal(_ reply: SMTPReply) -> MailFailure {
+        let status: String = reply.status.map { " \($0)" } ?? ""
+        let reason: String = "SMTP \(reply.code)\(status) to \(step.rawValue)"
+        if step == .recipient || step == .message, reply.reportsUnknownRecipient {
+            return MailFailure(.lasting, reason)
+        }
+        let mayNeedLogin: Bool =
+            (step == .sender || step == .recipient) && reply.code >= 500 && mechanisms.isEmpty
+            && !offeredMechanisms.isEmpty
+        let hint: String = mayNeedLogin ? "; the server offers a login, and none is set" : ""
+        return MailFailure(.passing, reason + hint)
+    }
+}
+
+extension UInt8 {
+    /// Of ASCII.
+    var isLetterOrDigit: Bool {
+        (0x61...0x7A).contains(self | 0x20) || (0x30...0x39).contains(self)
+    }
+}
