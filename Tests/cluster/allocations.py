@@ -36,15 +36,15 @@ def count(environment):
         return struct.unpack("Q", file.read(8))[0]
 
 
-def allocations(cluster, environment):
+def allocations(cluster, environment, prefer):
     """For one event, of many that are posted one after the other on one connection."""
     log = ask(OTHER, "GET", "/health/live").header("daybook-log")
-    headers = [*bearer(cluster.token), *JSON_TYPE, ("Daybook-Log", log)]
+    headers = [*bearer(cluster.token), *JSON_TYPE, ("Daybook-Log", log), ("Prefer", prefer)]
     found = []
     with Connection(OTHER) as connection:
         for number in range(EVENTS):
             before = count(environment)
-            body = json.dumps(event(f"allocated-{number}")).encode()
+            body = json.dumps(event(f"{'strict' if prefer else 'allocated'}-{number}")).encode()
             answer = connection.ask("POST", "/api/v1/audit_events_fmp/create", body, headers)
             equal(answer.status, 200, "the status")
             found.append(count(environment) - before)
@@ -63,10 +63,11 @@ def main():
         arguments = ["gateway", "--genesis", genesis, "--listen", f"127.0.0.1:{OTHER}"]
         with Daybook(*arguments, environment=environment):
             until(lambda: is_ready(OTHER), 60, "the gateway is ready")
-            with suite.check("a gateway allocates little for an event"):
-                found = allocations(cluster, environment)
-                suite.note(f"{found:.1f} allocations for an event")
-                holds(found <= MOST, f"{found:.1f} allocations for an event, and at most {MOST}")
+            for what, prefer in (("an event", None), ("an event in a strict request", "handling=strict")):
+                with suite.check(f"a gateway allocates little for {what}"):
+                    found = allocations(cluster, environment, prefer)
+                    suite.note(f"{found:.1f} allocations for an event")
+                    holds(found <= MOST, f"{found:.1f} allocations for an event, and at most {MOST}")
     return suite.finish()
 
 

@@ -129,7 +129,11 @@ struct SyslogConnection: ~Copyable {
     }
 
     private var closedEarly: SyslogError {
-        if let reason = socket.tlsFailure { return SyslogError(description: "TLS: \(reason)") }
+        if let reason = socket.tlsFailure {
+            let isTLS: Bool = socket.isReady || reason.contains("certificate")
+            return SyslogError(
+                description: "TLS: \(reason)" + (isTLS ? "" : ": does this port use TLS?"))
+        }
         return SyslogError(
             description: "the receiver closed the connection first: check its framing, and "
                 + (isSecure
