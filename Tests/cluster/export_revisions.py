@@ -205,6 +205,16 @@ def check_resumption(suite: Suite, server: Server) -> None:
             equal((found, last["export"]["left_out"]), (rows, left_out), "the export")
 
 
+def check_long_history(suite: Suite, server: Server) -> None:
+    with suite.check("an event with more revisions than a slice lists has each of them once"):
+        count = 8_300
+        server.append(
+            [event("busy", application="planox2", host_name="busy", notes=[turn]) for turn in range(count)]
+        )
+        rows, _ = export(server, host_name="busy", revisions="history")
+        equal([row["revision"] for row in rows], list(range(1, count + 1)), "the revisions")
+
+
 def main() -> int:
     suite = Suite()
     with serving() as server:
@@ -212,6 +222,7 @@ def main() -> int:
         check_erased(suite, server)
         check_resumption(suite, server)
         check_compaction_meanwhile(suite, server)
+        check_long_history(suite, server)
     return int(suite.finish())
 
 

@@ -203,6 +203,16 @@ def refuses_complete_export(nodes, reason):
     holds(not os.path.exists(path), "there is a file")
 
 
+def exports_uncounted(nodes):
+    """With an older leader or gateway an export has its rows, and says that it counted no removals."""
+    done = nodes.cli("export", "--format", "ndjson", "--until", "50")
+    holds(done.returncode == 0 and "did not count removed revisions" in done.stderr, done.stderr)
+    *rows, last = (json.loads(line) for line in done.stdout.splitlines())
+    expected = replay(nodes.base, nodes.token, "until=50")
+    equal([row["sequence"] for row in rows], [row["sequence"] for row in expected], "the sequences")
+    holds("left_out" not in last["export"], last)
+
+
 def newest(name):
     """The protocol or the rules of the new release."""
     return json.loads(subprocess.run([BINARY, "version", "--json"], capture_output=True, check=True).stdout)[name]
@@ -220,6 +230,7 @@ def one_by_one(suite, nodes, load):
         holds("older release" in said, said)
         until(lambda: dry_run_warns(nodes), TIMEOUT_SECONDS, "a dry run warns of the older leader", 0.2)
         refuses_complete_export(nodes, "daybook upgrade finish")
+        exports_uncounted(nodes)
         searches(nodes)
         features(nodes, load)
     with suite.check("the first node is upgraded under load, and leads the others"):
@@ -245,6 +256,7 @@ def one_by_one(suite, nodes, load):
         equal(len(found), 20, "what an old gateway finds behind the cursor of a new one")
         if nodes.origin.rules >= PROOF_RULES:
             refuses_complete_export(nodes, "the gateway runs an older release")
+            exports_uncounted(nodes)
         nodes.until_can_stop(next(node for node in NODES if node != nodes.leader()))
         features(nodes, load)
         nodes.change_gateway(NEW)
