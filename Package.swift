@@ -254,8 +254,8 @@ let package = Package(
         tests(
             of: "Server",
             imports: [
-                "Bytes", "Compression", "Crypto", "Gateway", "JSON", "Linux", "PeerWire", "Records",
-                "Replica", "SegmentLog",
+                "Bytes", "Compression", "Crypto", "Delivery", "Gateway", "JSON", "Linux",
+                "PeerWire", "Records", "Replica", "SegmentLog",
             ]),
     ] + fuzzer,
     swiftLanguageModes: [.v6]

@@ -12,7 +12,7 @@ package enum ClusterStatus {
         _ nodes: [ClusterClient.Node], addresses: [NodeID: String]?, clusterID: Identifier,
         version: String, mail: MailBook? = nil, access: Directory? = nil, doubts: [ToldDoubt] = [],
         certificates: [CertificateRow] = [], sendsMail: Bool? = nil,
-        witnesses: [WitnessStatus] = [],
+        libraryProblem: String? = nil, witnesses: [WitnessStatus] = [],
         at time: Timestamp = .absent, to output: inout [UInt8]
     ) {
         let statuses = nodes.compactMap(\.status)
@@ -50,6 +50,9 @@ package enum ClusterStatus {
             MailRow.append(mail, to: &output)
         }
         if let sendsMail { object.member("gateway_sends_mail", sendsMail, to: &output) }
+        if let libraryProblem {
+            object.member("gateway_library_error", libraryProblem, to: &output)
+        }
         if let access, access.knowsOwners {
             object.name("access", to: &output)
             AccessStatus.append(access, to: &output)

@@ -77,9 +77,14 @@ package struct TLSFiles: Equatable, Sendable {
     }
 
     /// For clients of HTTPS: who answers must be certified by `authority`, or else by one that the
-    /// system knows.
-    package static func client(authority: String?) throws(TLSFailure) -> TLSContext {
+    /// system knows. `identity` is presented to servers that ask for a certificate.
+    package static func client(
+        authority: String?, identity: TLSIdentity? = nil
+    ) throws(TLSFailure) -> TLSContext {
         let context = try TLSContext()
+        if let identity {
+            try context.present(TLSFiles(certificate: identity.certificate, key: identity.key))
+        }
         if let authority {
             try context.trust(authority)
         } else if unsafe SSL_CTX_set_default_verify_paths(context.pointer) != 1 {
@@ -113,6 +118,9 @@ package struct TLSFiles: Equatable, Sendable {
         guard unsafe SSL_CTX_load_verify_locations(pointer, authority, nil) == 1 else {
             throw TLSFailure(loading: .authority, authority)
         }
+        // An issuing authority is trusted without its root, as libcurl does.
+        unsafe X509_VERIFY_PARAM_set_flags(
+            SSL_CTX_get0_param(pointer), UInt(X509_V_FLAG_PARTIAL_CHAIN))
         self.authority = authority
     }
 }

@@ -1,3 +1,4 @@
+import ClusterClient
 import Gateway
 import Ledger
 import Linux
@@ -19,6 +20,7 @@ extension GatewayServer {
             version: configuration.version, mail: core.directory?.mail,
             access: tellsAccess ? core.directory : nil, doubts: doubts,
             certificates: certificates, sendsMail: configuration.mail != nil,
+            libraryProblem: showsAddresses ? libraryProblem : nil,
             witnesses: loops.cosignatures.withLock { $0.witnesses }, at: Self.wall, to: &body)
         return Answer(
             status: 200, contentType: "application/json; charset=utf-8", body: body,

@@ -10,6 +10,10 @@ extension GatewayServer {
                 ("address", configuration.listen), ("loops", "\(configuration.loopCount)"),
                 ("loop_memory_mib", "\(configuration.memory.totalBytes >> 20)"),
             ])
+        if let problem = libraryProblem {
+            log.write(
+                .error, "cannot reach HTTP sinks, witnesses or mail servers", [("why", problem)])
+        }
         if !Scrypt.isAvailable {
             log.write(
                 .warning, "OpenSSL has no scrypt",

@@ -56,7 +56,8 @@ enum ConfigCommand {
     static func settings(of server: Command, _ arguments: Arguments) -> String {
         var table = Table([("SETTING", .left), ("VALUE", .left), ("FROM", .left)])
         for flag in server.flags {
-            let given = arguments.all(flag.name).joined(separator: ",")
+            let given = arguments.all(flag.name).map { OutboundFlags.listed($0, of: flag) }
+                .joined(separator: ",")
             let isGiven = arguments.origins[flag.name] != nil
             table.append([
                 flag.name,

@@ -9,7 +9,8 @@ enum ServerSettings {
     static func problems(of server: Command, _ arguments: Arguments) -> [String] {
         var found: [String] = []
         func check(_ read: () throws -> Void) {
-            do { try read() } catch { found.append("\(error)") }
+            // Mail, sinks and witnesses each read the proxy's flags.
+            do { try read() } catch { if !found.contains("\(error)") { found.append("\(error)") } }
         }
         for flag in server.flags where flag.isRequired && arguments.value(flag.name) == nil {
             found.append("--\(flag.name) is missing")

@@ -1,5 +1,4 @@
 import Delivery
-import Gateway
 import Linux
 import Server
 
@@ -14,6 +13,11 @@ enum SinkFlags {
             "sink-allow", "HOST|ADDRESS[/BITS]",
             "also deliver there: to private addresses, or without TLS; any number of times"),
         .value("sink-ca", "FILE", "the authority that certifies sinks; the system's by default"),
+        .value("sink-certificate", "FILE", "a client certificate for receivers that ask for one"),
+        .credential("sink-key", "the private key of that certificate"),
+        .repeated(
+            "sink-server-name", "HOST=NAME",
+            "expect NAME in the certificate of HOST, instead of HOST; any number of times"),
     ]
 
     static func delivery(_ arguments: Arguments) throws -> SinkDelivery? {
@@ -24,15 +28,46 @@ enum SinkFlags {
                     + "10.0.0.0/24, not \"\(host)\"")
         }
         guard let secrets = arguments.value("sink-secrets") else {
-            guard allowed.isEmpty, arguments.value("sink-ca") == nil else {
-                throw UsageError("--sink-allow and --sink-ca are of no use without --sink-secrets")
+            for flag in all where !arguments.all(flag.name).isEmpty {
+                throw UsageError("--\(flag.name) is of no use without --sink-secrets")
             }
             return nil
         }
         // A wrong path is told now, and not by sinks that nobody delivers to.
         _ = try SmallFile.names(in: secrets)
-        return SinkDelivery(
-            secrets: secrets, reach: SinkReach(allowed: allowed),
-            security: try .client(authority: arguments.value("sink-ca")))
+        var outbound: OutboundSettings = try OutboundFlags.settings(
+            arguments, authorityFlag: "sink-ca")
+        outbound.identity = try identity(arguments)
+        outbound.certificateNames = try certificateNames(arguments)
+        outbound.flags[.clientCertificate] = "--sink-certificate"
+        outbound.flags[.wrongCertificateName] = "--sink-server-name"
+        return try SinkDelivery(
+            secrets: secrets, reach: SinkReach(allowed: allowed), outbound: outbound)
+    }
+
+    private static func identity(_ arguments: Arguments) throws -> TLSIdentity? {
+        switch (arguments.value("sink-certificate"), arguments.value("sink-key")) {
+        case (nil, nil): return nil
+        case (let certificate?, let key?): return TLSIdentity(certificate: certificate, key: key)
+        default: throw UsageError("--sink-certificate and --sink-key need each other")
+        }
+    }
+
+    private static func certificateNames(_ arguments: Arguments) throws -> [String: String] {
+        var names: [String: String] = [:]
+        for text in arguments.all("sink-server-name") {
+            let parts: [String] = text.split(separator: "=", omittingEmptySubsequences: false)
+                .map(String.init)
+            guard parts.count == 2, parts.allSatisfy({ SinkReach.isHost($0) && !$0.contains("/") })
+            else {
+                throw UsageError(
+                    "--sink-server-name takes a sink's host and the name in its certificate, as "
+                        + "10.0.0.5=SplunkServerDefaultCert, not \"\(text)\"")
+            }
+            guard names.updateValue(parts[1], forKey: parts[0].lowercased()) == nil else {
+                throw UsageError("--sink-server-name names \(parts[0]) twice")
+            }
+        }
+        return names
     }
 }

@@ -12,7 +12,8 @@ enum WitnessFlags {
     ]
 
     static func witnesses(_ arguments: Arguments) throws -> [Witness] {
-        try arguments.all("witness").map { text in
+        let outbound: OutboundSettings = try OutboundFlags.settings(arguments)
+        return try arguments.all("witness").map { text in
             let parts = text.split(separator: "@", maxSplits: 1)
             guard parts.count == 2, let key = LogKey(String(parts[0]), type: Cosignature.keyType)
             else {
@@ -21,7 +22,8 @@ enum WitnessFlags {
                         + "witness.example.org/w1+5b593d9c+BP…@https://witness.example.org, not "
                         + "\"\(text)\"")
             }
-            return Witness(key: key, address: try ServiceAddress(String(parts[1])))
+            return Witness(
+                key: key, address: try ServiceAddress(String(parts[1])), outbound: outbound)
         }
     }
 }

@@ -1,6 +1,6 @@
 import ClusterClient
-import Delivery
-package import Gateway
+package import Delivery
+import Gateway
 import HTTPWire
 import Ledger
 import Linux
@@ -12,10 +12,12 @@ package import Transparency
 package struct Witness: Sendable {
     package let key: LogKey
     package let address: ServiceAddress
+    let outbound: OutboundSettings
 
-    package init(key: LogKey, address: ServiceAddress) {
+    package init(key: LogKey, address: ServiceAddress, outbound: OutboundSettings) {
         self.key = key
         self.address = address
+        self.outbound = outbound
     }
 }
 
@@ -23,7 +25,8 @@ package struct Witness: Sendable {
 struct WitnessPost {
     typealias Outcome = WitnessTracker.Outcome
 
-    private static let waitNanoseconds: UInt64 = 15_000_000_000
+    private static let timeouts: CurlTimeouts = CurlTimeouts(
+        sendNanoseconds: 8_000_000_000, responseNanoseconds: 15_000_000_000)
     private static let answerBytes = 16 * 1_024
     /// The low half of exchanges of this kind; others have the place of a connection there.
     private static let mark = UInt32.max - 1
@@ -33,21 +36,17 @@ struct WitnessPost {
     var held: [HeldProof] = []
     private let witnesses: [Witness]
     private let version: String
-    private let security: TLSContext?
-    private let names = AddressBook()
     /// Called on a thread.
     private let report: @Sendable (Int, Outcome) -> Void
 
     init(
         _ witnesses: [Witness], version: String,
         report: @escaping @Sendable (Int, Outcome) -> Void
-    ) throws {
+    ) {
         self.witnesses = witnesses
         trackers = witnesses.map { WitnessTracker(name: $0.key.name) }
         self.version = version
         self.report = report
-        security =
-            witnesses.contains { $0.address.isSecure } ? try .client(authority: nil) : nil
     }
 
     /// Under which the proof for a witness is fetched.
@@ -63,13 +62,13 @@ struct WitnessPost {
     /// Sends a consistency proof and its checkpoint to the witness. `report` gets the outcome.
     func send(_ proof: [UInt8], to place: Int) {
         let (witness, old) = (witnesses[place], trackers[place].oldSize)
-        let (version, security, names, report) = (version, security, names, report)
+        let (version, report) = (version, report)
         do throws(SystemError) {
             let thread = try Thread.start(name: "witness") {
                 do {
-                    report(place, try Self.ask(witness, old, proof, version, security, names))
+                    report(place, try Self.ask(witness, old, proof, version))
                 } catch {
-                    report(place, .failed(OutgoingConnection.Failure.reason(error)))
+                    report(place, .failed("\(error)"))
                 }
             }
             _ = consume thread
@@ -79,25 +78,21 @@ struct WitnessPost {
     // MARK: On a thread
 
     private static func ask(
-        _ witness: Witness, _ old: UInt64, _ proof: [UInt8], _ version: String,
-        _ security: TLSContext?, _ names: AddressBook
+        _ witness: Witness, _ old: UInt64, _ proof: [UInt8], _ version: String
     ) throws -> Outcome {
         guard let checkpoint = NoteBody(endOf: proof) else {
             return .failed("a node sent a proof without a checkpoint")
         }
         let body: [UInt8] = Array("old \(old)\n".utf8) + proof
         let address = witness.address
-        var connection = try OutgoingConnection.open(
-            address, by: address.isSecure ? security : nil, names,
-            until: Clock.monotonicNanoseconds() + waitNanoseconds)
         let path =
             address.target.hasSuffix("/") ? String(address.target.dropLast()) : address.target
-        let head =
-            "POST \(path)/add-checkpoint HTTP/1.1\r\nHost: \(address.named)\r\nConnection: close\r\n"
-            + "User-Agent: daybook/\(version)\r\nContent-Length: \(body.count)\r\n\r\n"
-        try connection.send(Array(head.utf8) + body)
-        let response = try connection.response(limit: answerBytes)
-        connection.close()
+        let request: CurlPost = CurlPost(
+            target: "\(path)/add-checkpoint",
+            headers: ["Connection: close", "User-Agent: daybook/\(version)"], body: body,
+            responseLimit: answerBytes)
+        let response: OutboundClient.Response = try OutboundClient(witness.outbound).post(
+            request, to: address, timeouts: timeouts)
         let text: String = String(decoding: response.body, as: UTF8.self)
         let lines: [String] = text.split(separator: "\n").map(String.init)
         let isSize: Bool =

@@ -1,0 +1,21 @@
+import Delivery
+import Gateway
+import Ledger
+import Linux
+import Records
+
+extension GatewayServer {
+    /// Why this gateway cannot send what it is set up for, and what to install; nil if it can. A
+    /// gateway that is set up for nothing never loads libcurl.
+    var libraryProblem: String? {
+        var schemes: [ServiceAddress.Scheme] = configuration.witnesses.map(\.address.scheme)
+        if let mail = configuration.mail { schemes.append(mail.endpoint.scheme) }
+        if configuration.sinks != nil, !hasOnlySyslogSinks { schemes.append(.https) }
+        return schemes.lazy.compactMap { CurlLibrary.problem(scheme: $0.rawValue) }.first
+    }
+
+    private var hasOnlySyslogSinks: Bool {
+        guard let sinks = core.directory?.sinks, !sinks.isEmpty else { return false }
+        return sinks.allSatisfy { $0.sink?.kind == .syslog }
+    }
+}

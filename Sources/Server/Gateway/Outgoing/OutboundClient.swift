@@ -1,0 +1,82 @@
+import Delivery
+import HTTPWire
+import Linux
+
+/// Sends requests and mail to services outside the cluster, by libcurl. It blocks, so each thread
+/// has its own. An HTTP connection is kept for the next request to the same server.
+final class OutboundClient {
+    struct Response {
+        let head: HTTPResponseHead
+        let body: [UInt8]
+        let bodyEnd: CurlResponse.BodyEnd
+    }
+
+    private struct KnownRoute {
+        let address: ServiceAddress
+        let route: CurlRoute
+        let expiry: UInt64
+    }
+
+    /// How long checked addresses are used without a new look-up, while requests succeed.
+    private static let routeNanoseconds: UInt64 = 30_000_000_000
+
+    private let settings: OutboundSettings
+    private let session: CurlSession = CurlSession()
+    private var known: KnownRoute?
+
+    init(_ settings: OutboundSettings) { self.settings = settings }
+
+    /// Posts to the server of `address`; the path is `request.target`. The look-up counts as part of
+    /// the sending. `shouldSend` is asked right before each sending: if it says no, the error's kind
+    /// is `withdrawn`.
+    func post(
+        _ request: CurlPost, to address: ServiceAddress, timeouts: CurlTimeouts,
+        shouldSend: () -> Bool = { true }
+    ) throws(CurlError) -> Response {
+        var request: CurlPost = request
+        request.headers.insert("Host: \(address.named)", at: 0)
+        var timeouts: CurlTimeouts = timeouts
+        do throws(CurlError) {
+            let route: CurlRoute = try route(to: address, requiresTLS: address.isSecure, &timeouts)
+            let response: CurlResponse = try session.post(
+                request, on: route, timeouts: timeouts, shouldSend: shouldSend)
+            var head: HTTPResponseHead = HTTPResponseHead(status: response.status)
+            head.headers = response.headers
+            return Response(head: head, body: response.body, bodyEnd: response.bodyEnd)
+        } catch {
+            known = nil
+            throw settings.advised(error)
+        }
+    }
+
+    /// Sends one mail on a connection of its own. `acceptsReply` gets each line of the server, and
+    /// ends the transfer by returning false.
+    func send(
+        _ mail: CurlMail, to address: ServiceAddress, timeouts: CurlTimeouts,
+        acceptsReply: @escaping ([UInt8]) -> Bool
+    ) throws(CurlError) {
+        var timeouts: CurlTimeouts = timeouts
+        known = nil
+        let requiresTLS: Bool = address.isSecure || mail.startTLS == .required
+        let route: CurlRoute = try route(to: address, requiresTLS: requiresTLS, &timeouts)
+        do throws(CurlError) {
+            try session.send(mail, on: route, timeouts: timeouts, acceptsReply: acceptsReply)
+        } catch {
+            throw settings.advised(error)
+        }
+    }
+
+    /// Takes the time of a look-up from `timeouts`.
+    private func route(
+        to address: ServiceAddress, requiresTLS: Bool, _ timeouts: inout CurlTimeouts
+    ) throws(CurlError) -> CurlRoute {
+        let start: UInt64 = Clock.monotonicNanoseconds()
+        if let known, known.address == address, start < known.expiry { return known.route }
+        let route: CurlRoute = try settings.route(
+            to: address, requiresTLS: requiresTLS, timeoutNanoseconds: timeouts.sendNanoseconds)
+        let now: UInt64 = Clock.monotonicNanoseconds()
+        timeouts.sendNanoseconds -= min(timeouts.sendNanoseconds, now - start)
+        known = KnownRoute(address: address, route: route, expiry: now + Self.routeNanoseconds)
+        return route
+    }
+}

@@ -1,0 +1,76 @@
+import Delivery
+import Linux
+import Server
+
+/// How a gateway is told to reach services outside the cluster through a proxy.
+enum OutboundFlags {
+    static let all: [Flag] = [
+        .value(
+            "outbound-proxy", "URL",
+            "reach sinks, witnesses and mail that use TLS through the proxy http://HOST:PORT"),
+        .credential("outbound-proxy-login-file", "user and password for that proxy, a line each"),
+        .repeated(
+            "outbound-proxy-bypass", "HOST|.DOMAIN|ADDRESS[/BITS]",
+            "reach this without the proxy; any number of times"),
+    ]
+
+    /// Bytes of the file with the login.
+    private static let loginFileBytes: Int = 1_024
+
+    /// The proxy, and the authority of the flag `authorityFlag` (without dashes), if there is one.
+    static func settings(
+        _ arguments: Arguments, authorityFlag: String? = nil
+    ) throws -> OutboundSettings {
+        var settings: OutboundSettings = OutboundSettings()
+        settings.proxy = try proxy(arguments)
+        guard let authorityFlag else { return settings }
+        settings.flags[.untrustedCertificate] = "--\(authorityFlag)"
+        settings.authorityFile = arguments.value(authorityFlag)
+        // libcurl would read the file only when it connects.
+        if let file = settings.authorityFile { _ = try TLSContext.client(authority: file) }
+        return settings
+    }
+
+    static func proxy(_ arguments: Arguments) throws -> OutboundProxy? {
+        let exceptions: [String] = arguments.all("outbound-proxy-bypass")
+        let loginFile: String? = arguments.value("outbound-proxy-login-file")
+        guard let text = arguments.value("outbound-proxy") else {
+            guard exceptions.isEmpty, loginFile == nil else {
+                throw UsageError(
+                    "--outbound-proxy-bypass and --outbound-proxy-login-file are of no use without "
+                        + "--outbound-proxy")
+            }
+            return nil
+        }
+        // The text is not quoted: it may hold a password.
+        guard let address = try? ServiceAddress(text, [.http]), ["", "/"].contains(address.target)
+        else {
+            throw UsageError(
+                "--outbound-proxy takes http://HOST:PORT; a user and password belong in "
+                    + "--outbound-proxy-login-file")
+        }
+        for host in exceptions where !SinkReach.isHost(host) {
+            throw UsageError(
+                "--outbound-proxy-bypass takes a host's name, a domain as .example.com, an address "
+                    + "or a block of them, not \"\(host)\"")
+        }
+        return OutboundProxy(
+            address: address, credentials: try loginFile.map(credentials), exceptions: exceptions)
+    }
+
+    /// A flag's value for listings. A proxy's URL with a login is refused, but would still be shown.
+    static func listed(_ value: String, of flag: Flag) -> String {
+        flag.name == "outbound-proxy" && value.contains("@") ? "(hidden: it has a login)" : value
+    }
+
+    private static func credentials(in path: String) throws -> CurlCredentials {
+        let lines: [Substring] = try TextFile.read(path, limit: loginFileBytes)
+            .split(whereSeparator: \.isNewline)
+        guard lines.count == 2, !lines[0].contains(":") else {
+            throw UsageError(
+                "\(path) holds no user (without a colon) in its first line and password in its "
+                    + "second")
+        }
+        return CurlCredentials(user: String(lines[0]), password: String(lines[1]))
+    }
+}
