@@ -84,6 +84,7 @@ class Sweep:
             values |= LOGIN
         elif "/sinks" in operation.path:
             values["address"] = f"http://{self.address}"
+            wanted.append("address")
         elif "/subscriptions/" in operation.path and not is_removal:
             values["lease"] = self.lease
             wanted.append("lease")
