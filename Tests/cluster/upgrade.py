@@ -208,7 +208,7 @@ def exports_uncounted(nodes):
     done = nodes.cli("export", "--format", "ndjson", "--until", "50")
     holds(done.returncode == 0 and "did not count removed revisions" in done.stderr, done.stderr)
     *rows, last = (json.loads(line) for line in done.stdout.splitlines())
-    expected = replay(nodes.base, nodes.token, "until=50")
+    expected = replay(nodes.base, nodes.admin_token, "until=50")
     equal([row["sequence"] for row in rows], [row["sequence"] for row in expected], "the sequences")
     holds("left_out" not in last["export"], last)
 
