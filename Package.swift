@@ -50,19 +50,28 @@ func program(_ name: String, path: String? = nil, imports: [String]) -> Target {
         swiftSettings: settings(of: name))
 }
 
-/// libFuzzer brings its own `main`, and goes into one build alone (`tools/fuzz`).
+let fuzzProgram: Target = program(
+    "fuzz", path: "tools/fuzzer",
+    imports: [
+        "Bytes", "Consensus", "Crypto", "ExportVerification", "Gateway", "HTTPWire", "JSON",
+        "Ledger", "Maintenance", "PeerWire", "Reading", "Records", "Replica",
+        "RevisionTables", "SegmentLog", "Simulation", "Transparency",
+    ])
+
+/// libFuzzer brings its own `main`, and goes into one build alone (`tools/fuzz`). The test build
+/// compiles the same files as a library, so that a change which breaks them fails at once.
 let fuzzer: [Target] =
-    Context.environment["DAYBOOK_FUZZER"] == nil
-    ? []
-    : [
-        program(
-            "fuzz", path: "tools/fuzzer",
-            imports: [
-                "Bytes", "Consensus", "Crypto", "ExportVerification", "Gateway", "HTTPWire", "JSON",
-                "Ledger", "Maintenance", "PeerWire", "Reading", "Records", "Replica",
-                "RevisionTables", "SegmentLog", "Simulation", "Transparency",
-            ])
-    ]
+    if Context.environment["DAYBOOK_FUZZER"] != nil {
+        [fuzzProgram]
+    } else if isTestBuild {
+        [
+            .target(
+                name: fuzzProgram.name, dependencies: fuzzProgram.dependencies,
+                path: fuzzProgram.path, swiftSettings: fuzzProgram.swiftSettings)
+        ]
+    } else {
+        []
+    }
 
 let package = Package(
     name: "daybook",

@@ -101,9 +101,9 @@ import Records
         case .append:
             precondition(isKnown, "let in without a token")
             checkRecords(core.draft)
-        case .bulk(let credential), .dryRun(let credential):
+        case .bulk(let credential, let order), .dryRun(let credential, let order):
             precondition(isKnown, "let in without a token")
-            readEvents(connection, credential, &core)
+            readEvents(connection, credential, order, &core)
         default: precondition(isKnown, "let in without a token")
         }
     }
@@ -123,12 +123,14 @@ import Records
     }
 
     private static func readEvents(
-        _ connection: borrowing HTTPConnection, _ credential: Credential, _ core: inout GatewayCore
+        _ connection: borrowing HTTPConnection, _ credential: Credential,
+        _ order: TimeConventions.DateOrder?, _ core: inout GatewayCore
     ) {
         let isArray = core.isArray(connection.head, connection.bytes.span)
         guard
             var bulk = try? BulkParsing(
-                connection.bytes, in: connection.body, isArray: isArray, credential: credential),
+                connection.bytes, in: connection.body, isArray: isArray, credential: credential,
+                dateOrder: order),
             (try? bulk.check()) != nil
         else { return }
         while true {
