@@ -5,6 +5,7 @@ import Records
 import Testing
 
 @testable import Delivery
+@testable import Gateway
 @testable import Ledger
 
 @Suite struct ChatEncoderTests {
@@ -91,6 +92,16 @@ import Testing
         #expect(ChatEncoder.outcome(head, Array(body.utf8), kind: kind) == outcome)
     }
 
+    @Test(arguments: ["30", "Thu, 01 Jan 1970 00:00:40 GMT"])
+    func `Retry-After is seconds or a date`(value: String) {
+        var head: HTTPResponseHead = HTTPResponseHead(status: 429)
+        head.headers = [("retry-after", value)]
+        let time: Timestamp = Timestamp(microseconds: 10_000_000)
+        #expect(
+            ChatEncoder.outcome(head, [], kind: .slack, at: time) == .later("HTTP 429", seconds: 30)
+        )
+    }
+
     @Test func `a secret file has a URL and headers, which errors never quote`() throws {
         let secret: SinkSecret = try SinkSecret(
             "\(Self.url)\r\nX-Key: T0psecret-key\r\ncontent-type: text/json\r\n", of: .json)
@@ -141,6 +152,19 @@ import Testing
             }
             #expect(error?.reason.contains("T0psecret") == false)
         }
+    }
+}
+
+@Suite struct ChatRouteTests {
+    @Test func `rules with a chat target need rules 4, and the refusal says so`() throws {
+        var gateway: TestGateway = TestGateway()
+        let rules: String = "\"alert = longer than 1 s -> slack:ops\""
+        gateway.core.logRules = .v3
+        let refused = try TestAnswer(gateway.answer(.post("alerts/update", ["rules": rules])))
+        #expect(refused.code == 400 && refused.text.contains("daybook upgrade finish"))
+        gateway.core.logRules = .v4
+        let taken = try TestAnswer(gateway.answer(.post("alerts/update", ["rules": rules])))
+        #expect(taken.code == 200 && taken.text.contains("[\"slack:ops\"]"), "\(taken.text)")
     }
 }
 

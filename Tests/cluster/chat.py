@@ -201,7 +201,7 @@ def check_edits(suite: Suite, site: Site) -> None:
         site.wait_for(hook, ["hung"])
         holds("after 1 s" in hook.taken[0]["alert"], hook.taken[0])
         row = site.notification(state="watches-dropped")
-        holds('"Other"' in row["alert"] and row["reason"].endswith(": 1"), row)
+        holds(row["alert"] == "alert 2 of the previous rules" and row["reason"].endswith(": 1"), row)
 
 
 def check_sinks(suite: Suite, site: Site) -> None:

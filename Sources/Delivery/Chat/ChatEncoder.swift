@@ -66,7 +66,14 @@ package enum ChatEncoder {
         return WebhookEncoder.request(body, id: id, contentType: contentType, secret, at: time)
     }
 
+    /// For alerts. A `Retry-After` that is a date counts from `time`, unless the response has its own.
     package static func outcome(
+        _ head: HTTPResponseHead, _ body: [UInt8], kind: Sink.Kind, at time: Timestamp
+    ) -> SinkOutcome {
+        outcome(head, body, kind: kind).waiting(forDateIn: head, at: time)
+    }
+
+    static func outcome(
         _ head: HTTPResponseHead, _ body: [UInt8], kind: Sink.Kind
     ) -> SinkOutcome {
         switch kind {

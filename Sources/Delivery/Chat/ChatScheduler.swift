@@ -183,7 +183,7 @@ package struct ChatScheduler: Sendable {
         (isDue, nextReportAt) = (true, .zero)
         guard let outcome else { return }
         var pause: UInt64 = attempt.target.kind.pacingNanoseconds
-        if let reason = outcome.chatFailure {
+        if let reason = outcome.reason {
             pause = max(pause, Self.failureNanoseconds)
             if case .later(_, let seconds?) = outcome {
                 let limit: UInt64 = UInt64(AlertLimits.longestPause / 1_000_000)
@@ -211,16 +211,6 @@ package struct ChatScheduler: Sendable {
             if let release = targets[name]?.lease.release(rules: .v4) {
                 leaseRequests.append(release)
             }
-        }
-    }
-}
-
-extension SinkOutcome {
-    package var chatFailure: String? {
-        switch self {
-        case .taken: nil
-        case .later(let reason, _), .paused(let reason), .refused(let reason, _): reason
-        default: "not taken"
         }
     }
 }

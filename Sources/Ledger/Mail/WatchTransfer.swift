@@ -22,14 +22,15 @@ struct WatchTransfer {
         let added: [AlertRule] = after.alerts.filter { !oldTexts.contains($0.text) }
         watches = old.filter { newTexts.contains($0.rule) }
         var handled: Set<String> = newTexts
-        for rule in before.alerts where handled.insert(rule.text).inserted {
+        for (offset, rule) in before.alerts.enumerated() where handled.insert(rule.text).inserted {
             var lost: UInt32 = 0
             for watch in old where watch.rule == rule.text {
                 if !move(watch, from: rule, to: added) { lost += 1 }
             }
             guard lost > 0 else { continue }
-            losses.append(
-                .watchesDropped(rule: rule.text.cut(toBytes: AlertedEvent.textBytes), count: lost))
+            // Not its text: the edit may have been made to erase what the rule quotes.
+            let name: String = "alert \(offset + 1) of the previous rules"
+            losses.append(.watchesDropped(rule: name, count: lost))
         }
         // The offset makes the order total, so that every replica gets the same.
         watches = watches.enumerated()

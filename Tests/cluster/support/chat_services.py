@@ -21,7 +21,7 @@ SLACK_SECONDS = 1.0
 TEAMS_SECONDS = 12.0
 TEAMS_BYTES = 28_000
 # What an app could turn into a link, a mention or a date, even in plain text.
-ACTIVE_TEXT = re.compile(r"://|www\.|@\w|<[\w!@#/]|\]\(|\{\{|[\x00-\x09\x0b-\x1f\u2028\u202e]", re.I)
+ACTIVE_TEXT = re.compile(r"://|www\.|@\w|<[\w!@#/]|\]\(|\{\{|[\x00-\x09\x0b-\x1f\u2028\u202e]", re.IGNORECASE)
 
 
 def members(value: Any, required: set[str], optional: frozenset[str] = frozenset()) -> None:
@@ -43,7 +43,7 @@ def slack(message: Any, console: str) -> list[str]:
             (element,) = block["elements"]
             members(element, {"type", "text", "verbatim"})
             link = rf"<{re.escape(console)}#/event/[\w.~%-]+\|Open in Daybook>"
-            assert element["type"] == "mrkdwn" and re.fullmatch(link, element["text"], re.A), element
+            assert element["type"] == "mrkdwn" and re.fullmatch(link, element["text"], re.ASCII), element
         else:
             members(block, {"type", "text"})
             members(block["text"], {"type", "text", "emoji"})
@@ -101,7 +101,7 @@ class Hook:
     def ids(self) -> list[str]:
         if self.kind == "json":
             return [row.get("unique_id") for row in self.taken]
-        return [found for text in self.taken for found in re.findall("^unique_id: (.*)$", text, re.M)]
+        return [found for text in self.taken for found in re.findall("^unique_id: (.*)$", text, re.MULTILINE)]
 
 
 class ChatServices:

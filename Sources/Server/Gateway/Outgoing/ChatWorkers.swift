@@ -93,7 +93,9 @@ struct ChatWorkers {
         do throws(CurlError) {
             let response: OutboundClient.Response = try OutboundClient(context.delivery.outbound)
                 .post(post, to: url, timeouts: timeouts, shouldSend: shouldSend)
-            return ChatEncoder.outcome(response.head, response.body, kind: target.kind)
+            return ChatEncoder.outcome(
+                response.head, response.body, kind: target.kind,
+                at: Timestamp(microseconds: Clock.wallMicroseconds()))
         } catch {
             return error.kind == .withdrawn ? nil : .later(secret.redacted(error.description))
         }
@@ -126,7 +128,7 @@ extension GatewayServer {
     /// An attempt is over.
     func note(_ result: ChatWorkers.Result, now: Instant) {
         chat.scheduler.finished(result.attempt, result.outcome, at: moment(now))
-        guard let reason = result.outcome?.chatFailure else { return }
+        guard let reason = result.outcome?.reason else { return }
         log.write(
             .warning, "a chat target did not take alerts",
             [("target", result.attempt.target.name), ("why", reason)])
