@@ -135,6 +135,16 @@ def own_records(suite: Suite, cluster: Cluster, scratch: Path) -> None:
         set_alert(cluster, "other")
         holds("no file" in erase(cluster, text), "the repeated command")
         check_gone(cluster, text, scratch)
+    with suite.check("a text that updates gave to a sink and took away again goes, and the sink stays"):
+        text = "gerda@example.com"
+        create_sink(cluster, "changed", {})
+        succeed(cluster, "POST", "/v1/sinks/changed/update", {"search.term": text})
+        holds("the text stays in the sink changed" in erase(cluster, text), "while it has the text")
+        succeed(cluster, "POST", "/v1/sinks/changed/update", {"filters": [f"host_name:{text}"]})
+        succeed(cluster, "POST", "/v1/sinks/changed/update", {"search.term": "", "filters": []})
+        holds("no file" in erase(cluster, text), "the repeated command")
+        check_gone(cluster, text, scratch)
+        succeed(cluster, "DELETE", "/v1/sinks/changed")
 
 
 def host_names(suite: Suite, cluster: Cluster, scratch: Path) -> None:

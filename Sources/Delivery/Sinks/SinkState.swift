@@ -73,7 +73,7 @@ struct SinkState: Sendable {
         switch lease.observe(row.lease, now: now) {
         case .unchanged: break
         case .newRound where sink.history.restartRound == restartRound: resume()
-        case .newRound where PlantedBug.rewindKeepsCursor.isPlanted: resume(sink)
+        case .newRound where PlantedBug.rewindKeepsCursor.isPlanted: resume()
         case .acquired, .lost, .recreated, .newRound: restart(row, sink)
         }
         isListFull = sink.history.isFull
