@@ -69,16 +69,14 @@ extension GatewayCore {
                 route, credential, requestIdentity(head, bytes, credential, Entropy(entropy())))
         case .permissions: return .answer(try answer(about: query, credential))
         case .transfer: return try admitTransfer(credential, body, bytes)
-        case .seal:
-            return .cluster(.seal, author: credential.id)
+        case .seal: return .cluster(.seal, author: credential.id)
         case .finishUpgrade:
             let record = administration("cluster/upgrade", "", Array("{}".utf8), credential)
             return .cluster(.raiseRules(record: record), author: credential.id)
         case .clusterFiles: return try admitFiles(credential, query)
         case .checkpoint, .logKey, .inclusionProof, .tile:
             return try admitTree(route, head, bytes, requestID: requestID)
-        case .indexMembers:
-            return .cluster(.members, author: credential.id)
+        case .indexMembers: return .cluster(.members, author: credential.id)
         case .addMember, .moveMember, .promoteMember, .removeMember:
             return try admitMemberChange(route, credential, body, bytes)
         case .eraseRecords:
