@@ -99,7 +99,8 @@ struct AccessGateway {
         return switch filter.resources {
         case .auditEvents: "\(success), reach \(events.slug)"
         case .administration: "\(success), reach \(administration.slug)"
-        case .all: "\(success), reach \(events.slug) and \(administration.slug)"
+        case .all, .allAdministration:
+            "\(success), reach \(events.slug) and \(administration.slug)"
         }
     }
 
