@@ -111,7 +111,7 @@ def check_unreachable(file: File) -> None:
     file.globals["$$DaybookURL"] = URL
     file.run("Daybook Send Waiting")
     (refused,) = file.waiting
-    holds("missing-param" in str(refused["Reason"]), f"what is wrong with it: {refused}")
+    holds('"attr":"begun"' in str(refused["Reason"]), f"what is wrong with it: {refused}")
     refused["Event"] = str(refused["Event"]).replace("begun", "start_time")
     file.run("Daybook Send Waiting")
     equal((file.waiting, len(recorded(file, event))), ([], 1), "what waits, and is recorded")
