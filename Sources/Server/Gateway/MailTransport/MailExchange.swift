@@ -9,7 +9,7 @@ enum MailExchange {
     private static let sendingNanoseconds: UInt64 = 10_000_000_000
 
     enum Outcome: Equatable, Sendable {
-        case answered(status: Int, body: [UInt8])
+        case answered(status: Int, body: [UInt8], isComplete: Bool)
         case failed(MailFailure)
     }
 
@@ -29,7 +29,9 @@ enum MailExchange {
             // A new client: on a kept connection libcurl may repeat a request, and so the mail.
             let response: OutboundClient.Response = try OutboundClient(delivery.outbound).post(
                 request, to: delivery.endpoint, timeouts: timeouts)
-            return .answered(status: response.head.status, body: response.body)
+            return .answered(
+                status: response.head.status, body: response.body,
+                isComplete: response.bodyEnd == .complete)
         } catch {
             return .failed(MailFailure(error.wasSent ? .unanswered : .passing, error.description))
         }

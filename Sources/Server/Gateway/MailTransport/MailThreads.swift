@@ -50,10 +50,13 @@ final class MailThreads: Sendable {
         let outcome = MailExchange.post(
             body, by: delivery, nanoseconds: MailScheduler.attemptNanoseconds,
             answerBytes: Mandrill.answerBytes)
-        return switch outcome {
-        case .failed(let failure): failure
-        case .answered(let status, let body):
-            Mandrill.refusal(status: status, body: body, key: key, recipient: letter.recipient)
+        switch outcome {
+        case .failed(let failure): return failure
+        case .answered(let status, let body, let isComplete):
+            let failure: MailFailure? = Mandrill.refusal(
+                status: status, body: body, key: key, recipient: letter.recipient)
+            guard !isComplete, failure?.kind == .unanswered else { return failure }
+            return MailFailure(.unanswered, "HTTP \(status) with a truncated body")
         }
     }
 
