@@ -45,6 +45,8 @@ WANTED_SECONDS = 5.0
 HUNTS = {
     "Disk": ["log", "damage", "cluster", "compaction"],
     "Compaction": ["compaction", "cluster"],
+    "Leases": ["delivery"],
+    "Sinks": ["delivery"],
 }
 CORE_HUNTS = ["cluster", "model"]
 USUAL_HUNTS = ["cluster", "log", "damage", "compaction"]
@@ -119,6 +121,8 @@ def command(binary, hunt, seed, bug):
     planted = ["--bug", bug] if bug else []
     if hunt == "cluster":
         return [binary, str(seed), *planted]
+    if hunt == "delivery":
+        return [binary, str(seed), "--delivery", *planted]
     if hunt == "model":
         return [binary, "--model-check", "--states", str(MODEL_STATES), "--search",
                 SEARCHES[seed - 1], *planted]

@@ -11,6 +11,8 @@ ROUND = 16
 class Amounts:
     # Seeds of the simulator: the first ones, and as many others.
     seeds: int
+    # The same for runs with sinks.
+    delivery_seeds: int
     # Whether each rare situation has to be reached.
     covers: bool
     # Crash scripts of each part that writes files.
@@ -33,6 +35,7 @@ class Amounts:
 
 SAMPLE = Amounts(
     seeds=100,
+    delivery_seeds=100,
     covers=False,
     crash_scripts=15,
     model_states=400_000,
@@ -46,6 +49,7 @@ SAMPLE = Amounts(
 )
 LONG = Amounts(
     seeds=1_000,
+    delivery_seeds=1_000,
     covers=True,
     crash_scripts=150,
     model_states=2_600_000,

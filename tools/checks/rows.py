@@ -79,7 +79,8 @@ def simulation_row(name: str, check: Callable[[Log], Result]) -> Row:
 
 def simulation_rows(amounts: Amounts) -> list[Row]:
     return [
-        simulation_row("seeds", swift.seeds(amounts)),
+        simulation_row("seeds", swift.seeds(amounts.seeds, amounts.covers)),
+        simulation_row("delivery-seeds", swift.seeds(amounts.delivery_seeds, amounts.covers, "--delivery")),
         simulation_row("crash-points", swift.crash_points(amounts)),
         simulation_row("model-check", swift.model_check(amounts)),
     ]

@@ -70,20 +70,20 @@ def sanitized(sanitizer: str, targets: str) -> Callable[[Log], Result]:
     return check
 
 
-def seeds(amounts: Amounts) -> Callable[[Log], Result]:
+def seeds(count: int, covers: bool, *mode: str) -> Callable[[Log], Result]:
     """Two checks: the first seeds, and those of this round."""
 
     def check(log: Log) -> Result:
-        coverage = ["--coverage"] if amounts.covers else []
-        for first in (1, 10_000_000 + sample_begin(amounts.seeds)):
+        coverage = ["--coverage"] if covers else []
+        for first in (1, 10_000_000 + sample_begin(count)):
             output = log.run(
-                *(SIMULATOR, "--seeds", str(amounts.seeds), "--from", str(first), *coverage),
+                *(SIMULATOR, "--seeds", str(count), "--from", str(first), *coverage, *mode),
                 seconds=14_400,
                 expected=None,
             )
             counts = matched(SEED_COUNTS, output, f"how many seeds ran from {first}")
             log.note(f"from {first}: {counts[0]}")
-            if int(counts[1]) != amounts.seeds or int(counts[5]) or log.exit_code:
+            if int(counts[1]) != count or int(counts[5]) or log.exit_code:
                 raise Failed(f"seeds from {first} -- {counts[0]}")
             if "never reached" in output:
                 raise Failed(f"seeds from {first} -- a rare situation was never reached")

@@ -71,7 +71,8 @@ enum Invocation {
                                                  the same with parts left out
         simulate SEED --shrink [--bug NAME]      leaves out what a failing seed does not need, and
                                                  says how to run what is left
-        simulate --seeds N [--from SEED] [--bug NAME] [--jobs J] [--releases] [--coverage] [--json]
+        simulate --seeds N [--from SEED] [--bug NAME] [--jobs J] [--coverage] [--json]
+                 [--releases | --delivery]
                                                  seeds one after another: 0 when all hold;
                                                  with --bug 0 when a seed finds it
         simulate --hours H [--from SEED] [--jobs J] [--coverage] [--json]
@@ -99,6 +100,7 @@ enum Invocation {
         --coverage  prints how often rare situations were reached; 1 when one was missed
         --json      prints the summary as one JSON object, and reports on standard error
         --releases  nodes of the release before are upgraded one by one
+        --delivery  gateways deliver to sinks, in place of most faults of disks and members
         --without   of: \(RunChanges.names.joined(separator: ", "))
 
         simulate --hours 2 --from 100000 --json > a.json; simulate --merge a.json b.json
@@ -140,6 +142,7 @@ enum Invocation {
             case "--suite": range.suite = try Self.suite(try value())
             case "--shrink": shrinks = true
             case "--releases": range.changes.releases = true
+            case "--delivery": range.changes.delivery = true
             case "--coverage": range.printsCoverage = true
             case "--json": range.printsJSON = true
             case "--merge": files = []
@@ -169,6 +172,9 @@ enum Invocation {
         shrinks: Bool, _ cutsEverywhere: Bool
     ) throws(UsageFault) -> Invocation {
         guard (1...64).contains(range.jobs) else { throw UsageFault(text: "--jobs is 1 to 64") }
+        guard !(range.changes.releases && range.changes.delivery) else {
+            throw UsageFault(text: "--releases or --delivery, not both")
+        }
         if let files {
             guard !files.isEmpty, seed == nil else {
                 throw UsageFault(text: "--merge needs files that --json wrote, and nothing else")

@@ -54,7 +54,10 @@ struct Summary {
 
     /// Situations that a run of some thousands of seeds has to reach.
     var missed: [CoverageCase] {
-        CoverageCase.allCases.filter { statistics.count(of: $0) == 0 && !$0.mayBeMissed }
+        let hasSinks: Bool = statistics.count(of: .sinksIdle) > 0
+        return CoverageCase.allCases.filter {
+            statistics.count(of: $0) == 0 && !$0.mayBeMissed && $0.needsSinks == hasSinks
+        }
     }
 
     // MARK: JSON

@@ -20,15 +20,17 @@ package struct CommitCheck {
 
     /// The committed entries as they were first appended.
     func entries(from log: LogMatchingCheck) throws(Violation) -> [Entry] {
-        var originals: [Entry] = []
-        for (place, entry) in entries.enumerated() {
-            let position = LogPosition(term: entry.term, index: LogIndex(UInt64(place + 1)))
-            guard let original = log.original(at: position) else {
-                throw Violation("entry \(position) is committed, and nobody appended it")
-            }
-            originals.append(original)
+        try entries.indices.map { offset throws(Violation) in
+            try entry(at: LogIndex(UInt64(offset + 1)), from: log)
         }
-        return originals
+    }
+
+    func entry(at index: LogIndex, from log: LogMatchingCheck) throws(Violation) -> Entry {
+        let position = LogPosition(term: entries[Int(index.value) - 1].term, index: index)
+        guard let original = log.original(at: position) else {
+            throw Violation("entry \(position) is committed, and nobody appended it")
+        }
+        return original
     }
 
     /// `node`, in `term`, takes the entries of `log` after `from` through `last` for committed.

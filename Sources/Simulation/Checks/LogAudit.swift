@@ -75,7 +75,7 @@ package struct LogAudit {
         try checkTree()
     }
 
-    private mutating func add(_ entry: Entry, leaf: inout Leaf) throws {
+    mutating func add(_ entry: Entry, leaf: inout Leaf) throws {
         let header = entry.header
         let bytes = entry.bytes.span
         guard header.firstSequence.value == UInt64(rows.count) else {

@@ -1,6 +1,7 @@
 import Bytes
 import ClusterClient
 import Crypto
+import Ledger
 import PeerWire
 import Records
 
@@ -30,6 +31,8 @@ final class SimulatedGateway {
     var life = 1
     /// Operations that wait, by place in the history.
     var waiting: [Int] = []
+    /// nil in a run without sinks.
+    var sinks: SinkProcess?
 
     private var known: KnownMembers
 
@@ -73,7 +76,7 @@ final class SimulatedGateway {
     }
 
     /// Takes a frame of a node's. Throws on what no node sends.
-    func take(_ bytes: [UInt8], from node: NodeID) throws {
+    func take(_ bytes: [UInt8], from node: NodeID, now: Instant) throws {
         var frames = FrameBuffer()
         frames.payloadLimit = Frame.payloadBytes
         frames.bytes = bytes
@@ -83,12 +86,16 @@ final class SimulatedGateway {
             case .status:
                 let status = try NodeStatus(payload, span)
                 client.heard(status)
+                sinks?.take(status, now: now)
                 if known.heard(status) { client.follow(known.members.map(\.id)) }
             case .receipts: try client.receipts(payload, span, from: node)
             case .rows: try client.rows(payload, span, from: node)
             case .commandAnswer: try client.commandAnswer(payload, span, from: node)
             case .clusterAnswer: try client.clusterAnswer(payload, span, from: node)
-            case .directory, .directoryChange: break
+            case .leaseGrants: try client.receiveLeaseGrants(payload, span)
+            case .directory:
+                try sinks?.take(Directory(whole: span.extracting(payload)), from: node)
+            case .directoryChange: try sinks?.take(AppliedChange(payload, span), from: node)
             default: throw FrameDefect.kind(kind.rawValue)
             }
         }

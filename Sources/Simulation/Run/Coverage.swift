@@ -50,8 +50,15 @@ package enum CoverageCase: String, CaseIterable, Sendable {
     case duplicateAnswered, conflictAnswered, tokenRefused, answerUnknown, gatewayRestarted
     case staleRead, revisionOfOtherRefused, revisedByOther
 
+    // Sinks.
+    case sinkTakenOver, sinkRecreated, sinkUpdated, sinkRewound, sinkResumedAhead, sinkResent
+    case sinkEventRefused, sinkEventsRejected, sinkOvertaken, sinkAttemptWithdrawn, sinksIdle
+
     /// Reached so seldom that some thousands of seeds may do without.
     package var mayBeMissed: Bool { Self.rare.contains(self) || Self.releases.contains(self) }
+
+    /// Only runs with sinks reach it, and they need reach no others.
+    package var needsSinks: Bool { rawValue.hasPrefix("sink") }
 
     /// Runs that begin with nodes of an older release alone reach them.
     package static let releases: [CoverageCase] = [

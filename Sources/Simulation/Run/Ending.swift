@@ -22,6 +22,7 @@ extension Simulation {
         try demandUpgrade()
         try demandMended()
         try demandRetention()
+        try demandDelivery()
         for situation in options.situations {
             try AvailabilityCheck(simulation: self).run(situation)
             try demandRetention()

@@ -39,6 +39,7 @@ extension Simulation {
         case .wipe: try wipe(random.pick(nodes))
         case .upgrade: crash(random.pick(nodes), losingPower: false)
         }
+        limitPartition()
     }
 
     private func failDisk(_ node: SimulatedNode, isFull: Bool) {

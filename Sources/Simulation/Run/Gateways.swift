@@ -116,8 +116,7 @@ extension Simulation {
             frames.bytes = bytes
             while let (kind, payload) = try frames.next() {
                 self.note(
-                    "node \(node.id) takes \(kind) \(bytes.span.littleEndian(UInt64.self, at: payload.lowerBound)) of gateway \(link.gateway)"
-                )
+                    "node \(node.id) takes \(Self.kinds(of: bytes)) of gateway \(link.gateway)")
                 switch kind {
                 case .submit:
                     try process.replica.submit(payload, in: bytes.span, from: client, &process.turn)
@@ -133,6 +132,11 @@ extension Simulation {
                 case .gatewayPresence:
                     process.replica.notePresence(
                         try GatewayPresence(payload, bytes.span), from: client, &process.turn)
+                case .mailReports:
+                    process.replica.noteMail(try MailReportsFrame.reports(payload, bytes.span))
+                case .leaseRequests:
+                    process.replica.noteLeases(
+                        try LeaseFrames.requests(payload, bytes.span), from: client, &process.turn)
                 default: throw FrameDefect.kind(kind.rawValue)
                 }
             }
@@ -142,8 +146,11 @@ extension Simulation {
     func takeGatewayFrame(_ link: GatewayLink, _ bytes: [UInt8]) throws {
         let gateway = gateways[link.gateway]
         guard gateway.isOpen(link) else { return }
+        if let pause = gateway.sinks?.pause, pause.contains(now) {
+            return queue.insert(.gatewayFrame(link, bytes), at: pause.upperBound)
+        }
         note("gateway \(link.gateway) hears \(Self.kinds(of: bytes))")
-        try gateway.take(bytes, from: nodes[link.node].id)
+        try gateway.take(bytes, from: nodes[link.node].id, now: now)
         for case .open(let link) in gateway.links where !gateway.knows(nodes[link.node].id) {
             broken(link)
         }
@@ -157,7 +164,8 @@ extension Simulation {
         var offset = 0
         while offset < bytes.count {
             let length = Int(bytes.span.littleEndian(UInt32.self, at: offset))
-            let number: UInt64 = bytes.span.littleEndian(at: offset + Frame.headerByteCount)
+            let number: UInt64 =
+                length < 8 ? 0 : bytes.span.littleEndian(at: offset + Frame.headerByteCount)
             let kind = FrameKind(rawValue: bytes[offset + 4]).map { "\($0)" } ?? "?"
             texts.append("\(kind) \(number)")
             offset += Frame.headerByteCount + length
@@ -176,6 +184,10 @@ extension Simulation {
     func takeGatewayTurn(_ gateway: SimulatedGateway) throws {
         guard gateway.nextTurn == now else { return }
         gateway.nextTurn = nil
+        if let pause = gateway.sinks?.pause, pause.contains(now) {
+            return planTurn(gateway, at: pause.upperBound)
+        }
+        try advanceSinks(of: gateway)
         gateway.client.endTurn(now: now)
         let frames = gateway.client.frames
         gateway.client.frames.removeAll()
@@ -203,6 +215,7 @@ extension Simulation {
         let waiting = gateway.waiting
         gateway.waiting = []
         gateway.restart(members: known, deadline: options.requestDeadline)
+        startSinks(of: gateway)
         for place in gateway.links.indices {
             if case .open(let link) = gateway.links[place] {
                 gateway.links[place] = .closed
@@ -216,7 +229,7 @@ extension Simulation {
     private func deliver(_ gateway: SimulatedGateway) {
         let deliveries = gateway.client.deliveries
         gateway.client.deliveries.removeAll()
-        for delivery in deliveries {
+        for delivery in deliveries where !giveToSinks(delivery, at: gateway) {
             let (exchange, answer) = answer(delivery)
             let operation = Int(exchange.value)
             gateway.waiting.removeAll { $0 == operation }

@@ -243,6 +243,7 @@ extension Simulation {
             return reopen(node, reason)
         }
         try check(turn, of: node)
+        try checkDelivery(by: process)
         let isBehind = turn.wantsTurn
         process.hastyTurns = isBehind || deadline > now ? 0 : process.hastyTurns + 1
         guard process.hastyTurns < Self.hastyTurnLimit else {

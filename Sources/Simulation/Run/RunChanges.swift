@@ -9,6 +9,8 @@ package struct RunChanges: Equatable, Sendable {
     package var milliseconds: UInt64?
     /// Begins with nodes of the release before.
     package var releases = false
+    /// Gateways deliver to sinks, in a run of another shape.
+    package var delivery = false
     /// Other chances with the same options.
     package var salt: UInt64 = 0
 
@@ -25,6 +27,7 @@ package struct RunChanges: Equatable, Sendable {
     package var words: String {
         var words: [String] = []
         if releases { words.append("--releases") }
+        if delivery { words.append("--delivery") }
         if !without.isEmpty { words.append("--without \(without.joined(separator: ","))") }
         if let clients { words.append("--clients \(clients)") }
         if let gateways { words.append("--gateways \(gateways)") }
@@ -37,6 +40,7 @@ package struct RunChanges: Equatable, Sendable {
 extension SimulationOptions {
     mutating func change(_ changes: RunChanges) {
         salt = changes.salt
+        if changes.delivery { drawDelivery() }
         if changes.releases {
             faults.append(.upgrade)
             hasUsers = true

@@ -39,6 +39,7 @@ package final class Simulation {
         case members
         /// Of two voters, one forgets the third that came.
         case forgetThird(Int, on: Int)
+        case delivery(DeliveryRun.Event)
     }
 
     package let options: SimulationOptions
@@ -71,6 +72,8 @@ package final class Simulation {
     var members: MemberRecords
     var memberOperator: MemberOperator
     var upgrade = UpgradeOperator()
+    /// nil in a run without sinks.
+    var delivery: DeliveryRun?
     /// Of each pair of nodes the connection that was accepted last: sender by receiver.
     var greetings: [Greeting?]
     var nextLink: UInt64 = 1
@@ -172,6 +175,7 @@ package final class Simulation {
             queue.insert(.client(client), at: later(400_000_000))
         }
         planOperator()
+        if options.hasSinks { startDelivery() }
         if !options.faults.isEmpty { queue.insert(.fault, at: later(options.faultInterval)) }
         if options.adversary { queue.insert(.adversary(0), at: later(500_000_000)) }
     }
@@ -222,6 +226,7 @@ package final class Simulation {
         case .room(let node): nodes[node].disk.capacity = nil
         case .members: try actOperator()
         case .forgetThird(let third, let node): forgetThird(third, on: node)
+        case .delivery(let event): try take(event)
         }
     }
 

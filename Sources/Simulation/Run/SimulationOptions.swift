@@ -46,6 +46,9 @@ package struct SimulationOptions: Equatable, Sendable {
     /// Half of these make, change and delete users. Beside an upgrade alone (`RunChanges.releases`),
     /// so that no other seed changes.
     var hasUsers = false
+    /// Gateways deliver to sinks (`RunChanges.delivery`), and read so many bytes of rows at a time.
+    var hasSinks = false
+    var sinkReadBytes: UInt32 = .max
     /// Nanoseconds between runs that leaders begin by themselves; nil: none.
     var compactionPeriod: UInt64?
     /// The policy of those runs.
@@ -232,6 +235,26 @@ package struct SimulationOptions: Equatable, Sendable {
         (network.dropPercent, network.duplicatePercent, network.latePercent) = (0, 0, 0)
     }
 
+    /// Minutes on a small, quiet cluster, because leases last half a minute. Of what the seed has
+    /// drawn, only the sizes of steps stay.
+    mutating func drawDelivery() {
+        var random = RandomSource(seed: seed ^ 0x7369_6e6b_7321)
+        hasSinks = true
+        sinkReadBytes = random.pick([1, 4_096, .max])
+        founderCount = random.pick([1, 3, 3])
+        nodeCount = founderCount
+        (electionTimeout, heartbeat, statusPeriod) = (2_000_000_000, 500_000_000, 1_000_000_000)
+        (segmentBytes, notesBytes, idCount) = (16 * 1_024, 0, random.pick([8, 32]))
+        (gatewayCount, clientCount) = (random.number(in: 2...3), 2)
+        (thinkTime, requestDeadline) = (2_000_000_000, 5_000_000_000)
+        (retentionPercent, compactionPeriod) = (random.pick([4, 10, 16]), nil)
+        (compactionReport, scrubPeriod) = (1_000_000_000, 600_000_000_000)
+        (safetyTime, faultInterval) = (120_000_000_000, 20_000_000_000)
+        faults = [.crash, .transfer, .clockJump, .diskStall, .isolate, .split, .oneWay, .partial]
+        (network, line, situations) = (SimulatedNetwork.Manners(), nil, [])
+        (crashesVoters, adversary, lastFault, forges) = (false, false, nil, false)
+    }
+
     private mutating func drawRetention(_ random: inout RandomSource) {
         retentionPercent = random.pick([0, 2, 4, 10])
         if random.chance(15) { compactionPeriod = 3_000_000_000 }
@@ -276,7 +299,8 @@ package struct SimulationOptions: Equatable, Sendable {
                 + "\(writeEntries) entries and \(writeBytes) bytes, \(readBytesPerTurn) bytes read in a "
                 + "turn",
             "gateways \(gatewayCount), clients \(clientCount), unique_ids \(idCount), pause "
-                + "\(thinkTime / 1_000_000) ms, deadline \(requestDeadline / 1_000_000) ms",
+                + "\(thinkTime / 1_000_000) ms, deadline \(requestDeadline / 1_000_000) ms"
+                + (hasSinks ? ", sinks that read \(sinkReadBytes) bytes at most" : ""),
             "retention \(retentionPercent) % of operations, " + (hasUsers ? "users, " : "")
                 + (compactionPeriod.map { "runs every \($0 / 1_000_000_000) s, " } ?? "")
                 + "\(compactionSegments) segments in a step, waits "
