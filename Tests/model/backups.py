@@ -105,7 +105,6 @@ def restore(world, source, model, until, topology=None):
         model.truncate(until)
     world.note(f"restore {source.relative_to(world.directory)} {' '.join(map(str, options))}")
     world.model, old_admin, end = model, model.credentials["admin"], model.end
-    world.deleted_readers.clear()
     settings = world.cluster.settings._replace(topology=topology or world.record.topology)
     world.launch(settings, source, options)
     if not keep_tokens:
@@ -120,7 +119,7 @@ def restore(world, source, model, until, topology=None):
     told = (row["details"]["parent_size"], row["details"]["dropped_events"])
     expect(told, (end, dropped), "a restored log miscounts the old one", "truthful")
     for sink in model.sinks.values():
-        sink.checked = sink.before_restore = len(world.receiver.deliveries(sink.path))
+        sink.note_restore(end, len(world.receiver.deliveries(sink.path)))
 
 
 def check_erased(world):

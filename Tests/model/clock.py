@@ -5,7 +5,7 @@ import os
 import time
 from pathlib import Path
 
-from times import MINUTE, SECOND
+from times import SECOND
 
 PROCESSES = ("serve", "gateway", "node-1", "node-2", "node-3", "command")
 
@@ -47,10 +47,6 @@ class Clock:
         """No clock has shown a later time."""
         return time.time_ns() // 1000 + self.highest_offset
 
-    @property
-    def log_ahead(self):
-        return self.highest_offset > self.offset
-
     def set_error(self, process, error):
         """Puts the clock of one process ahead of the others."""
         self.highest_offset = max(self.highest_offset, self.offset + error)
@@ -62,10 +58,6 @@ class Clock:
         self.offset += duration
         for process in PROCESSES:
             self.set_error(process, 0)
-
-    def expire_leases(self):
-        """Spares the wait for the lease of a reader or gateway that is gone."""
-        self.advance(2 * MINUTE)
 
     def catch_up(self):
         self.advance(self.highest_offset - self.offset)

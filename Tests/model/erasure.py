@@ -11,7 +11,7 @@ from processes import NODES
 from violations import Violation, brief, expect, expect_status
 from world import quote
 
-QUOTING_ACTIONS = ("events/export", "subscriptions/create", "sinks/create")
+QUOTING_ACTIONS = ("events/export", "subscriptions/create", "sinks/create", "sinks/update")
 
 
 def requests(model):

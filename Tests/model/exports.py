@@ -9,8 +9,8 @@ import proofs
 import times
 from conditions import Query
 from replays import resource_is_denied
-from rows import compare_rows, compare_sequences, select
-from violations import expect, expect_status
+from rows import compare_rows, compare_sequences, removed_matches, select, select_with_removed
+from violations import Violation, expect, expect_status
 
 TABLE_COLUMNS = ("unique_id", "script_name", "host_name", "file_name", "start_time", "stop_time", "leaf_hash")
 # What a complete export takes, besides `resource=all`.
@@ -24,7 +24,7 @@ def check_export(world, read):
     given, model = read.given, world.model
     query = Query.of_replay(given)
     form, resource = given.get("format", "csv"), given.get("resource", "audit_events_fmp")
-    only_newest = given.get("revisions") == "newest"
+    only_newest = given.get("revisions", "all") != "all"
     is_complete = given.get("complete") is True
     selects = any(
         name not in COMPLETE_PARAMETERS and value != "" and (name, value) != ("resource", "all")
@@ -35,7 +35,7 @@ def check_export(world, read):
         or len(given.get("unique_id", "").encode()) > 255
         or (resource == "all" and form in ("csv", "tar") and not is_complete)
         or (is_complete and (form != "tar" or selects))
-        or (only_newest and form == "tar")
+        or (form == "tar" and (only_newest or given.get("include_removed") or "count_from" in given))
     )
     end_before, time_before = model.end, world.clock.now()
     # The period of a tar may never be signed; `proofs.export_period` waits for one that will be.
@@ -74,29 +74,96 @@ def check_export(world, read):
     if form == "tar":
         check_tar(world, response.body, read.reader, given)
         return
+    required, optional = expected_rows(model, read, query, resource)
     # An export may or may not include the administrative event that records it.
-    until = min(given.get("until", model.end), model.end)
-    entries = model.log[given.get("from", 0) : until]
-    if only_newest:
-        newest = {entry.sequence for entry in model.newest(until)}
-        entries = [entry for entry in entries if entry.sequence in newest or "action" in entry.visible_row()]
-    required, optional = select(entries, read.reader, query, resource)
     optional += [sequence for sequence in required if sequence >= end_before]
     required = [sequence for sequence in required if sequence < end_before]
+    left_out = left_out_bounds(model, read, query, resource, required)
     if form == "csv":
-        check_table(model, response.body, required, optional)
+        check_table(model, response.body, required, optional, left_out)
+        return
+    *rows, last = response.lines if form == "ndjson" else (*response.json["events"], response.json)
+    compare_rows(model, rows, required, optional)
+    expect(last["export"]["rows"], len(rows), "an export has wrong totals")
+    for state, (least, most) in left_out.items():
+        if not least <= (count := last["export"]["left_out"][state]) <= most:
+            detail = f"{count} {state}, expected {least} to {most}"
+            raise Violation("equal", "an export miscounts what it leaves out", detail)
+
+
+def candidates(model, given, start: int) -> list:
+    """The entries from `start` on that an export compares with its conditions."""
+    until = min(given.get("until", model.end), model.end)
+    if given.get("revisions", "all") == "all":
+        return model.log[start:until]
+    if "recorded_until" in given:
+        end = times.parse(given["recorded_until"])
+        until = min(until, sum(entry.recorded_at < end for entry in model.log))
+    newest = {entry.unique_id: entry for entry in model.log[:until] if entry.content}
+    return [
+        entry
+        for entry in model.log[start:until]
+        if entry.state == "erased" or not entry.content or newest[entry.unique_id] is entry
+    ]
+
+
+def expected_rows(model, read, query, resource) -> tuple[list[int], list[int]]:
+    """The sequences that an export must have, and those that it may have."""
+    given = read.given
+    start, revisions = given.get("from", 0), given.get("revisions", "all")
+    entries = candidates(model, given, start)
+    if given.get("include_removed"):
+        required, optional = select_with_removed(entries, read.reader, query, resource)
     else:
-        *rows, last = response.lines if form == "ndjson" else (*response.json["events"], response.json)
-        compare_rows(model, rows, required, optional)
-        expect(last["export"]["rows"], len(rows), "an export has wrong totals")
+        entries = [entry for entry in entries if revisions == "all" or entry.state == "live"]
+        required, optional = select(entries, read.reader, query, resource)
+    if revisions != "history":
+        return required, optional
+
+    def with_earlier_revisions(sequences: list[int]) -> set[int]:
+        selected = [model.log[sequence] for sequence in sequences]
+        return set(sequences) | {
+            earlier.sequence
+            for entry in selected
+            if entry.content and entry.state != "erased"
+            for earlier in model.events[entry.unique_id]
+            if start <= earlier.sequence < entry.sequence
+        }
+
+    histories = with_earlier_revisions(required)
+    return sorted(histories), sorted(with_earlier_revisions(optional) - histories)
 
 
-def check_table(model, body, required, optional):
+def left_out_bounds(model, read, query, resource, required) -> dict[str, tuple[int, int]]:
+    """The least and most removed revisions of each state that the export has to count as left out."""
+    given = read.given
+    if given.get("include_removed"):
+        return {"compacted": (0, 0), "erased": (0, 0)}
+    start = given.get("from", 0)
+    entries = candidates(model, given, min(given.get("count_from", start), start))
+    matched = set(removed_matches(entries, read.reader, query, resource)) - set(required)
+    if given.get("revisions", "all") == "all":
+        # Before `from`, an erased revision that would have had a row is not missing.
+        matched -= set(select(entries, read.reader, query, resource)[0])
+    visible = [entry for entry in entries if entry.is_visible_to(read.reader)]
+    return {
+        state: (
+            sum(entry.state == state and entry.sequence in matched for entry in visible),
+            sum(entry.state == state for entry in visible),
+        )
+        for state in ("compacted", "erased")
+    }
+
+
+def check_table(model, body, required, optional, left_out):
     *rows, last = csv.DictReader(io.StringIO(body.decode("utf-8-sig"), newline=""))
     compare_sequences([int(row["sequence"]) for row in rows], required, optional)
     expect(
         last["sequence"].split(" ")[:5], ["End", "of", "the", "export:", str(len(rows))], "a wrong last line"
     )
+    least, most = map(sum, zip(*left_out.values()))
+    is_incomplete = "INCOMPLETE" in last["sequence"]
+    expect(is_incomplete in (least > 0, most > 0), True, "a table is wrong about being complete")
     for row in rows:
         entry = model.log[int(row["sequence"])]
         for name in TABLE_COLUMNS:

@@ -58,7 +58,6 @@ def kill_during_post(world):
     finally:
         if killer.ident:
             killer.join()
-    world.clock.expire_leases()
     world.start_processes()
 
 

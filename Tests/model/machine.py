@@ -9,6 +9,7 @@ import sys
 import traceback
 
 import backups
+import deliveries
 import erasure
 import exports
 import failures
@@ -64,6 +65,10 @@ OPERATIONS = {
     sinks.create_sink: 3,
     sinks.delete_sink: 1,
     sinks.pause_or_resume_sink: 2,
+    sinks.update_sink: 2,
+    sinks.resume_sink_from: 2,
+    sinks.resend_skipped: 2,
+    sinks.dismiss_skipped: 1,
     sinks.fail_receiver: 2,
     sinks.drain_sinks: 3,
     subscriptions.create_subscription: 2,
@@ -77,13 +82,13 @@ OPERATIONS = {
 AFTER_EACH_STEP = (
     retention.compare_log,
     proofs.check_checkpoint,
-    sinks.check_received,
+    deliveries.check_received,
     reads.check_drawn_reads,
 )
 # The last post shows whether readers still get new events.
 AT_THE_END = (
     writes.bulk_post,
-    sinks.drain_sinks,
+    sinks.drain_all_sinks,
     subscriptions.check_subscriptions,
     status.check_reports,
     erasure.check_nodes,

@@ -80,16 +80,6 @@ class Reader:
     query: object
     # The first sequence that it is still owed.
     position: int
-    # Sequences that an earlier reader of this name may have passed.
-    predecessor_end: int = 0
-
-    def furthest(self, end):
-        """The position that the product can have for this reader, in a log that ends at `end`."""
-        return max(end, self.position, self.predecessor_end)
-
-    def explanations(self, sequence):
-        """The facts that known faults need about a skipped sequence."""
-        return {"passed_by_predecessor": sequence < self.predecessor_end}
 
 
 @dataclass

@@ -5,6 +5,7 @@ import re
 import signal
 import subprocess
 import threading
+import time
 from typing import NamedTuple
 
 from support.harness import BINARY, processor_seconds
@@ -32,6 +33,8 @@ class Cluster:
         self.timeout = timeout
         self.running = {}
         self.node_was_stopped = False
+        # The monotonic time at which the gateway last died without releasing its leases.
+        self.gateway_killed_at = float("-inf")
         # Held by a thread that restarts a process.
         self.lock = threading.Lock()
         self.genesis = directory / "genesis"
@@ -150,6 +153,8 @@ class Cluster:
             raise Violation("alive", "a process ignores SIGTERM", self.log_tail(name)) from None
         del self.running[name]
         self.node_was_stopped |= name in self.nodes
+        if name == self.gateway and number == signal.SIGKILL:
+            self.gateway_killed_at = time.monotonic()
         self.clock.clean_up_after(process.pid)
 
     def stop_all(self):

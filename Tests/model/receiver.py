@@ -11,6 +11,10 @@ class Delivery(NamedTuple):
     arrived: float
     status: int
     row: dict
+    # The query of the address, which tells the addresses of one sink apart.
+    query: str
+    # How many events the request had.
+    batch_size: int
 
 
 class Webhook(BaseHTTPRequestHandler):
@@ -19,16 +23,17 @@ class Webhook(BaseHTTPRequestHandler):
 
     def do_POST(self):
         arrived = time.monotonic()
+        path, _, query = self.path.partition("?")
         length = int(self.headers["Content-Length"])
         body = self.rfile.read(length)
         try:
             events = json.loads(body)
         except ValueError:
             if len(body) == length:
-                self.server.malformed[self.path] = body
+                self.server.malformed[path] = body
             raise
         rows = [event["data"] for event in (events if isinstance(events, list) else [events])]
-        self.send_response(self.server.receive(self.path, arrived, rows))
+        self.send_response(self.server.receive(path, query, arrived, rows))
         self.send_header("Content-Length", "0")
         self.end_headers()
 
@@ -59,11 +64,12 @@ class Receiver(ThreadingHTTPServer):
     def address(self, path):
         return f"http://127.0.0.1:{self.server_port}{path}"
 
-    def receive(self, path, arrived, rows):
+    def receive(self, path, query, arrived, rows):
         with self.lock:
             failures = self.failures.get(path)
             status = failures.pop(0) if failures else 200
-            self.by_path.setdefault(path, []).extend(Delivery(arrived, status, row) for row in rows)
+            deliveries = (Delivery(arrived, status, row, query, len(rows)) for row in rows)
+            self.by_path.setdefault(path, []).extend(deliveries)
         return status
 
     def fail(self, path, statuses):

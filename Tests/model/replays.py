@@ -5,7 +5,7 @@ import json
 import values
 import writes
 from conditions import Query
-from rows import compare_rows, select
+from rows import compare_rows, select, select_with_removed
 from support import wire
 from violations import Violation, expect, expect_status
 from world import target
@@ -73,7 +73,8 @@ def check_replay(world, read):
         expect_status(read.send(world), *refusals)
         return
     entries = model.log[given.get("from", 0) : given.get("until")]
-    required, optional = select(entries, read.reader, query, given.get("resource", "audit_events_fmp"))
+    selector = select_with_removed if given.get("include_removed") else select
+    required, optional = selector(entries, read.reader, query, given.get("resource", "audit_events_fmp"))
     newest = given.get("newest")
     if given.get("follow") and given.get("until", model.end + 1) > model.end:
         if newest is not None:

@@ -1,5 +1,7 @@
 """Compares the rows of a response with entries of the model."""
 
+from dataclasses import replace
+
 from model import CONTENT
 from violations import Violation, brief
 
@@ -47,3 +49,18 @@ def select(entries, reader, query, resource="audit_events_fmp"):
         if verdict is not False:
             (required if verdict else optional).append(entry.sequence)
     return required, optional
+
+
+def removed_matches(entries, reader, query, resource="audit_events_fmp") -> list[int]:
+    """The sequences of removed revisions that the reader would get if they were still there."""
+    visible = (entry for entry in entries if entry.content and entry.is_visible_to(reader))
+    revived = [replace(entry, state="live") for entry in visible if entry.state != "live"]
+    return select(revived, reader, query, resource)[0]
+
+
+def select_with_removed(entries, reader, query, resource) -> tuple[list[int], list[int]]:
+    """As `select`, with `include_removed`. Nobody knows any more what a removed revision matched."""
+    required, optional = select(entries, reader, query, resource)
+    required = {*required, *removed_matches(entries, reader, query, resource)}
+    removed = {entry.sequence for entry in entries if entry.state != "live" and entry.is_visible_to(reader)}
+    return sorted(required), sorted({*optional, *removed} - required)

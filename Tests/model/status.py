@@ -2,6 +2,7 @@
 
 import json
 
+from deliveries import skipped_ranges
 from violations import Violation, brief
 
 
@@ -31,6 +32,8 @@ def discrepancy(world):
             return "`sink list` hides a pause", row
         if row["behind"] != max(model.end - row["next_sequence"], 0):
             return "`sink list` has a wrong `behind`", row
+        if row["skipped"] != sum(item["count"] for item in skipped_ranges(world, model.sinks[name])):
+            return "`sink list` has a wrong `skipped`", row
     return None
 
 

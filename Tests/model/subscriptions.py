@@ -1,7 +1,5 @@
 """Subscriptions: each returns every matching event until it is acknowledged."""
 
-from dataclasses import dataclass
-
 import retention
 import values
 from conditions import Query
@@ -11,11 +9,8 @@ from violations import Violation, brief, expect, expect_status
 from world import target
 
 NAMES = ("first", "second")
-
-
-@dataclass
-class Subscription(Reader):
-    lease: str = ""
+# A reader that chooses its own lease keeps it through lost responses and restarts.
+LEASE = "0123456789abcdef" * 2
 
 
 def draw_start(world):
@@ -35,7 +30,6 @@ def delete(world, subscription):
     expect_status(response, 200, *([404] if world.retries != retries else []))
     del world.model.subscriptions[subscription.name]
     world.sync()
-    world.deleted_readers[subscription.name] = subscription.furthest(world.model.end)
 
 
 def create_subscription(world):
@@ -52,8 +46,7 @@ def create_subscription(world):
     if body.get("from", 0) > end and response.status == 400:
         return
     expect_status(response, 200)
-    subscription = Subscription(name, credential.name, Query.of_search(body), body.get("from", end))
-    subscription.predecessor_end = world.deleted_readers.get(name, 0)
+    subscription = Reader(name, credential.name, Query.of_search(body), body.get("from", end))
     model.subscriptions[name] = subscription
     if subscription.position > model.end:
         report_position(world, subscription.position)
@@ -69,24 +62,11 @@ def delete_subscription(world):
 
 def fetch_page(world, subscription, limit):
     credential = world.model.credentials[subscription.credential]
-    path = target(
-        f"/v1/subscriptions/{subscription.name}/events", {"limit": limit, "lease": subscription.lease}
-    )
+    path = target(f"/v1/subscriptions/{subscription.name}/events", {"limit": limit, "lease": LEASE})
     response = world.request(credential, "GET", path)
     if response.status == 409:
-        # A restore or a lost response leaves a lease that nobody knows.
-        world.clock.expire_leases()
-        response = world.request(credential, "GET", path)
-    if response.status == 409:
-        log_ahead = world.clock.log_ahead
-        world.report(
-            Violation("delivered", "a subscription stays in use", brief(response.body), log_ahead=log_ahead)
-        )
-        world.clock.catch_up()
-        world.clock.expire_leases()
-        response = world.request(credential, "GET", path)
+        raise Violation("delivered", "a subscription stays in use", brief(response.body))
     page = expect_status(response, 200).json
-    subscription.lease = page["lease"]
     sequences = [row["sequence"] for row in page["events"]]
     world.note(f"{credential.name}: GET {path.split('&')[0]} -> {sequences}, through {page.get('sequence')}")
     return page
@@ -106,8 +86,7 @@ def read_page(world, subscription, limit):
     covered = [sequence for sequence in owed if sequence <= page.get("sequence", model.end)]
     if skipped := [sequence for sequence in covered if sequence not in found]:
         detail = f"{subscription.name} at {subscription.position} skips {brief(skipped)}"
-        facts = subscription.explanations(skipped[-1])
-        world.report(Violation("delivered", "a subscription skips an event", detail, **facts))
+        world.report(Violation("delivered", "a subscription skips an event", detail))
         delete(world, subscription)
         return None
     compare_rows(model, page["events"], covered)
@@ -117,14 +96,10 @@ def read_page(world, subscription, limit):
 
 def acknowledge(world, subscription, sequence):
     credential = world.model.credentials[subscription.credential]
-    body = {"sequence": sequence, "lease": subscription.lease}
+    body = {"sequence": sequence, "lease": LEASE}
     response = world.change("POST", f"/v1/subscriptions/{subscription.name}/acknowledge", body, credential)
     if response.status == 409:
-        facts = {
-            "log_ahead": world.clock.log_ahead,
-            "passed_by_predecessor": subscription.predecessor_end > 0,
-        }
-        world.report(Violation("delivered", "a reader loses its lease", brief(response.body), **facts))
+        world.report(Violation("delivered", "a reader loses its lease", brief(response.body)))
         delete(world, subscription)
         return
     world.sync()

@@ -53,8 +53,6 @@ class World:
         self.log_names = []
         self.open_search = None
         self.checkpoint_size = 0
-        # How far the deleted sink or subscription of each name may have got.
-        self.deleted_readers = {}
 
     def close(self):
         if self.cluster:
@@ -87,8 +85,6 @@ class World:
         self.log_names.append(self.request(None, "GET", "/health/live").header("daybook-log"))
 
     def start_processes(self):
-        if self.cluster.gateway in self.cluster.stopped():
-            self.clock.expire_leases()
         self.cluster.start()
         expect_status(self.request(None, "GET", "/health/ready"), 200)
 

@@ -63,15 +63,30 @@ def post_one(world, writer, event):
     return posted
 
 
+def has_results(response):
+    return "ndjson" in (response.header("content-type") or "")
+
+
+def strict_status(results):
+    """The status by which a shipper knows whether to send the request again."""
+    codes = {result["code"] for result in results}
+    return 503 if 503 in codes else 200 if codes == {200} else 422
+
+
 def post_many(world, writer, events, meanwhile=None):
     """`meanwhile` is a thread that disturbs the cluster while the request is under way."""
     body = "".join(json.dumps(event, ensure_ascii=False) + "\n" for event in events).encode()
+    is_strict = world.random.random() < 0.4
     epoch = world.epoch()
     if meanwhile:
         meanwhile.start()
 
     def attempt():
-        results = expect_status(world.request(writer, "POST", "/v1/events", body, NDJSON), 200).lines
+        path = "/v1/events?strict=true" if is_strict else "/v1/events"
+        response = world.request(writer, "POST", path, body, NDJSON, accept=has_results)
+        results = expect_status(response, *((200, 422, 503) if is_strict else (200,))).lines
+        if is_strict:
+            expect(response.status, strict_status(results), "a strict post has a wrong status", "truthful")
         expect(len(results), len(events), "a bulk post has a wrong number of results")
         is_final = all(result["code"] != 503 for result in results)
         world.retries += not is_final
@@ -79,7 +94,7 @@ def post_many(world, writer, events, meanwhile=None):
 
     results = world.wait(attempt, Violation("alive", "a bulk post keeps failing"))
     outcomes = [f"{e['unique_id'][:11]}#{r.get('data', {}).get('sequence')}" for e, r in zip(events, results)]
-    world.note(f"{writer.name} posts in bulk: {' '.join(outcomes)}")
+    world.note(f"{writer.name} posts in bulk{', strictly' * is_strict}: {' '.join(outcomes)}")
 
     def may_be_repeated():
         return meanwhile is not None or world.epoch() != epoch
