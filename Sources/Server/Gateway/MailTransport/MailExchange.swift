@@ -21,7 +21,9 @@ enum MailExchange {
         while path.hasSuffix("/") { path = path.dropLast() }
         let request: CurlPost = CurlPost(
             target: "\(path)/messages/send",
-            headers: ["User-Agent: daybook", "Content-Type: application/json", "Connection: close"],
+            headers: [
+                "User-Agent: daybook", "Content-Type: application/json", "Connection: close",
+            ],
             body: body, responseLimit: answerBytes)
         let timeouts: CurlTimeouts = CurlTimeouts(
             sendNanoseconds: sendingNanoseconds, responseNanoseconds: nanoseconds)
