@@ -1,5 +1,6 @@
 /// The CURLcodes that get words of their own.
 private enum CurlCode: Int32 {
+    case unsupportedProtocol = 1
     case couldNotConnect = 7
     case timedOut = 28
     case handshake = 35
@@ -23,9 +24,10 @@ extension CurlSession {
         let server: String = route.authority(route.host)
         let proxyStatus: Int = route.isProxied ? number(.connectCode) : 0
         if proxyStatus >= 300 {
+            // tinyproxy answers a wrong password with 401.
             return CurlError(
                 "the proxy answered HTTP \(proxyStatus) to CONNECT \(server)",
-                kind: proxyStatus == 407 ? .proxyLogin : .other)
+                kind: [401, 407].contains(proxyStatus) ? .proxyLogin : .other)
         }
         let peer: String = route.isProxied ? "the proxy \(route.addresses[0])" : server
         // Parts of it, such as the names in a certificate, are the server's.
@@ -37,6 +39,7 @@ extension CurlSession {
             let cause: Int32 = Int32(clamping: number(.systemError))
             let error: SystemError = SystemError(call: "connect to \(peer)", code: cause)
             return CurlError(cause == 0 ? "cannot connect to \(peer)" : "\(error)")
+        case .unsupportedProtocol: return CurlError("the answer is not HTTP/1")
         case .timedOut: return transfer.timeoutError
         case .gotNothing: return CurlError("the connection was closed before an answer came")
         case .peerVerification: return certificateError(text, route)

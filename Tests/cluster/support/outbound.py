@@ -127,7 +127,7 @@ class Endpoint:
                     self.early_refusals += 1
                     connection.sendall(b"HTTP/1.1 413 Too Large\r\nContent-Length: 0\r\n\r\n")
                     return
-                request = Request(head.decode(), stream.read(length), peer, number)
+                request = Request(head.decode(errors="replace"), stream.read(length), peer, number)
                 if len(request.body) < length:
                     return
                 self.requests.append(request)
