@@ -20,7 +20,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-from support import harness, image, versions
+from support import fresh_roots, harness, image, versions
 from support.harness import BINARY, ROOT, Daybook, Suite, is_ready, until
 from support.honest_files import HonestLog
 from support.load import Load, account_for
@@ -357,10 +357,13 @@ def main():
         )
         if os.environ.get("DAYBOOK_TEST_APART"):
             image.check_servers(suite, Path(packages), Path(scratch))
+            fresh_roots.check_packages(suite, Path(packages), Path(scratch))
             system = fresh_system(scratch) if FRESH else "/"
             machine, old = Machine(system), older(deb, scratch)
             install(suite, machine, old)
             use(suite, machine, deb)
+            with suite.check("the installed package delivers an event by HTTPS"):
+                fresh_roots.check_delivery(Path(machine.root), Path(scratch))
             remove(suite, machine)
             if FRESH:
                 three_hosts(suite, system, old, deb)

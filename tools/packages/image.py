@@ -10,7 +10,7 @@ from packages.failure import Failure, run
 from packages.release import ROOT, Release
 
 # Beside the libraries: /etc/os-release, without which scanners skip the packages, the authorities that
-# certify mail servers and sinks, and time zones.
+# certify mail servers and sinks, and time zones. Only their scripts need what they depend on.
 MORE_PACKAGES = ["base-files", "ca-certificates", "tzdata"]
 # With a host, so that every engine gives it the same name and none looks for it in a public registry.
 NAME = "localhost/daybook:latest"
@@ -25,6 +25,16 @@ SETTINGS = {
     "DAYBOOK_INSECURE_PLAIN_HTTP": "true",
     "SSL_CERT_FILE": f"/{AUTHORITIES}",
 }
+
+
+def with_dependencies(names: list[str]) -> list[str]:
+    """What apt would install for these packages on an empty system."""
+    empty = ("-o", "Dir::State::status=/dev/null", "-o", "Dir::Cache::pkgcache=")
+    try:
+        plan = run("apt-get", "install", "--simulate", "--no-install-recommends", *empty, *names)
+    except Failure as error:
+        raise Failure(f"the image needs packages of Debian: run `apt-get update` first. {error}") from None
+    return sorted(line.split()[1] for line in plan.splitlines() if line.startswith("Inst "))
 
 
 def download(names: list[str], work: Path) -> list[Path]:
@@ -57,14 +67,18 @@ def unpack(packages: list[Path], root: Path) -> None:
         shutil.rmtree(root / "usr" / "share" / name, ignore_errors=True)
 
 
+def write_authorities(root: Path) -> None:
+    """What the script of ca-certificates would write. This machine may trust further authorities."""
+    certificates = sorted((root / "usr" / "share" / "ca-certificates").rglob("*.crt"))
+    (root / AUTHORITIES).parent.mkdir(parents=True, exist_ok=True)
+    (root / AUTHORITIES).write_text("".join(file.read_text() for file in certificates))
+
+
 def make_root(tree: Path, packages: list[Path], root: Path) -> None:
     unpack(packages, root)
     (root / "usr" / "bin").mkdir(parents=True, exist_ok=True)
     shutil.copy(tree / "bin" / "daybook", root / "usr" / "bin" / "daybook")
-    # From the package: this machine may trust further authorities.
-    certificates = sorted((root / "usr" / "share" / "ca-certificates").rglob("*.crt"))
-    (root / AUTHORITIES).parent.mkdir(parents=True, exist_ok=True)
-    (root / AUTHORITIES).write_text("".join(file.read_text() for file in certificates))
+    write_authorities(root)
     (root / "etc" / "passwd").write_text(f"daybook:x:{USER}:{USER}::/{DATA}:/usr/sbin/nologin\n")
     (root / "etc" / "group").write_text(f"daybook:x:{USER}:\n")
 
@@ -106,7 +120,7 @@ def name_for_engines(layout: Path) -> None:
 
 def write_image(tree: Path, work: Path, libraries: list[str], release: Release, out: Path) -> Path:
     """An archive with the layout of the Open Container Initiative, which Docker loads too."""
-    packages = download([*libraries, *MORE_PACKAGES], work)
+    packages = download([*with_dependencies(libraries), *MORE_PACKAGES], work)
     make_root(tree, packages, work / "root")
     layer, layout = work / "layer.tar", work / "layout"
     tar(layer, release, work / "root", *sorted(path.name for path in (work / "root").iterdir()))

@@ -5,6 +5,7 @@ import subprocess
 import tarfile
 from pathlib import Path
 
+from support.fresh_roots import check_delivery
 from support.harness import Suite, is_ready, until
 from support.machine import Service, finished
 from support.ports import allocate
@@ -56,6 +57,8 @@ def check_servers(suite: Suite, packages: Path, scratch: Path) -> None:
         holds(config["User"].split(":")[0] not in ("", "0", "root"), config["User"])
         with service(*config["Cmd"], DAYBOOK_LISTEN=f"127.0.0.1:{port}"):
             until(lambda: is_ready(port), 60, "the service is ready")
+    with suite.check("the image delivers an event by HTTPS"):
+        check_delivery(root, scratch, variables)
     with suite.check("the image tells scanners its distribution"):
         holds("ID=" in (root / "etc/os-release").read_text(), "os-release has no ID")
         holds((root / "etc/debian_version").read_text().strip(), "debian_version is empty")

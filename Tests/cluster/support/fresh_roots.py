@@ -1,0 +1,100 @@
+"""Packages deliver events on systems that have only what they ask for; part of package.py. Needs root."""
+
+import contextlib
+import os
+import shutil
+import subprocess
+import sys
+import tempfile
+from collections.abc import Iterator
+from pathlib import Path
+
+from support.harness import ROOT, Suite, is_ready, until
+from support.machine import Service
+from support.outbound import Certificate, Endpoint, Sender
+from support.ports import allocate
+from support.wire import holds
+
+sys.path.append(os.path.join(ROOT, "tools"))
+from packages import image
+
+USER = 7400
+
+
+@contextlib.contextmanager
+def delivering(
+    root: Path, scratch: Path, variables: dict[str, str], *flags: str
+) -> Iterator[tuple[Sender, Endpoint]]:
+    """`daybook serve` in `root` with one sink, whose authority is among those of that system."""
+    work = Path(tempfile.mkdtemp(dir=scratch))
+    authority = Certificate.make(work, "authority")
+    bundle, port = root / image.AUTHORITIES, allocate(1)
+    public = bundle.read_text()
+    holds(public.count("BEGIN CERTIFICATE") > 100, "the system lacks the public authorities")
+    bundle.write_text(public + authority.pem.read_text())
+    subject = subprocess.check_output(["openssl", "x509", "-noout", "-hash", "-in", authority.pem], text=True)
+    hashed = Path(shutil.copy(authority.pem, bundle.with_name(f"{subject.strip()}.0")))
+    sender = Sender(port, root / "delivery" / "data", root / "delivery" / "secrets")
+    sender.secrets.mkdir(parents=True)
+    (sender.secrets / "hook").touch()
+    os.chown(root / "delivery", USER, USER)
+    command = ["/usr/bin/daybook", "serve", "--data", "/delivery/data", "--listen", f"127.0.0.1:{port}"]
+    command += ["--sink-secrets", "/delivery/secrets", "--sink-allow", "127.0.0.1", *flags]
+    try:
+        with (
+            Endpoint(Certificate.make(work, "server", authority, "IP:127.0.0.1").context()) as receiver,
+            Service(str(root), f"{USER}:{USER}", command, variables),
+        ):
+            until(lambda: is_ready(port), 60, "the service is ready")
+            sender.create("hook", receiver.url())
+            yield sender, receiver
+    finally:
+        bundle.write_text(public)
+        hashed.unlink()
+        shutil.rmtree(root / "delivery")
+
+
+def check_delivery(root: Path, scratch: Path, variables: dict[str, str] | None = None) -> None:
+    with delivering(root, scratch, variables or {}) as (sender, receiver):
+        sender.succeed("sink", "test", "hook")
+        receiver.wait_for(sender.append("packaged"))
+
+
+def add(root: Path, libraries: list[str], others: list[str], scratch: Path) -> None:
+    """Unpacks Debian's packages without their scripts: `libraries` with all that they need, `others` alone."""
+    work = Path(tempfile.mkdtemp(dir=scratch)) / "download"
+    work.mkdir()
+    for package in image.download([*image.with_dependencies(libraries), *others], work):
+        # A running program has some of them mapped.
+        if not (marker := root / f"{package.name}.unpacked").exists():
+            subprocess.run(["dpkg-deb", "--extract", package, root], check=True)
+            marker.touch()
+    if "ca-certificates" in others:
+        image.write_authorities(root)
+
+
+def check_packages(suite: Suite, packages: Path, scratch: Path) -> None:
+    deb = next(packages.glob("*.deb"))
+    field = subprocess.check_output(["dpkg-deb", "--field", deb, "Depends"], text=True)
+    depends = [dependency.split()[0] for dependency in field.split(",")]
+    libraries = [name for name in depends if "lib" in name]
+    with suite.check("the package for Debian delivers with only the libraries and authorities it depends on"):
+        root = scratch / "root-of-deb"
+        subprocess.run(["dpkg-deb", "--extract", deb, root], check=True)
+        add(root, libraries, [name for name in depends if name == "ca-certificates"], scratch)
+        check_delivery(root, scratch)
+    with suite.check("--sink-ca replaces the system's authorities, also those in its directory"):
+        shutil.copy(Certificate.make(scratch, "other").pem, root / "other.pem")
+        with delivering(root, scratch, {}, "--sink-ca", "/other.pem") as (sender, _):
+            holds("its issuer is not in /other.pem" in sender.failure("hook"), "another failure")
+    with suite.check("the archive runs without libcurl, asks for it, and delivers once it is installed"):
+        root = scratch / "root-of-archive"
+        (root / "usr").mkdir(parents=True)
+        archive = next(packages.glob("*.tar.gz"))
+        subprocess.run(["tar", "-xzf", archive, "-C", root / "usr", "--strip-components=1"], check=True)
+        add(root, [name for name in libraries if name != "libcurl4"], ["ca-certificates"], scratch)
+        with delivering(root, scratch, {}) as (sender, receiver):
+            names = sender.append("archived")
+            holds("install libcurl4" in sender.failure("hook"), "another failure")
+            add(root, ["libcurl4"], [], scratch)
+            receiver.wait_for(names)
