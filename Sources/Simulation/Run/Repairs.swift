@@ -242,13 +242,20 @@ extension Simulation {
     }
 
     /// Whether the node has had its time, and cannot be mended (docs/ROADMAP.md): peers have compacted what
-    /// it lacks, or it is the genesis; or it is one of two voters, and its log is of the rules of release 0.1.
+    /// it lacks, or it is the genesis; or it is one of two voters, and its log is of the rules of release 0.1;
+    /// or the damaged end made it the only voter, so that it may have committed that end alone.
     private func isBeyondRepair(_ node: SimulatedNode) -> Bool {
         guard now.nanoseconds(since: node.repairingSince) > 3_000_000_000, node.id != forgedNode,
             let first = node.repair?.firstLacking
         else { return false }
         if let repair = node.repair as? StartTailRepair<SimulatedDisk>, members.voters.count == 2,
             repair.remains.tail.voterChanges == nil
+        {
+            return true
+        }
+        if let repair = node.repair as? StartTailRepair<SimulatedDisk>,
+            let change = repair.remains.tail.voterChanges?.last, change.index >= first,
+            change.voters.map(\.id) == [node.id]
         {
             return true
         }
