@@ -137,7 +137,9 @@ let package = Package(
             ]),
         module(
             "ClusterClient",
-            imports: ["BugZoo", "Bytes", "Ledger", "PeerWire", "Records", "Transparency"]),
+            imports: [
+                "BugZoo", "Bytes", "Crypto", "Ledger", "PeerWire", "Records", "Transparency",
+            ]),
         module(
             "Delivery",
             imports: [
@@ -263,8 +265,8 @@ let package = Package(
         tests(
             of: "Server",
             imports: [
-                "Bytes", "Compression", "Crypto", "Delivery", "Gateway", "JSON", "Linux",
-                "PeerWire", "Records", "Replica", "SegmentLog",
+                "Bytes", "Compression", "Crypto", "Delivery", "Gateway", "HTTPWire", "JSON",
+                "Linux", "PeerWire", "Records", "Replica", "SegmentLog",
             ]),
     ] + fuzzer,
     swiftLanguageModes: [.v6]

@@ -1,3 +1,4 @@
+import ClusterClient
 import PeerWire
 import Records
 import Testing

@@ -1,4 +1,4 @@
-import HTTPWire
+package import HTTPWire
 
 /// Which addresses a gateway hands events to.
 ///

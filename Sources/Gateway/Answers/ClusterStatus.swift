@@ -27,8 +27,7 @@ package enum ClusterStatus {
         } else {
             JSONWriter.appendNull(to: &output)
         }
-        let term = statuses.map(\.term).max() ?? .zero
-        object.member("term", term.value, to: &output)
+        object.member("term", statuses.map(\.term).max()?.value ?? 0, to: &output)
         object.member("serves", leader?.serves ?? false, to: &output)
         object.member("disks_full", disksAreFull(nodes), to: &output)
         TopologyEncoder.append(topology, &object, to: &output)

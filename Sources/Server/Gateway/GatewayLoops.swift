@@ -1,4 +1,6 @@
+import ClusterClient
 import Crypto
+import Delivery
 import Gateway
 import HTTPWire
 import Linux

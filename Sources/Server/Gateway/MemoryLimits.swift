@@ -1,3 +1,4 @@
+import ClusterClient
 import Gateway
 import HTTPWire
 import Records
