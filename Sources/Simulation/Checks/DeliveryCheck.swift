@@ -1,8 +1,8 @@
 import Records
 
 // Invariants that it checks:
-// - every selected event before a sink's position was accepted by the receiver, is listed as skipped
-//   for a true cause, was dismissed, or was compacted and a notification says so
+// - every selected event before a sink's position was accepted by the receiver, is listed as
+//   skipped for a true cause, was dismissed, or was compacted and a notification says so
 // - a request leaves out no selected event before its last one, and has no other events
 // - a sink has one attempt at a time, whichever gateways make them
 // - no attempt begins with the content of an event that was erased some seconds ago
@@ -145,8 +145,8 @@ struct DeliveryCheck {
         for sequence in account.missing + Array(account.position..<position)
         where !account.accepted.contains(sequence) && account.owes(events[sequence]) {
             let own: Sequence = Sequence(UInt64(sequence))
-            if let range = sink.history.skipped.first(where: { $0.sequences.contains(own) }) {
-                try validate(range.cause, of: sequence, in: account)
+            let range: SkippedRange? = sink.history.skipped.first { $0.sequences.contains(own) }
+            if let range, try explains(range.cause, sequence, in: account) {
                 missing.append(sequence)
             } else if !account.dismissed.contains(where: { $0.contains(own) }) {
                 let isNotified: Bool = compactedFrom.map { $0 <= own } ?? false
@@ -177,14 +177,17 @@ struct DeliveryCheck {
         }
     }
 
-    private func validate(
-        _ cause: SkippedRange.Cause, of sequence: Int, in account: Account
-    ) throws(Violation) {
-        guard cause == .passed ? sequence < account.passedUntil : account.refused.contains(sequence)
-        else {
+    /// False for an event that was compacted before its range was listed. Throws on a false cause.
+    private func explains(
+        _ cause: SkippedRange.Cause, _ sequence: Int, in account: Account
+    ) throws(Violation) -> Bool {
+        let isTrue: Bool =
+            cause == .passed ? sequence < account.passedUntil : account.refused.contains(sequence)
+        guard isTrue || events[sequence].compactedAt != nil else {
             throw Violation(
                 "\(account.row.name) lists sequence \(sequence) as \(cause): it was not")
         }
+        return isTrue
     }
 
     private mutating func validateCompaction(
