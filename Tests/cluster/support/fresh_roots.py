@@ -29,6 +29,7 @@ def delivering(
     work = Path(tempfile.mkdtemp(dir=scratch))
     authority = Certificate.make(work, "authority")
     bundle, port = root / image.AUTHORITIES, allocate(1)
+    holds(bundle.resolve().is_relative_to(root.resolve()), f"{bundle} leads out of the system")
     public = bundle.read_text()
     holds(public.count("BEGIN CERTIFICATE") > 100, "the system lacks the public authorities")
     bundle.write_text(public + authority.pem.read_text())
@@ -96,5 +97,8 @@ def check_packages(suite: Suite, packages: Path, scratch: Path) -> None:
         with delivering(root, scratch, {}) as (sender, receiver):
             names = sender.append("archived")
             holds("install libcurl4" in sender.failure("hook"), "another failure")
+            # Unlike an installation, unpacking shows half-written libraries, which no attempt may load.
+            sender.succeed("sink", "pause", "hook")
             add(root, ["libcurl4"], [], scratch)
+            sender.succeed("sink", "resume", "hook")
             receiver.wait_for(names)
