@@ -24,6 +24,8 @@ enum {
     NOPROGRESS = 43,
     GLOBAL_DEFAULT = 3,
     OUT_OF_MEMORY = 27,
+    ABORTED_BY_CALLBACK = 42,
+    UNKNOWN_OPTION = 48,
     READ_ABORT = 0x10000000,
     ERROR_BYTES = 256,
 };
@@ -75,6 +77,8 @@ struct daybook_curl {
     } lists[LIST_LIMIT];
     daybook_curl_callback callback;
     void *context;
+    /// The library is older than 7.80, and does not say when a connection is ready.
+    int lacks_ready;
     char error[ERROR_BYTES];
 };
 
@@ -190,6 +194,10 @@ static size_t on_upload(char *bytes, size_t size, size_t count, void *session) {
 static int on_progress(void *session, int64_t expected, int64_t received, int64_t total,
                        int64_t sent) {
     (void)expected, (void)received, (void)total;
+    // The closest substitute: progress is reported in each step of connecting.
+    if (((daybook_curl *)session)->lacks_ready && sent <= 0 && on_ready(session, NULL, NULL, 0, 0)) {
+        return 1;
+    }
     return report(session, DAYBOOK_CURL_PROGRESS, NULL, sent < 0 ? 0 : (size_t)sent) < 0;
 }
 
@@ -200,10 +208,14 @@ int daybook_curl_perform(daybook_curl *session, const void *body, size_t count,
                          daybook_curl_callback callback, void *context) {
     session->callback = callback;
     session->context = context;
-    int code = 0;
+    int code = curl.easy_setopt(session->handle, PREREQFUNCTION, on_ready);
+    session->lacks_ready = code == UNKNOWN_OPTION;
+    if (session->lacks_ready) {
+        code = on_ready(session, NULL, NULL, 0, 0) ? ABORTED_BY_CALLBACK : 0;
+    } else {
+        SET(PREREQDATA, session);
+    }
     SET(ERRORBUFFER, session->error);
-    SET(PREREQFUNCTION, on_ready);
-    SET(PREREQDATA, session);
     SET(HEADERFUNCTION, on_line);
     SET(HEADERDATA, session);
     SET(WRITEFUNCTION, on_body);

@@ -3,8 +3,8 @@ internal import CCurl
 /// The system's libcurl. It is loaded when something is to be delivered, so that everything else
 /// runs without it.
 package enum CurlLibrary {
-    /// 7.81.0, the release of Ubuntu 22.04.
-    private static let oldestVersion: UInt32 = 0x07_51_00
+    /// 7.76.0; RHEL 9 has 7.76.1.
+    private static let oldestVersion: UInt32 = 0x07_4C_00
     private static let advice: String =
         "install libcurl4 (Debian, Ubuntu) or libcurl (Fedora, RHEL)"
 
@@ -24,7 +24,7 @@ package enum CurlLibrary {
         let version: UInt32 = daybook_curl_version()
         guard version >= oldestVersion else {
             return "libcurl \(version >> 16).\(version >> 8 & 0xFF) is too old: "
-                + "install 7.81 or later, and restart the gateway"
+                + "install 7.76 or later, and restart the gateway"
         }
         guard unsafe daybook_curl_has_protocol(scheme) != 0 else {
             return "this libcurl has no \(scheme): install libcurl in place of libcurl-minimal, "
@@ -34,7 +34,7 @@ package enum CurlLibrary {
     }
 }
 
-/// The options that Swift code sets, named as in libcurl. All exist in 7.81.
+/// The options that Swift code sets, named as in libcurl. All exist in 7.76.
 enum CurlOption: Int32, CaseIterable {
     case sslVersion = 32
     case upload = 46
