@@ -15,7 +15,8 @@ package struct CloudEventWriter: Sendable {
         source = Array("\"urn:daybook:cluster:\(cluster)\"".utf8)
     }
 
-    package mutating func append(_ row: Range<Int>, of bytes: Span<UInt8>, to output: inout [UInt8]) {
+    package mutating func append(_ row: Range<Int>, of bytes: Span<UInt8>, to output: inout [UInt8])
+    {
         let whole = bytes.extracting(row)
         let sequence = whole.extracting(RowSequence(whole).digits)
         // Without it the event has what CloudEvents demand, and no more.

@@ -111,12 +111,13 @@ def constants(code: str) -> dict[str, int]:
 
 
 def section(words: str, path: str) -> str:
-    """The part of `words` behind its link to `path`, up to the next heading, lines kept."""
+    """The part of `words` behind its link to `path`, up to the next heading or such link, lines kept."""
     start = words.find(f"({os.path.relpath(path, os.path.dirname(LIMITS))})")
     if start < 0:
         return ""
-    end = words.find("\n## ", start)
-    return "\n" * words.count("\n", 0, start) + words[start : end if end >= 0 else len(words)]
+    return (
+        "\n" * words.count("\n", 0, start) + re.split(r"\n(?:## |\[Sources/)", words[start:], maxsplit=1)[0]
+    )
 
 
 def check_limits(path: str, code: str, words: str) -> Iterator[Finding]:
@@ -161,7 +162,9 @@ FLAG = re.compile(r"(?<![\w-])--([a-z][a-z0-9-]*)")
 
 def flags(code: str) -> set[str]:
     """The flags that commands take."""
-    return set(re.findall(r'\.(?:value|toggle|repeated|credential)\(\s*"([a-z][a-z0-9-]*)",', code)) | {"help"}
+    return set(re.findall(r'\.(?:value|toggle|repeated|credential)\(\s*"([a-z][a-z0-9-]*)",', code)) | {
+        "help"
+    }
 
 
 def check_examples(path: str, text: str, taken: set[str]) -> Iterator[Finding]:

@@ -50,7 +50,9 @@ extension GatewayServer {
             guard let connection = connection(exchange) else { return }
             deliver(slice, connection, now: now)
         case .noRows(let exchange):
-            if SinkScheduler.isOfSink(exchange) { return sinks.desk.take(nil, of: exchange, now: now) }
+            if SinkScheduler.isOfSink(exchange) {
+                return sinks.desk.take(nil, of: exchange, now: now)
+            }
             guard let connection = connection(exchange) else { return }
             failRead(connection, Refusal(.notReady), now: now)
         case .readCrashed(let exchange, let node):

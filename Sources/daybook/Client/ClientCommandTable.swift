@@ -75,7 +75,8 @@ extension CommandTable {
                 .value("search", "TERM", "events that have this text, as in a search"),
                 .value("attribute", "NAME", "look for it in this alone, as search does"),
                 .value("revisions", "WHICH", "all (default), newest or history"),
-                .toggle("include-removed", "rows for compacted and erased revisions that may match"),
+                .toggle(
+                    "include-removed", "rows for compacted and erased revisions that may match"),
                 .value("resource", "NAME", "audit_events_fmp (default), administration or all"),
                 .value(
                     "format", "FORM", "csv, ndjson, json, or tar with a proof; as FILE ends, or csv"
