@@ -84,6 +84,20 @@ import Testing
         #expect(bench.taken == [11, 14, 20] && bench.skipped.isEmpty && bench.told.isEmpty)
     }
 
+    @Test func `a resend leaves the notification of unlisted skips unread`() {
+        var bench: SinkBench = SinkBench()
+        let old = SinkReport(
+            sink: SinkBench.row.id, reader: Identifier(high: 9, low: 9), round: 0,
+            .refused(Sequence(10), "HTTP 413"))
+        bench.make(.mail(.reports([.sink(old)])))
+        bench.events = Array(10...19)
+        bench.serve(seconds: 20, Self.refusing([14]))
+        #expect(bench.told.map(\.state) == ["sink-refused", "sink-refused"])
+        bench.change(.resend(Self.everything))
+        bench.serve(seconds: 10)
+        #expect(bench.skipped.isEmpty && bench.told.map(\.state) == ["sink-refused"])
+    }
+
     @Test func `a partial success lists its whole batch`() {
         var bench: SinkBench = SinkBench()
         bench.events = Array(10...19)

@@ -189,6 +189,10 @@ def refuse(suite: Suite, scene: Scene) -> None:
         scene.run("sink", "resume", "hook", "--from", str(gap[1]))
         until(lambda: receiver.ids("/new")[-1] == "after", TIMEOUT, "the event after the gap")
         holds(gap[0] in scene.skipped() and "gap" not in receiver.ids("/new"), "the gap")
+        said = scene.run("sink", "dismiss", "hook", "--from", str(gap[0]), expected=1)
+        holds("only as a whole" in said and gap[0] in scene.skipped(), said)
+        said = scene.run("sink", "update", "hook", "--address", "https://me:hunter2@127.0.0.1", expected=1)
+        holds("is no URL" in said and "hunter2" not in said, said)
         scene.run("sink", "pause", "hook")
 
 

@@ -102,6 +102,16 @@ extension GatewayCore {
         let chosen: [SkippedRange] = (row.sink?.history.skipped ?? []).filter {
             isResend ? $0.sequences.overlaps(sequences) : $0.isWithin(sequences)
         }
+        let divided: SkippedRange? = row.sink?.history.skipped.first {
+            $0.sequences.overlaps(sequences) && !$0.isWithin(sequences)
+        }
+        if let divided, !isResend {
+            let first: Sequence = divided.sequences.lowerBound
+            let detail: String = "the entry of \(first) to \(divided.last) goes only as a whole"
+            throw Refusal.judging([
+                ParameterFault(first < from ? "from" : "until", .notAllowed, detail)
+            ])
+        }
         var details: [UInt8] = []
         var object: JSONObjectWriter = JSONObjectWriter(to: &details)
         object.member("count", chosen.reduce(UInt64(0)) { $0 + $1.count }, to: &details)

@@ -28,7 +28,7 @@ extension Directory {
             if PlantedBug.onlyLastSkipListed.isPlanted { $0.sink?.history.skipped = [] }
             $0.sink?.history.skipped.append(range.listed(at: time))
         }
-        mail.tell(.sinkRefused, of: row.name, range.reason, at: time, sequence: range.last)
+        mail.tell(skipOf: row, range, at: time)
     }
 
     mutating func finishResend(
@@ -45,7 +45,7 @@ extension Directory {
             index...index, with: [kept?.listed(at: time), rest].compactMap { $0 })
         setSkipped(skipped, of: row, at: time)
         guard let missing else { return }
-        mail.tell(.sinkRefused, of: row.name, missing.reason, at: time, sequence: missing.last)
+        mail.tell(skipOf: row, missing, at: time)
     }
 
     private mutating func setSkipped(
@@ -53,7 +53,8 @@ extension Directory {
     ) {
         subscriptionTable.update(row.id) { $0.sink?.history.skipped = skipped }
         let hadSkipped: Bool = !(row.sink?.history.skipped.isEmpty ?? true)
-        if hadSkipped, skipped.isEmpty { mail.settle(.sinkRefused, of: row.name, at: time) }
+        guard hadSkipped, skipped.isEmpty, let told = mail.listedSkips(of: row) else { return }
+        mail.settle(told.id, at: time)
     }
 
     // MARK: Changes by administrators
@@ -125,6 +126,29 @@ extension Directory {
         for row in rows {
             bytes.append(littleEndian: row.id.value)
             row.sink?.history.append(to: &bytes)
+        }
+    }
+}
+
+extension MailBook {
+    /// The unread notification about what the list of `row` holds. One from before the list began
+    /// is the only record of those skips, so it is neither extended nor marked as read.
+    fileprivate func listedSkips(of row: SubscriptionRow) -> Notification? {
+        let listed: [SkippedRange] = row.sink?.history.skipped ?? []
+        guard let index = unread(.sinkRefused, of: row.name) else { return nil }
+        let told: Notification = notifications[index]
+        return listed.contains { $0.skippedAt <= told.updatedAt } ? told : nil
+    }
+
+    /// `row` is as it was before `range` was listed.
+    fileprivate mutating func tell(
+        skipOf row: SubscriptionRow, _ range: SkippedRange, at time: Timestamp
+    ) {
+        guard listedSkips(of: row) == nil else {
+            return tell(.sinkRefused, of: row.name, range.reason, at: time, sequence: range.last)
+        }
+        notify(.sinkRefused, at: time, reason: range.reason) {
+            ($0.rule, $0.sequence, $0.attempts) = (row.name, range.last, 1)
         }
     }
 }

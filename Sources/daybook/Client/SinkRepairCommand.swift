@@ -120,8 +120,8 @@ enum SinkRepairCommand {
 extension CommandTable {
     private static let skippedRangeFlags: [Flag] =
         Flag.connection + [
-            .value("from", "SEQUENCE", "only from this sequence on"),
-            .value("until", "SEQUENCE", "only before this sequence"), .json,
+            .value("from", "SEQUENCE", "only entries from this sequence on"),
+            .value("until", "SEQUENCE", "only entries before this sequence"), .json,
         ]
 
     static let sinkRepairCommands: [Command] = [
@@ -163,7 +163,8 @@ extension CommandTable {
             words: ["sink", "resend"], operands: "NAME", operandCount: 1,
             summary: "send a sink's skipped events again",
             details:
-                "Those that the receiver takes leave the list. A paused sink sends them once it is resumed.",
+                "Those that the receiver takes leave the list. A paused sink sends them once it is resumed.\n"
+                + "An entry that --from or --until divides is sent whole.",
             flags: skippedRangeFlags,
             examples: [
                 "daybook sink resend siem", "daybook sink resend siem --from 1200 --until 1300",

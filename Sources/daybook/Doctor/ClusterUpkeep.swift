@@ -257,8 +257,8 @@ extension ClusterExamination {
                     problem:
                         "The sink \(name) has skipped \(Counted.text(answer.text("skipped", sink), "event")).",
                     meaning:
-                        "Its receiver lacks them. Remove the cause and run `daybook sink resend`, or give "
-                        + "them up with `daybook sink dismiss`.",
+                        "Its receiver may lack that many: a range counts all its sequences. Remove the "
+                        + "cause and run `daybook sink resend`, or give them up with `daybook sink dismiss`.",
                     command: daybook("sink skipped \(ShellWord.quoted(name))")))
         }
         guard state == "failing" || (state != "delivering" && behind != "0") else { return }
@@ -283,7 +283,8 @@ extension ClusterExamination {
             )
         case "failing":
             return (
-                "Nothing is lost: events wait in the log. The command hands it a test event.",
+                "Events wait in the log, except those that a compaction removes first. "
+                    + "The command hands it a test event.",
                 nil, daybook("sink test \(name)")
             )
         default:
