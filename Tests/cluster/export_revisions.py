@@ -140,6 +140,8 @@ def check_erased(suite: Suite, server: Server) -> None:
     with suite.check("another application learns nothing of them"):
         flags = ("--application", "planoorder", "--reach", "own", "--json")
         token = json.loads(run(server, "token", "create", *flags).stdout)["token"]
+        end = ask(server.port, "GET", "/v1/export?format=ndjson", headers=bearer(token)).lines[-1]["export"]
+        equal(end["erasures_counted"], False, "what the last line admits")
         for revisions in ("all", "newest", "history"):
             equal(export(server, token, revisions=revisions), ([], NOTHING), revisions)
             equal(

@@ -59,7 +59,7 @@ def bounds(suite):
         query = f"until={rows[3]['sequence']}&recorded_since={rows[8]['recorded_at']}"
         equal(replay(PORT, sealed.token, query), [], "the replay")
         export = ask(PORT, "GET", f"/v1/export?format=ndjson&{query}", headers=bearer(sealed.token))
-        equal((export.status, export.lines), (200, [{"export": {"rows": 0}}]), "the export")
+        equal((export.status, [line["export"]["rows"] for line in export.lines]), (200, [0]), "the export")
     with suite.check("a unique_id since a time of recording ends, newest first"), store() as sealed:
         rows = ten_sealed(sealed)
         sealed.post([event("a"), event("b"), event("c")])

@@ -23,6 +23,9 @@ package struct EventExport: Sendable {
     /// What the end says of removed revisions. The tables of a tar say nothing: it has a line for each.
     private var removals: Removals = .unmentioned
 
+    /// False for a reader who sees only part of the log: nothing says whose an erased revision was.
+    package var countsErasures: Bool = true
+
     private enum Removals {
         case unmentioned, uncounted
         case counted(LeftOut)
@@ -99,6 +102,7 @@ package struct EventExport: Sendable {
     /// Has the end say what is missing. nil: the servers could not count that.
     package mutating func report(_ leftOut: LeftOut?) {
         removals = leftOut.map(Removals.counted) ?? .uncounted
+        if leftOut?.countsErasures == false { countsErasures = false }
     }
 
     /// For people; nil if no row is missing.
@@ -136,6 +140,7 @@ package struct EventExport: Sendable {
         if case .counted(let leftOut) = removals {
             object.name("left_out", to: &output)
             leftOut.append(to: &output)
+            if !countsErasures { object.member("erasures_counted", false, to: &output) }
         }
         object.close(to: &output)
     }
@@ -152,6 +157,7 @@ package struct EventExport: Sendable {
             text += "; texts changed for spreadsheets: \(changed), of these cut: \(cut)"
         }
         if let warning { text += "; \(warning)" }
+        if !countsErasures { text += "; erasures are not counted for this reader" }
         if let next { text += "; the next file begins with from=\(next)" }
         return text
     }

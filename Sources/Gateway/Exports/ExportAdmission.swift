@@ -56,7 +56,8 @@ extension GatewayCore {
             from: from, until: until,
             form: isComplete ? .signedEvidence : isProof ? .evidence : .rows,
             byteLimit: GatewayLimits.pageBytes, filter: filter)
-        let export = EventExport(format, ofAdministration: filter.resources == .administration)
+        var export = EventExport(format, ofAdministration: filter.resources == .administration)
+        export.countsErasures = filter.reach.acceptsErased
         var form: StreamForm = StreamForm(export)
         form.omitsNames = omitsNames || isComplete
         var replay = ReplayAdmission(

@@ -4,6 +4,8 @@ import JSON
 package struct LeftOut: Equatable, Sendable {
     package var compacted: UInt64
     package var erased: UInt64
+    /// As `EventExport.countsErasures`.
+    package var countsErasures: Bool = true
 
     package init(compacted: UInt64 = 0, erased: UInt64 = 0) {
         self.compacted = compacted

@@ -278,6 +278,7 @@ enum AnswerSchemas {
                 .optional(
                     "left_out",
                     .object([.required("compacted", .integer()), .required("erased", .integer())])),
+                .optional("erasures_counted", .flag),
             ])),
     ])
 

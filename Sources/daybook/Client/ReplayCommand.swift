@@ -258,7 +258,9 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
             let compacted = UInt64(end.text("compacted", counts)),
             let erased = UInt64(end.text("erased", counts))
         else { return nil }
-        return LeftOut(compacted: compacted, erased: erased)
+        var leftOut: LeftOut = LeftOut(compacted: compacted, erased: erased)
+        leftOut.countsErasures = end.member("erasures_counted", totals) == nil
+        return leftOut
     }
 
     private mutating func warnIfBeyondEnd(_ head: HTTPResponseHead) {

@@ -29,9 +29,11 @@ def download(page: Page, kind: str) -> Path:
 def check_promises(suite: Suite, console: Console) -> None:
     cluster = console.cluster
     host = {"host_name": "promised"}
-    append(cluster, [event(f"run-{number}", **host) for number in range(6)])
-    append(cluster, [event(f"run-{number}", **host, stop_time="2026-11-24T04:00:00Z") for number in range(4)])
-    append(cluster, [event("run-5", **host, notes=["half done"])])
+    append(cluster, [event(f"promise-{number}", **host) for number in range(6)])
+    append(
+        cluster, [event(f"promise-{number}", **host, stop_time="2026-11-24T04:00:00Z") for number in range(4)]
+    )
+    append(cluster, [event("promise-5", **host, notes=["half done"])])
     with suite.check("a file has the rows that the page promises"), console.page(cluster.admin_token) as page:
         page.goto(f"{console.url}#/export?f=running&f=host_name:promised")
         status = page.locator("form [role=status]")
@@ -46,7 +48,7 @@ def check_promises(suite: Suite, console: Console) -> None:
             equal(len(download(page, "ndjson").read_text().splitlines()), rows + 1, f"the lines of {choice}")
             expect(status).to_contain_text(f"is saved: {rows} rows")
     with suite.check("the page says what a file lacks"), console.page(cluster.admin_token) as page:
-        daybook(cluster, "erase", "run-4", "--reason", "asked for")
+        daybook(cluster, "erase", "promise-4", "--reason", "asked for")
         page.goto(f"{console.url}#/export?f=running&f=host_name:promised")
         for kind in ("json", "csv"):
             download(page, kind)
