@@ -114,8 +114,9 @@ def bulks(suite: Suite, cluster: Cluster) -> None:
         conflict = bulk(cluster, json_lines([event("b-0", notes=[1], expected_revision=0)]))
         equal(conflict.status, 422, "what the leader refuses")
     with suite.check("a value other than true or false is refused, not taken for false"):
-        answer = bulk(cluster, json_lines([event("c-0")]), "/v1/events?strict=1")
-        equal((answer.status, recorded(cluster, "c-")), (400, []), "the status and the events")
+        for query in ("strict=1", "strict=", "strict"):
+            answer = bulk(cluster, json_lines([event("c-0")]), f"/v1/events?{query}")
+            equal((answer.status, recorded(cluster, "c-")), (400, []), f"the status and events of {query}")
 
 
 def other_gateway(suite: Suite, cluster: Cluster) -> None:

@@ -42,9 +42,11 @@ package struct ServiceAddress: Equatable, Sendable, CustomStringConvertible {
 
     /// Reads a URL of one of `schemes`, the usual one first.
     package init(_ text: String, _ schemes: [Scheme] = [.https, .http]) throws(Defect) {
+        // What stands before an @ may be a password.
+        let shown: String = text.utf8.contains(UInt8(ascii: "@")) ? "the address" : "\"\(text)\""
         guard let scheme = schemes.first(where: { text.hasPrefix("\($0)://") }) else {
             let forms = schemes.map { "\($0)://HOST" }.joined(separator: " or ")
-            throw Defect(description: "\"\(text)\" is no URL: write \(forms)")
+            throw Defect(description: "\(shown) is no URL: write \(forms)")
         }
         let rest = text.dropFirst(scheme.rawValue.count + 3)
         let isPlain = rest.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7F && !"#@\"\\".utf8.contains($0) }
@@ -55,11 +57,11 @@ package struct ServiceAddress: Equatable, Sendable, CustomStringConvertible {
         let colon = authority.lastIndex(of: ":") ?? authority.endIndex
         let host = authority[..<colon].drop { $0 == "[" }.prefix { $0 != "]" }
         guard isPlain, !host.isEmpty, UInt16(authority[colon...].dropFirst()) ?? 0 > 0 else {
-            throw Defect(description: "\"\(text)\" is no URL of a service: no user and no fragment")
+            throw Defect(description: "\(shown) is no URL of a service: no user and no fragment")
         }
         let takesPath = scheme == .http || scheme == .https
         guard takesPath || end == rest.endIndex else {
-            throw Defect(description: "\"\(text)\" has a path: write \(scheme)://HOST:PORT")
+            throw Defect(description: "\(shown) has a path: write \(scheme)://HOST:PORT")
         }
         self.scheme = scheme
         self.host = String(host)

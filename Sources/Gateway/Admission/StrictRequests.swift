@@ -34,7 +34,7 @@ extension GatewayCore {
 
     /// Either the header or the query string in `set` makes a request strict.
     private func isStrict(_ head: HTTPHead, _ bytes: Span<UInt8>) throws(Refusal) -> Bool {
-        if let value = set.query.value(NativeParameters.strict.name), !value.isEmpty {
+        if let value = set.query.value(NativeParameters.strict.name) {
             let text: ArraySlice<UInt8> = set.query.text[value]
             if text.elementsEqual("true".utf8) { return true }
             guard text.elementsEqual("false".utf8) else {

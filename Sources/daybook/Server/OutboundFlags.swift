@@ -60,7 +60,8 @@ enum OutboundFlags {
 
     /// A flag's value for listings. A proxy's URL with a login is refused, but would still be shown.
     static func listed(_ value: String, of flag: Flag) -> String {
-        flag.name == "outbound-proxy" && value.contains("@") ? "(hidden: it has a login)" : value
+        let isURL: Bool = ["outbound-proxy", "smtp-server", "mandrill-endpoint"].contains(flag.name)
+        return isURL && value.contains("@") ? "(hidden: it has a login)" : value
     }
 
     private static func credentials(in path: String) throws -> CurlCredentials {
