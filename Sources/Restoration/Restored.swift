@@ -69,6 +69,8 @@ package struct Restored: Equatable, Sendable {
         package let rewound: [SubscriptionRow]
         /// The names of all sinks, whose secrets are not in the log.
         package let sinks: [String]
+        /// The names of the chat targets of alert rules, likewise.
+        package let targets: [String]
         /// Tokens that were valid and are void now.
         package let voidedTokens: Int
         /// Mail that was owed, and will not be sent.
@@ -84,6 +86,8 @@ package struct Restored: Equatable, Sendable {
             self.compacted = compacted
             rewound = directory.subscriptions.filter { $0.position > end }
             sinks = directory.subscriptions.filter { $0.sink != nil }.map(\.name).sorted()
+            let recipients: [String] = directory.mail.rules.alerts.flatMap(\.recipients)
+            targets = Set(recipients.compactMap { ChatTarget($0)?.name }).sorted()
             voidedTokens = keepsTokens ? 0 : directory.tokens.count { $0.revokedAt == nil }
             droppedMails = directory.mail.owed.count
         }

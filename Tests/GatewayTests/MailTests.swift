@@ -1,6 +1,5 @@
 import Bytes
 import JSON
-import Ledger
 import PeerWire
 import Records
 import Testing
@@ -8,6 +7,7 @@ import Testing
 @testable import ClusterClient
 @testable import Delivery
 @testable import Gateway
+@testable import Ledger
 
 /// Gateways that deliver, a log that they report to, and one clock that the test moves.
 private struct Post {
@@ -84,6 +84,17 @@ private struct Post {
 }
 
 @Suite struct MailSchedulerTests {
+    @Test func `mail that was withdrawn is not shown as retrying`() throws {
+        var post = try Post()
+        try post.owe()
+        try post.make(.reports([.overdue(1)]))
+        var book = post.directory.mail
+        let stored = try #require(book.notifications.first)
+        #expect(book.shown(stored).state == .retrying)
+        book.restart()
+        #expect(book.shown(stored).state == .givenUp)
+    }
+
     @Test func `mail is claimed, tried and reported, and the answer waits until then`() throws {
         var post = try Post()
         try post.owe()

@@ -155,7 +155,8 @@ extension GatewayCore {
             return RouteTable.services.map {
                 Self.row("service", $0, isDeployed: !directory.withdrawnServices.contains($0))
             }
-        case .indexNotifications: return directory.mail.notifications.map(MailRow.row)
+        case .indexNotifications:
+            return directory.mail.notifications.map(directory.mail.shown).map(MailRow.row)
         default:
             return RouteTable.names.map {
                 Self.row("route", $0, isDeployed: !directory.withdrawnRoutes.contains($0))

@@ -58,7 +58,7 @@ extension GatewayCore {
         }
         guard notification.readAt == nil else {
             var object: [UInt8] = []
-            MailRow.append(notification, to: &object)
+            MailRow.append(directory?.mail.shown(notification) ?? notification, to: &object)
             return .answer(found(object, views(credential), requestID: requestID))
         }
         return .command(
@@ -172,6 +172,7 @@ extension Notification {
     /// A sentence for people.
     var message: String {
         switch state {
+        case .givenUp where reason == MailBook.withdrawnReason: "It is no longer to be sent."
         case .retrying where isOfChat: "An alert did not reach its webhook; it is tried again."
         case .delivered where isOfChat: "An alert reached its webhook late."
         case .givenUp where isOfChat: "An alert did not reach its webhook in 24 hours: given up."

@@ -87,7 +87,7 @@ extension GatewayCore {
         } else if case .notification(let id) = command.reveal,
             let notification = directory?.mail.notification(id)
         {
-            MailRow.append(notification, to: &data)
+            MailRow.append(directory?.mail.shown(notification) ?? notification, to: &data)
         } else if case .rules = command.reveal, let rules = directory?.mail.rules {
             MailRow.append(rules, to: &data)
         } else {

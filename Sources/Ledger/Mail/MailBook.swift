@@ -151,6 +151,18 @@ package struct MailBook: Equatable, Sendable {
         notifications.first { $0.id == id }
     }
 
+    /// A notification as people are to see it. An erasure, a user's deletion or a restore drops owed
+    /// mail and leaves its stored notification at `retrying`.
+    package func shown(_ stored: Notification) -> Notification {
+        guard stored.state == .retrying, owed(stored.mail) == nil else { return stored }
+        var notification: Notification = stored
+        notification.state = .givenUp
+        notification.reason = Self.withdrawnReason
+        return notification
+    }
+
+    package static let withdrawnReason: String = "withdrawn by an erasure, a deletion or a restore"
+
     package var unreadCount: Int { notifications.count { $0.readAt == nil } }
 
     /// When the oldest mail is given up.

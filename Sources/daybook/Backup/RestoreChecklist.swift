@@ -60,10 +60,14 @@ struct RestoreChecklist {
         items.append(
             "Sequences from \(restored.size) on will belong to new events. Readers and receivers "
                 + "that remember sequences have to continue from there.")
-        guard !restored.losses.sinks.isEmpty else { return }
-        items.append(
-            "Secrets of sinks (\(restored.losses.sinks.joined(separator: ", "))): put them into the "
-                + "--sink-secrets directory of each gateway.")
+        let secrets: [(owners: String, names: [String])] = [
+            ("sinks", restored.losses.sinks), ("alert targets", restored.losses.targets),
+        ]
+        for (owners, names) in secrets where !names.isEmpty {
+            items.append(
+                "Secrets of \(owners) (\(names.joined(separator: ", "))): put them into the "
+                    + "--sink-secrets directory of each gateway.")
+        }
     }
 
     private mutating func addSettings(of restored: Restored, hasNewTLS: Bool) {
@@ -74,7 +78,8 @@ struct RestoreChecklist {
                     + "name. Create new ones, or restore again with --keep-tokens.")
         }
         if case let mails = restored.losses.droppedMails, mails > 0 {
-            items.append("Mail: \(Counted.text(mails, "unsent mail")) will not be sent.")
+            let chat: String = restored.losses.targets.isEmpty ? "" : ", chat alerts included"
+            items.append("Mail: \(Counted.text(mails, "unsent mail")) will not be sent\(chat).")
         }
         if case let watches = restored.losses.droppedWatches, watches > 0 {
             items.append(

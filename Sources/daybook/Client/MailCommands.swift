@@ -149,7 +149,7 @@ enum NotificationCommand {
             [
                 ("ID", "id"), ("STATE", "state"), ("CREATED", "created_at"),
                 ("RECIPIENT", "recipient"), ("ATTEMPTS", "attempts"), ("READ", "read_at"),
-                ("REASON", "reason"),
+                ("REASON", "reason"), ("SINK", "sink"), ("SUBSCRIPTION", "subscription"),
             ])
     }
 
@@ -166,8 +166,8 @@ enum NotificationCommand {
         }
         var text = Printable.text(answer.text("message", data)) + "\n"
         for name: StaticString in [
-            "state", "recipient", "user_id", "alert", "sequence", "attempts", "reason",
-            "created_at", "updated_at", "read_at",
+            "state", "recipient", "user_id", "alert", "sink", "subscription", "witness", "sequence",
+            "attempts", "reason", "created_at", "updated_at", "read_at",
         ] where answer.member(name, data) != nil {
             text += "  \(name): \(Printable.text(answer.text(name, data)))\n"
         }
