@@ -101,7 +101,7 @@ import Testing
             // status: role.
             (1, 4, 4),
             // queries: consistency, subject, resources.
-            (2, 8, 3), (2, 17, 2), (2, 18 + 8 + 8 + 4 + 1, 3),
+            (2, 8, 3), (2, 17, 2), (2, 18 + 8 + 8 + 4 + 1, 4),
         ]
         for (place, offset, value) in cases {
             let sample = Sample.closed[place]

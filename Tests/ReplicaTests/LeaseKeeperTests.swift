@@ -4,6 +4,7 @@ import PeerWire
 import Records
 import Testing
 
+@testable import Consensus
 @testable import Replica
 
 private let first: Identifier = Identifier(high: 1, low: 1)
@@ -29,7 +30,9 @@ extension ScriptedNode {
         turn()
         for _ in 0..<3 {
             try write()
-            if replica.members.count > 1 { acknowledge() }
+            // The default would also confirm every later round.
+            let round: UInt64 = replica.consensus.reads.context
+            if replica.members.count > 1 { acknowledge(readContext: round) }
         }
     }
 

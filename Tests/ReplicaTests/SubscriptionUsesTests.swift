@@ -22,8 +22,8 @@ import Testing
         }
     }
 
-    private func node() throws -> ScriptedNode {
-        var node = try ScriptedNode(members: 1)
+    private func node(rules: LogRules = .newest) throws -> ScriptedNode {
+        var node = try ScriptedNode(members: 1, rules: rules)
         try node.lead()
         try node.carryOut((1...9).map { .directory(.createSubscription(Self.row($0))) })
         return node
@@ -34,9 +34,14 @@ import Testing
     }
 
     @Test func `all that readers say within a second is one entry`() throws {
-        var node = try node()
+        var node = try node(rules: .v3)
         // Each begins behind the administrative event that made it.
         #expect(positions(node) == Set(1...9))
+        // Only holders have a position.
+        node.replica.noteUses(Self.uses(1...9, 0))
+        node.turn()
+        try node.write()
+        node.pass(1_000)
         let start = node.replica.ledger.applied
         node.replica.noteUses(Self.uses(1...9, 20))
         node.turn()
