@@ -106,6 +106,8 @@ struct SinkState: Sendable {
     private mutating func resume() {
         if case .pause = unlogged { unlogged = nil }
         (failingSince, failureCount, refusalCount, retryAt) = (nil, 0, 0, .zero)
+        // A skip that is still to be listed counts towards the new round's limit.
+        if case .skip = unlogged { refusalCount = 1 }
         health.isFailing = false
     }
 
