@@ -30,10 +30,13 @@ extension ScriptedNode {
         turn()
         for _ in 0..<3 {
             try write()
-            // The default would also confirm every later round.
-            let round: UInt64 = replica.consensus.reads.context
-            if replica.members.count > 1 { acknowledge(readContext: round) }
+            if replica.members.count > 1 { acknowledgeRound() }
         }
+    }
+
+    /// Plain `acknowledge` would also confirm every later round of reads.
+    fileprivate mutating func acknowledgeRound() {
+        acknowledge(readContext: replica.consensus.reads.context)
     }
 
     fileprivate mutating func change(_ id: UInt64, _ change: DirectoryChange) throws {
@@ -108,7 +111,7 @@ extension ScriptedNode {
         node.request(renewal)
         node.turn()
         let early: [LeaseGrant] = try node.grants()
-        node.acknowledge()
+        node.acknowledgeRound()
         let confirmed: [LeaseGrant] = try node.grants()
         node.request(renewal)
         node.turn()
