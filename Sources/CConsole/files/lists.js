@@ -108,7 +108,7 @@ export async function showSinks(signal) {
     say(action === "test" ? tested : "Done");
     await showSinks(signal);
   };
-  show("Sinks", "Systems that get every event: Splunk, OpenTelemetry, webhooks, syslog.",
+  show("Sinks", "Systems that events are delivered to: Splunk, OpenTelemetry, webhooks, chat, syslog.",
     table(["Name", "Kind", "State", "Behind", "Skipped", "Last success", "Address", ""], sinks.map((/** @type {Row} */ sink) => [
       make("b", null, sink.name), sink.kind, [make("i", { class: `dot ${sink.state === "delivering" ? "good" : "warn"}` }), sink.state, sink.reason ? `: ${sink.reason}` : ""],
       sink.behind.toLocaleString("en"), (sink.skipped ?? 0).toLocaleString("en"), sink.last_success_at ? moment(sink.last_success_at) : "none",
