@@ -50,7 +50,9 @@ package struct JSONDocument: Sendable {
         guard nodes[object].kind == .object else { return nil }
         var candidate = firstChild(of: object)
         while let current = candidate {
-            if equals(current, name, in: bytes) { return value(of: current) }
+            let mayMatch: Bool =
+                nodes[current].hasEscapes || nodes[current].content.count == name.utf8CodeUnitCount
+            if mayMatch, equals(current, name, in: bytes) { return value(of: current) }
             candidate = nextName(after: current, in: object)
         }
         return nil

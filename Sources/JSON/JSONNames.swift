@@ -12,8 +12,8 @@ struct SeenNames {
 // Repeated names. A narrow object is compared name by name, a wide one sorted at its end, so that
 // no input costs more than n log n.
 extension JSONDocument {
-    /// Members up to which names are compared one by one.
-    private static let narrowCount = 16
+    /// Members up to which names are compared one by one. An event's row is within it.
+    private static let narrowCount = 32
 
     /// Counts the name `node` in, and compares it with those before it while they are few.
     @inline(__always)

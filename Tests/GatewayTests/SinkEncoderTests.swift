@@ -84,6 +84,19 @@ import Testing
         #expect(Hex.encode(request.body) == Self.protobuf.filter { $0 != "\n" })
     }
 
+    @Test(arguments: [0, 1, 110, 125, 126, 127, 128, 16_370, 16_381, 16_383, 16_384, 3_000_000])
+    func `an attribute written in place equals nested messages`(length: Int) {
+        let text = String(repeating: "x", count: length)
+        var (value, pair) = (ProtobufWriter(), ProtobufWriter())
+        value.append(1, text)
+        pair.append(1, "daybook.notes")
+        pair.append(2, value)
+        var (nested, direct) = (ProtobufWriter(), ProtobufWriter())
+        nested.append(6, pair)
+        direct.append(attribute: "daybook.notes", text, 6)
+        #expect(direct.bytes == nested.bytes)
+    }
+
     @Test func `a run of one application and host is one resource`() throws {
         let other = Self.row.replacing("fms-01", with: "fms-02")
         let body = try request(.otlp, "", rows: [Self.row, Self.row, other, Self.row]).body

@@ -159,7 +159,7 @@ func nested(_ count: Int, opener: String, closer: String) -> String {
         #expect(defect(String(repeating: "[", count: 1_000_000))?.kind == .nesting)
     }
 
-    @Test(arguments: [2, 15, 16, 17, 18, 40, 3_000], [true, false])
+    @Test(arguments: [2, 16, 31, 32, 33, 34, 70, 3_000], [true, false])
     func `a repeated name is found in objects of every width`(count: Int, escaped: Bool) {
         var members = (0..<count).map { "\"name\($0)\":\($0)" }
         #expect(defect("{" + members.joined(separator: ",") + "}") == nil)
@@ -172,9 +172,9 @@ func nested(_ count: Int, opener: String, closer: String) -> String {
     }
 
     @Test func `of several repetitions in a wide object the first is told`() {
-        let names = (0..<30).map { "n\($0)" } + ["n20", "n3", "n3"]
+        let names = (0..<40).map { "n\($0)" } + ["n20", "n3", "n3"]
         let text = "{" + names.map { "\"\($0)\":0" }.joined(separator: ",") + "}"
-        let prefix = names[..<30].map { "\"\($0)\":0" }.joined(separator: ",")
+        let prefix = names[..<40].map { "\"\($0)\":0" }.joined(separator: ",")
         #expect(defect(text) == JSONDefect(.repeatedName, at: 1 + prefix.utf8.count + 1))
     }
 

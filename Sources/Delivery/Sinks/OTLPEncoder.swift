@@ -172,19 +172,25 @@ struct ProtobufWriter {
     }
 
     mutating func append(_ field: Int, _ value: [UInt8]) {
-        append(varint: UInt64(field) << 3 | 2)
-        append(varint: UInt64(value.count))
+        begin(field, length: value.count)
         bytes += value
     }
 
-    mutating func append(_ field: Int, _ text: String) { append(field, Array(text.utf8)) }
+    mutating func append(_ field: Int, _ text: String) {
+        begin(field, length: text.utf8.count)
+        bytes += text.utf8
+    }
+
     mutating func append(_ field: Int, _ message: ProtobufWriter) { append(field, message.bytes) }
 
     /// A `KeyValue` with a text.
     mutating func append(attribute name: String, _ text: String, _ field: Int) {
-        var value = ProtobufWriter()
-        value.append(1, text)
-        append(attribute: name, value, field)
+        // Written in place: most of a record is such pairs.
+        let valueLength: Int = Self.size(ofField: text.utf8.count)
+        begin(field, length: Self.size(ofField: name.utf8.count) + Self.size(ofField: valueLength))
+        append(1, name)
+        begin(2, length: valueLength)
+        append(1, text)
     }
 
     /// A `KeyValue` of a record with a number.
@@ -205,6 +211,18 @@ struct ProtobufWriter {
         pair.append(1, name)
         pair.append(2, value)
         append(field, pair)
+    }
+
+    /// Bytes of a field with a number below 16 and a value of `length` bytes.
+    private static func size(ofField length: Int) -> Int {
+        let bits: Int = Int.bitWidth - length.leadingZeroBitCount
+        return 1 + max(1, (bits + 6) / 7) + length
+    }
+
+    /// Starts a field whose value, of `length` bytes, follows.
+    private mutating func begin(_ field: Int, length: Int) {
+        append(varint: UInt64(field) << 3 | 2)
+        append(varint: UInt64(length))
     }
 
     private mutating func append(varint number: UInt64) {
