@@ -32,9 +32,30 @@ func settings(of name: String) -> [SwiftSetting] {
     ]
 }
 
+/// The folders of `Sources`. `Server` and `daybook` stand beside them.
+let groups: [String: [String]] = [
+    "System": ["CChecksum", "CCommit", "CCurl", "CIconv", "CLinux", "COpenSSL", "CZlib", "Linux"],
+    "Formats": [
+        "Bytes", "Compression", "Crypto", "EventFiles", "HTTPWire", "JSON", "Records",
+        "Transparency",
+    ],
+    "Storage": [
+        "Compaction", "Maintenance", "RevisionTables", "SegmentInspection", "SegmentLog",
+        "TreeFiles",
+    ],
+    "Cluster": ["Consensus", "Ledger", "PeerWire", "Reading", "Replica", "Restoration"],
+    "Front": ["CConsole", "ClusterClient", "Delivery", "ExportVerification", "Gateway"],
+    "Testing": ["BugZoo", "ModelCheck", "Simulation"],
+]
+
+func folder(of name: String) -> String {
+    let group: String? = groups.first { $0.value.contains(name) }?.key
+    return group.map { "Sources/\($0)/\(name)" } ?? "Sources/\(name)"
+}
+
 func module(_ name: String, imports: [String] = []) -> Target {
     .target(
-        name: name, dependencies: imports.map { .byName(name: $0) },
+        name: name, dependencies: imports.map { .byName(name: $0) }, path: folder(of: name),
         swiftSettings: settings(of: name))
 }
 
@@ -77,14 +98,20 @@ let package = Package(
     name: "daybook",
     targets: [
         // C: the operating system and its libraries.
-        .target(name: "CLinux", linkerSettings: [.linkedLibrary("backtrace")]),
-        .target(name: "CChecksum"),
-        .target(name: "CCommit"),
-        .target(name: "CCurl"),
-        .target(name: "CConsole", exclude: ["files"]),
-        .systemLibrary(name: "COpenSSL", pkgConfig: "openssl", providers: [.apt(["libssl-dev"])]),
-        .systemLibrary(name: "CIconv"),
-        .systemLibrary(name: "CZlib", pkgConfig: "zlib", providers: [.apt(["zlib1g-dev"])]),
+        .target(
+            name: "CLinux", path: folder(of: "CLinux"),
+            linkerSettings: [.linkedLibrary("backtrace")]),
+        .target(name: "CChecksum", path: folder(of: "CChecksum")),
+        .target(name: "CCommit", path: folder(of: "CCommit")),
+        .target(name: "CCurl", path: folder(of: "CCurl")),
+        .target(name: "CConsole", path: folder(of: "CConsole"), exclude: ["files"]),
+        .systemLibrary(
+            name: "COpenSSL", path: folder(of: "COpenSSL"), pkgConfig: "openssl",
+            providers: [.apt(["libssl-dev"])]),
+        .systemLibrary(name: "CIconv", path: folder(of: "CIconv")),
+        .systemLibrary(
+            name: "CZlib", path: folder(of: "CZlib"), pkgConfig: "zlib",
+            providers: [.apt(["zlib1g-dev"])]),
 
         // Words and bytes.
         module("BugZoo"),

@@ -420,7 +420,7 @@ def main() -> int:
         console_access.walk(suite, console)
         console_exports.walk(suite, console)
         with suite.check("the page names all its modules, so that they load side by side"):
-            files = Path(harness.ROOT, "Sources", "CConsole", "files")
+            files = Path(harness.ROOT, "Sources", "Front", "CConsole", "files")
             named = set(re.findall(r'"BUILD/(\w+\.js)"', (files / "index.html").read_text()))
             equal(named, {path.name for path in files.glob("*.js")}, "the modules")
         with suite.check("no page had an error"):

@@ -16,22 +16,22 @@ Targets = dict[str, tuple[str, str, set[str]]]
 
 LIMITS = "docs/reference/limits.md"
 LIMIT_FILES = (
-    "Sources/Records/Limits.swift",
-    "Sources/Gateway/GatewayLimits.swift",
-    "Sources/ClusterClient/ClusterLimits.swift",
-    "Sources/HTTPWire/HTTPLimits.swift",
+    "Sources/Formats/Records/Limits.swift",
+    "Sources/Front/Gateway/GatewayLimits.swift",
+    "Sources/Front/ClusterClient/ClusterLimits.swift",
+    "Sources/Formats/HTTPWire/HTTPLimits.swift",
 )
 METRICS = "docs/reference/metrics.md"
 BACKUPS = "docs/guides/backup.md"
 METRICS_FILES = (
-    "Sources/Gateway/Answers/Metrics.swift",
-    "Sources/Gateway/Answers/NodeMetrics.swift",
-    "Sources/Gateway/Answers/NodeCondition.swift",
-    "Sources/Gateway/Answers/CertificateRows.swift",
-    "Sources/Gateway/Answers/MailMetrics.swift",
-    "Sources/Gateway/Sinks/SinkMetrics.swift",
-    "Sources/Gateway/Witnesses/WitnessEncoder.swift",
-    "Sources/Gateway/Answers/TopologyEncoder.swift",
+    "Sources/Front/Gateway/API/Health/Metrics.swift",
+    "Sources/Front/Gateway/API/Health/NodeMetrics.swift",
+    "Sources/Front/Gateway/API/Health/NodeCondition.swift",
+    "Sources/Front/Gateway/API/Cluster/CertificateRows.swift",
+    "Sources/Front/Gateway/API/Alerts/MailMetrics.swift",
+    "Sources/Front/Gateway/API/Sinks/SinkMetrics.swift",
+    "Sources/Front/Gateway/API/Proofs/WitnessEncoder.swift",
+    "Sources/Front/Gateway/API/Cluster/TopologyEncoder.swift",
 )
 MONITORING = "cluster/monitoring/"
 FLAGS = ("docs/reference/cli.md", "docs/reference/configuration.md")

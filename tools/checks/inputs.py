@@ -16,7 +16,7 @@ CODE = ("*", "!*.md", "!docs/*", f"!{AMOUNTS}", "!Tests/tools/*", "!tools/fuzz*"
 SWIFT_TESTS = (*CODE, "!Tests/cluster/*.py", "!Tests/model/*", "!cluster/*")
 SIMULATIONS = (
     *(*CODE, "!Tests/*", "!cluster/*", "!tools/bench/*", "!tools/package*"),
-    *(f"!Sources/{name}/*" for name in ("CConsole", "EventFiles", "Server", "daybook")),
+    *(f"!Sources/{name}/*" for name in ("Front/CConsole", "Formats/EventFiles", "Server", "daybook")),
     *(AMOUNTS, "docs/internals/bug-zoo.md"),
 )
 PROGRAM = (*CODE, "!Tests/*Tests/*", "!Tests/Corpus/*", "!Tests/model/*", "!tools/simulator/*")

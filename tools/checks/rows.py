@@ -92,7 +92,7 @@ def default_rows() -> list[Row]:
         Row("format", tree.formatted, ("setup",), inputs=("*.swift", ".swift-format", "tools/checks/tree.py")),
         Row("tidy", tree.tidy, ("setup",), inputs=inputs.EVERYTHING),
         Row("python", tree.python, ("setup",), inputs=inputs.EVERYTHING),
-        Row("javascript", tree.javascript, ("setup",), inputs=("Sources/CConsole/*", "tools/*")),
+        Row("javascript", tree.javascript, ("setup",), inputs=("Sources/Front/CConsole/*", "tools/*")),
         Row("units", tree.units, ("setup",)),
         Row("tools", tree.tools, ("setup",)),
         # Not in the background: some of them run servers with real timers.

@@ -7,7 +7,7 @@ from pathlib import Path
 from checks.log import ROOT, Failed, Log
 from checks.results import PASSED, Result, failed, skipped, unittest_result
 
-CONSOLE = "Sources/CConsole/files"
+CONSOLE = "Sources/Front/CConsole/files"
 
 
 def is_installed(program: str) -> bool:

@@ -34,7 +34,7 @@ def copy_tools(target: Path) -> None:
 
 
 def check_stamps(suite: Suite, scratch: Path) -> None:
-    clone, module = scratch / "stamped", Path(ROOT, "Sources", "CCommit")
+    clone, module = scratch / "stamped", Path(ROOT, "Sources", "System", "CCommit")
     (scratch / "main.c").write_text(PRINT_COMMIT, encoding="utf-8")
 
     def linked(*objects: str) -> str:
