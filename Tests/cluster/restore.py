@@ -172,6 +172,12 @@ def positions(suite: Suite, place: Path, checkpoint: list[str]) -> None:
             holds(text in said, f"{text!r} is not in: {said}")
         holds("subscription early" not in said and "Tokens:" not in said, said)
     with served(place / "until") as client:
+        with suite.check("the checklist of --until names the time of the last restored event"):
+            words = " ".join(said.split())
+            last = next(row["recorded_at"] for row in client.rows() if row["sequence"] == 9)
+            holds(f"Events recorded after {last}." in words, f"{last} is not in: {said}")
+            # Erasures are those of the whole backup.
+            holds(words.split("Erasures after ")[1].split(": ")[0] > last, said)
         with suite.check("positions beyond the restored end are cut, others stay, and old leases end"):
             client.append("new-0", "new-1")
             equal(client.call("GET", "/v1/sinks")["sinks"][0]["next_sequence"], 10, "the sink's position")

@@ -123,7 +123,7 @@ struct ClosedLog {
         }
         if let unfinished = entries.unfinished {
             cut =
-                "\(file.name) ends with a write that is not whole, at offset \(unfinished.lowerBound)"
+                "\(file.name) ends with an incomplete write at offset \(unfinished.lowerBound)"
         }
         guard !file.isArchived, let last = open.last else { return }
         if last.kind != .seal {

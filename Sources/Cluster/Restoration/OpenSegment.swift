@@ -25,6 +25,11 @@ struct OpenSegment {
         return end.timestamp.advanced(byMicroseconds: max(end.recordCount, 1))
     }
 
+    /// The time of the last record, or of the last entry if that has none.
+    var lastTimestamp: Timestamp? {
+        (last ?? before).map { $0.timestamp.advanced(byMicroseconds: max($0.recordCount - 1, 0)) }
+    }
+
     mutating func append(_ entry: EntryHeader, _ bytes: [UInt8]) {
         precondition(
             entry.index == (last ?? before)?.index.next ?? LogIndex(1), "entry \(entry.index)")

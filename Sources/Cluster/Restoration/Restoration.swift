@@ -84,6 +84,7 @@ package struct Restoration<Source: Disk, Target: Disk> {
             of: ledger, end: origin.size, keepsTokens: keepsTokens,
             compacted: kept.lost.sequences)
         ledger.reopenErasures(of: kept.unremoved)
+        let lastKeptAt: Timestamp? = end.lastTimestamp
         end.append(founding(on: origin, after: end))
         end.seal(term: end.term)
         guard let seal = end.last else { preconditionFailure("a segment without its SEAL") }
@@ -101,7 +102,8 @@ package struct Restoration<Source: Disk, Target: Disk> {
         }
         return Restored(
             manifest: manifest, parent: origin, losses: losses,
-            lastRecordedAt: parent.segments.last?.seal.timestamp, cut: log.cut)
+            lastRecordedAt: parent.segments.last?.seal.timestamp, lastKeptAt: lastKeptAt,
+            cut: log.cut)
     }
 
     // MARK: - The parent

@@ -14,6 +14,9 @@ package struct Restored: Equatable, Sendable {
     package var size: Sequence { parent.size }
     /// When the last entry of the source was recorded.
     package let lastRecordedAt: Timestamp?
+    /// The time at which the kept part of the source ends; nil if no entry was kept. Earlier than
+    /// `lastRecordedAt` if `until` left events out.
+    package let lastKeptAt: Timestamp?
     /// Which damage ended the log of a node; nil when it was whole.
     package let cut: String?
 

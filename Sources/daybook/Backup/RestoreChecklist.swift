@@ -22,12 +22,16 @@ struct RestoreChecklist {
         let end: String = restored.lastRecordedAt.map(RFC3339.text) ?? "the backup"
         if let lostNode {
             items.append(
-                "Events: the log of node \(lostNode.nodeID) ends at \(end). What the other nodes "
-                    + "acknowledged without it is missing, and its last events may never have been "
-                    + "acknowledged. Let clients post again; repeats are recognized.")
-        } else {
-            items.append(
-                "Events recorded after \(end). Let clients post again; repeats are recognized.")
+                "Events: the log of node \(lostNode.nodeID) ends at \(end). Events that only the "
+                    + "other nodes stored are missing, and its last events may never have been "
+                    + "acknowledged. Have clients post again; duplicates are detected.")
+        }
+        // `--until` cuts only the events: erasures, holds and users are those of the whole source.
+        let isCut: Bool = restored.parent.droppedEvents > 0
+        if lostNode == nil || isCut {
+            let kept: String? = isCut ? restored.lastKeptAt.map(RFC3339.text) : end
+            let events: String = kept.map { "Events recorded after \($0)" } ?? "All events"
+            items.append("\(events). Have clients post again; duplicates are detected.")
         }
         if let cut = restored.cut { items.append("\(cut): everything after it is missing.") }
         if case let dropped = restored.parent.droppedEvents, dropped > 0 {
@@ -74,8 +78,8 @@ struct RestoreChecklist {
         if case let tokens = restored.losses.voidedTokens, tokens > 0 {
             items.append(
                 "Tokens: \(Counted.text(tokens, "token")) of the old cluster and all sessions are "
-                    + "void, and old events show only the id of the token that wrote them, not its "
-                    + "name. Create new ones, or restore again with --keep-tokens.")
+                    + "no longer valid. Old events show only the id of the token that wrote them, "
+                    + "not its name. Create new tokens, or restore again with --keep-tokens.")
         }
         if case let mails = restored.losses.droppedMails, mails > 0 {
             let chat: String = restored.losses.targets.isEmpty ? "" : ", chat alerts included"
