@@ -67,7 +67,7 @@ package enum EmbeddedServer {
         if let socket { try server.adopt(socket) }
         started.put(.success(server.stopper))
         guard try server.run() == .stopped else {
-            throw NodeFailure("the files have to be opened anew: start it again")
+            throw NodeFailure("the node must reopen its files: start the server again")
         }
     }
 }

@@ -181,8 +181,8 @@ final class OutboundLink {
         case .open: return "the connection was lost"
         case .greeting(let connection):
             if let failure = connection.socket.tlsFailure { return PeerSecurity.explained(failure) }
-            let hint = if case .mutual = security { "" } else { ", as nodes do that speak TLS" }
-            return "it does not answer a greeting\(hint)"
+            let hint = if case .mutual = security { "" } else { " (it may require TLS)" }
+            return "it does not answer the handshake\(hint)"
         }
     }
 

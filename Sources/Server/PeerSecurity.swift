@@ -35,10 +35,10 @@ package enum PeerSecurity: Sendable {
 
     private static func needed(for address: String) -> NodeFailure {
         NodeFailure(
-            "\(address) is not this machine alone, and there is no certificate: anybody in between "
-                + "could read and forge events. Make certificates with `daybook tls make-ca` and "
-                + "`daybook tls issue`, and give --peer-certificate, --peer-key and --peer-ca; or "
-                + "say --insecure-plain-tcp")
+            "\(address) is not a loopback address, and TLS is not set up: anybody on the network "
+                + "could read and forge events. Create certificates with `daybook tls make-ca` and "
+                + "`daybook tls issue`, and pass --peer-certificate, --peer-key and --peer-ca; or "
+                + "pass --insecure-plain-tcp")
     }
 
     /// What to say of a failure of TLS between members.
@@ -54,7 +54,7 @@ package enum PeerSecurity: Sendable {
     }
 
     static let remedy =
-        "all nodes and gateways are given --peer-certificate, --peer-key and --peer-ca, or none is"
+        "set --peer-certificate, --peer-key and --peer-ca on all nodes and gateways, or on none"
 
     /// The end that accepted.
     func accepting(_ socket: consuming StreamSocket) throws(TLSFailure) -> StreamSocket {
@@ -81,6 +81,6 @@ package enum PeerSecurity: Sendable {
             case .node: hello.node.map { name == Self.name(of: $0) } ?? false
             case .gateway: name.hasPrefix(Self.gatewayPrefix)
             }
-        return isRight ? nil : "its certificate is that of \"\(name)\""
+        return isRight ? nil : "its certificate belongs to \"\(name)\""
     }
 }

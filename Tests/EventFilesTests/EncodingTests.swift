@@ -41,7 +41,7 @@ struct EncodingTests {
         let bytes = Array("{\"a\":\"".utf8) + word + Array("\"}\n".utf8)
         #expect(
             refusal(bytes)
-                == "is not UTF-8 but probably \(name), which makes it “Prüfen”: say --encoding \(name)"
+                == "is not UTF-8 but probably \(name) (sample: “Prüfen”): use --encoding \(name)"
         )
         for step in [1, 1_000] {
             let file = try ReadFile(bytes, step: step) { $0.encoding = name }
@@ -53,13 +53,13 @@ struct EncodingTests {
         // 受注, and ① with a kanji whose second byte is that of a backslash.
         let word: [UInt8] = [0x8E, 0xF3, 0x92, 0x8D, 0x87, 0x40, 0x95, 0x5C]
         let bytes = Array(#"{"a":"C:\\"#.utf8) + word + Array("~\"}".utf8)
-        #expect(refusal(bytes)?.hasSuffix("say --encoding cp932") == true)
+        #expect(refusal(bytes)?.hasSuffix("use --encoding cp932") == true)
         for name in ["cp932", "Shift_JIS", "sjis"] {
             #expect(try ReadFile(bytes) { $0.encoding = name }.lines == [#"1 {"a":"C:\\受注①表~"}"#])
         }
         // "élève" of a Mac is two kanji as well.
         let french = Array("{\"a\":\"".utf8) + [0x8E, 0x6C, 0x8F, 0x76] + Array("e\"}".utf8)
-        #expect(refusal(french)?.hasSuffix("say --encoding macintosh") == true)
+        #expect(refusal(french)?.hasSuffix("use --encoding macintosh") == true)
     }
 
     @Test func `a letter that waits for an accent is not lost at the end`() throws {
@@ -73,7 +73,8 @@ struct EncodingTests {
         #expect(refusal(utf8) { $0.encoding = "latin1" }?.hasPrefix("is UTF-8 already") == true)
         let marked = try ReadFile([0xEF, 0xBB, 0xBF] + utf8) { $0.encoding = "latin1" }
         #expect(marked.lines == [line])
-        #expect(refusal(utf8) { $0.encoding = "no-such" }?.contains("no encoding no-such") == true)
+        #expect(
+            refusal(utf8) { $0.encoding = "no-such" }?.contains("unknown encoding no-such") == true)
         // One letter that somebody pasted does not make another encoding of a file.
         let mixed = utf8 + [0x7B, 0x22, 0xFC, 0x22, 0x3A, 0x31, 0x7D, 0x0A] + utf8
         #expect(
@@ -94,7 +95,7 @@ struct EncodingTests {
         }
         let long = pack(Array(String(repeating: text, count: 50_000).utf8))
         #expect(try ReadFile(long, step: 4_096).events.count == 50_000)
-        #expect(refusal(Array(packed.dropLast(3)))?.hasPrefix("is cut off") == true)
+        #expect(refusal(Array(packed.dropLast(3)))?.hasPrefix("is truncated") == true)
         #expect(refusal(Array(packed.prefix(20)) + [1, 2, 3])?.hasPrefix("is ") == true)
     }
 
@@ -104,7 +105,7 @@ struct EncodingTests {
         ("%PDF-1.7", "is a PDF document"), ("{\\rtf1", "is formatted text (RTF)"),
         ("<?xml version=\"1.0\"?>", "is XML or HTML"),
         ("\0\u{1}\0\0\0\0\0\0\0\0\0\0\0\0\0HBAM7", "is a FileMaker database"),
-        ("a\0\0b\0\u{1}\0\0\u{2}c\0\0", "is no text"),
+        ("a\0\0b\0\u{1}\0\0\u{2}c\0\0", "is not a text file"),
     ]) func `files of other programs are named`(_ text: String, _ reason: String) {
         #expect(refusal(Array(text.utf8))?.hasPrefix(reason) == true)
     }

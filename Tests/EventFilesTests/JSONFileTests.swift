@@ -30,19 +30,19 @@ struct JSONFileTests {
     @Test func `a broken object is told by its line, and the rest is read`() throws {
         let (good, second) = ("{\"b\":2}", "2 {\"b\":2}")
         try expect(
-            "{\"a\":1\n\(good)\n", ["1 ! no well-formed JSON at “{” (line 2, column 1)", second])
+            "{\"a\":1\n\(good)\n", ["1 ! invalid JSON at “{” (line 2, column 1)", second])
         try expect(
             "{\"a\":\"x\n\(good)\n",
-            ["1 ! a line break or another control character within a text (column 8)", second])
-        try expect("{\"a\":NaN}\n\(good)", ["1 ! no well-formed JSON at “N” (column 6)", second])
+            ["1 ! unescaped line break or control character in a string (column 8)", second])
+        try expect("{\"a\":NaN}\n\(good)", ["1 ! invalid JSON at “N” (column 6)", second])
         try expect(
-            "[{\"a\":1,\"a\":2},\(good)]", ["1 ! two members of one name (column 9)", "1 \(good)"])
+            "[{\"a\":1,\"a\":2},\(good)]", ["1 ! duplicate member name (column 9)", "1 \(good)"])
         try expect(
             "[\n  {\n    \"a\": {\n      \"b\" 1\n    }\n  },\n  \(good)\n]",
-            ["2 ! no well-formed JSON at “1” (line 4, column 11)", "7 \(good)"])
+            ["2 ! invalid JSON at “1” (line 4, column 11)", "7 \(good)"])
         try expect(
-            "{\"a\":[1,]}\n\(good)", ["1 ! a comma too many in front of “]” (column 9)", second])
-        try expect("7\n\(good)\n", ["1 ! no event begins with “7”", second])
+            "{\"a\":[1,]}\n\(good)", ["1 ! trailing comma before “]” (column 9)", second])
+        try expect("7\n\(good)\n", ["1 ! expected a JSON object, found “7”", second])
         try expect("// from fm1\n\(good)\n```\n", [second])
     }
 
@@ -56,7 +56,7 @@ struct JSONFileTests {
         let more = try ReadFile(Array((whole + "{\"a\":2,\n \"b\":3}\n").utf8), from: next)
         #expect(more.lines == ["2 {\"a\":2,\"b\":3}"])
         let array = try ReadFile("\n[{\"a\":1},\n")
-        #expect(array.lines.last?.hasPrefix("2 ! the array that begins here has no end") == true)
+        #expect(array.lines.last?.hasPrefix("2 ! the array that begins here is not closed") == true)
     }
 
     @Test func `a last line counts as read without its end`() throws {

@@ -113,7 +113,7 @@ struct RecoveryTests {
 
     @Test func `columns are counted across pieces of one line`() throws {
         let bytes = Array(("[" + String(repeating: "{\"é\":x},", count: 1_000) + "\n]").utf8)
-        let expected = (0..<1_000).map { "1 ! no well-formed JSON at “x” (column \(7 + 8 * $0))" }
+        let expected = (0..<1_000).map { "1 ! invalid JSON at “x” (column \(7 + 8 * $0))" }
         for step in [13, .max] { #expect(try ReadFile(bytes, step: step).lines == expected) }
     }
 

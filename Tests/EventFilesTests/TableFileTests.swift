@@ -58,8 +58,8 @@ struct TableFileTests {
     @Test func `a faulty row is told by its line, and the rest is read`() throws {
         for (row, reason) in [
             ("x,s,h,f,t,n,m", "7 cells in 6 columns: text that holds the separator needs quotes"),
-            ("x,\"s\"s,h,f,t,n", "text behind a closing quote"),
-            ("x,\"s,h,f,t", "a quote has no end"),
+            ("x,\"s\"s,h,f,t,n", "unexpected text after a closing quote"),
+            ("x,\"s,h,f,t", "missing closing quote"),
             (
                 "1.23457E+11,s,h,f,t,n",
                 "1.23457E+11 is a number that the spreadsheet has shortened: "
@@ -102,7 +102,7 @@ struct TableFileTests {
             #expect(throws: UnreadableFile.self) { try ColumnNames(names, parameters) }
         }
         let reason = refusal(Array(foreign.utf8)) ?? ""
-        #expect(reason.hasPrefix("has no column unique_id, but ID, script_name,"))
+        #expect(reason.hasPrefix("has no column unique_id (found ID, script_name,"))
         #expect(
             refusal(Array(foreign.utf8)) {
                 $0.columns = .of(["notes": "Txt"])
@@ -113,8 +113,8 @@ struct TableFileTests {
     @Test func `a file without names is refused with what to say`() {
         let reason = refusal(Array("a\ts\th\tf\t1\t2\rb\ts\th\tf\t1\t\r".utf8))
         #expect(
-            reason == "has no row that names the columns; the first is a | s | h | f | 1 | 2. "
-                + "Name all 6 in order, such as --columns unique_id,script_name,host_name,"
+            reason == "has no header row; the first row is a | s | h | f | 1 | 2. "
+                + "Name all 6 columns in order, for example --columns unique_id,script_name,host_name,"
                 + "file_name,start_time,stop_time")
         #expect(refusal(Array("hello\n".utf8))?.hasPrefix("has neither JSON objects nor") == true)
         #expect(refusal([]) == nil)

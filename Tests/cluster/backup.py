@@ -265,10 +265,10 @@ def refused(suite, cluster, directory, place):
         said = backup(cluster, cluster.data(1), expected=4)
         holds("holds no backup" in said, said)
         _, said = daybook("restore", other, "--data", os.path.join(place, "none"), expected=4)
-        holds("no data directory" in said, said)
+        holds("not a data directory" in said, said)
         _, said = daybook("restore", cluster.data(1), "--data", os.path.join(place, "none"),
                           expected=4)
-        holds("is no backup" in said, said)
+        holds("is neither a complete backup" in said, said)
         _, said = daybook("restore", directory, "--data", other, expected=4)
         holds("is not empty" in said, said)
         _, said = daybook("restore", directory, "--data", os.path.join(place, "far"),
@@ -276,7 +276,7 @@ def refused(suite, cluster, directory, place):
         holds("--until may be" in said, said)
         _, said = daybook("restore", directory, "--data", os.path.join(place, "same"),
                           "--genesis", os.path.join(cluster.directory, "genesis"), expected=1)
-        holds("is that of the cluster that was backed up" in said, said)
+        holds("belongs to the cluster that was backed up" in said, said)
         out = subprocess.run(
             [BINARY, "backup", os.path.join(place, "app"), "--to",
              f"http://127.0.0.1:{cluster.base}"], capture_output=True, text=True, timeout=60,
@@ -333,7 +333,7 @@ def nightly(suite, cluster, place, port):
         daybook("verify", copy)
         for command in ("(cat; false) | wc -c", "true", "no-such-command"):
             _, said = daybook(*words, command, expected=4, environment=environment)
-            holds("--pipe ended with" in said, said)
+            holds("--pipe exited with" in said, said)
             holds(f'succeeded{{directory="{piped}"}} 0' in harness.read_text(metrics), "metrics")
     with suite.check("of three dated backups two stay; they share what has not changed"):
         made = []
@@ -372,7 +372,7 @@ def nightly(suite, cluster, place, port):
         holds(line in bad and 'last_run_succeeded{directory="' + directory + '"} 0' in bad, bad)
         said = daybook("backup", place, "--keep", "2", "--to", to, expected=4,
                        environment=environment)[1]
-        holds("something else" in said, said)
+        holds("contains other files" in said, said)
     with suite.check("an older one is restored, and the newest by the directory's name"):
         for source, name in ((os.path.join(directory, dated(directory)[0]), "night-old"),
                              (directory, "night-new")):
@@ -389,7 +389,7 @@ def lost_cluster(suite, cluster, place, port):
         cluster.until_equal()
         data = os.path.join(place, "last-node")
         _, said = daybook("restore", cluster.data(1), "--data", data, expected=4)
-        holds("its node runs" in said and not os.path.exists(data), said)
+        holds("in use by a running node" in said and not os.path.exists(data), said)
         for node in (2, 3, 1):
             cluster.kill(node)
         said, _ = daybook("restore", cluster.data(1), "--data", data)

@@ -143,7 +143,7 @@ def check_copies(suite, box):
         copy = box.fresh("copy", nightly)
         (dated(copy)[-1] / "backup").unlink()
         box.run("verify", copy).expect(1)
-        box.run("restore", copy, "--data", scratch / "new").expect(4, "no backup")
+        box.run("restore", copy, "--data", scratch / "new").expect(4, "neither a complete backup")
     with suite.check("a tar that is cut off or has two backups is refused; none writes elsewhere"):
         bad, whole = box.root / "bad.tar", tar.read_bytes()
         for length in (0, 100, 1024, len(whole) // 2, len(whole.rstrip(b"\0")) - 1):

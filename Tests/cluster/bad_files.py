@@ -175,7 +175,7 @@ def check_forks(suite, store):
                     store.post([event(f"later-{number}")])
                 result = box.run("backup", backup)
             holds(contents(backup) == contents(earlier), f"the backup was changed: {result}")
-            result.expect(1, "another history")
+            result.expect(1, "diverges from the cluster's history")
 
     with suite.check("a backup with the tree of another history names the files to remove"):
         backup = box.fresh("target", store.backup)

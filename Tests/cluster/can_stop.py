@@ -66,7 +66,7 @@ def healthy(suite: Suite, cluster: LinedCluster) -> None:
         cluster.make_leader(1)
         found = agrees(cluster, 1)
         equal(found["remaining_voters"], [2, 3], "the remaining voters")
-        holds("hands over" in found["notes"][0], f"{found}")
+        holds("transfers leadership" in found["notes"][0], f"{found}")
 
 
 def sudden(suite: Suite, cluster: LinedCluster) -> None:

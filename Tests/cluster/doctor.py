@@ -169,7 +169,7 @@ def damage(suite: Suite, place: Place) -> None:
         with contextlib.suppress(Closed):
             ask(cluster.base, "GET", "/v1/events", headers=bearer(cluster.token), timeout=60)
         found = until(lambda: place.found().get("damage-unmended"), 60, "doctor finds it")
-        holds("No other node has them whole" in found["meaning"], f"{found}")
+        holds("No other node has an intact copy" in found["meaning"], f"{found}")
         stop(cluster, 1)
         flip(paths[0], 4 << 20)
         cluster.restart(1)
@@ -208,7 +208,7 @@ def losses(suite: Suite, place: Place) -> None:
     cluster = place.cluster
     with suite.check("a node that is down is found, and that no other may be lost"):
         found = until(lambda: place.found().get("node-silent"), 60, "doctor finds it")
-        holds("If one more is lost" in found["meaning"], f"{found}")
+        holds("If one more node fails" in found["meaning"], f"{found}")
     with suite.check("without a majority it ends with 3, and says how many to start"):
         cluster.kill(2)
         until(lambda: not cluster.view()[2]["reachable"], 60, "the gateway knows")

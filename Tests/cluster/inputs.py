@@ -70,7 +70,7 @@ ROWS = [
     Row("excel-comma.csv", {"comma-1": FIRST, "comma-2": SECOND}),
     Row("excel-unicode-text-utf16.txt", {"utxt-1": FIRST, "utxt-2": SECOND}),
     Row("filemaker-merge.mer", {"mer-1": FIRST, "mer-2": SECOND}),
-    Row("filemaker-export.tab", says=("no row that names the columns", "--columns unique_id,"), code=1),
+    Row("filemaker-export.tab", says=("has no header row", "--columns unique_id,"), code=1),
     Row("filemaker-export.tab", {"tab-1": FIRST, "tab-2": SECOND},
         flags=("--columns", "unique_id,script_name,host_name,file_name,start_time,stop_time")),
     Row("optional-names-misspelt.ndjson", {"na-1": {"stop_time": None, "notes": None}},
@@ -194,7 +194,7 @@ def checkpoints(suite, store):
         store.file("log.ndjson", lines[0])
         done = run(log)
         equal(totals(done), (0, 1, 0, 2), "the file that was cut")
-        holds(b"read from line 1" in done.stderr, f"it is told: {done.stderr}")
+        holds(b"reading from line 1" in done.stderr, f"it is told: {done.stderr}")
         store.file("log.ndjson", lines[4] + lines[5])
         equal(totals(run(log)), (2, 0, 0, 3), "another file")
     with suite.check("checkpoint: one of release 0.1 is gone on with"):

@@ -399,7 +399,7 @@ def check_flags(suite, place):
                 (["--mandrill-key-file", place.key_file, "--mandrill-endpoint",
                   f"http://0.0.0.0:{MANDRILL}/api"], "--insecure-plain-mail"),
                 (["--mandrill-key-file", empty], "holds no Mandrill key"),
-                (["--mandrill-endpoint", place.mandrill.url], "without --mandrill-key-file"),
+                (["--mandrill-endpoint", place.mandrill.url], "requires --mandrill-key-file"),
                 (["--mandrill-key-file", place.key_file, "--mandrill-endpoint", "ftp://a"],
                  "is no URL")):
             with Daybook("gateway", "--genesis", genesis, "--listen", f"127.0.0.1:{BASE + 15}",

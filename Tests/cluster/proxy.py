@@ -174,8 +174,8 @@ def flags_are_checked(setup: Setup) -> None:
             "belong in --outbound-proxy-login-file",
         ),
         (["--outbound-proxy", "socks5://127.0.0.1:1080"], "takes http://HOST:PORT"),
-        (["--outbound-proxy-bypass", "localhost"], "of no use without --outbound-proxy"),
-        (["--outbound-proxy", "http://127.0.0.1:3128", "--outbound-proxy-bypass", "*"], "a domain as"),
+        (["--outbound-proxy-bypass", "localhost"], "require --outbound-proxy"),
+        (["--outbound-proxy", "http://127.0.0.1:3128", "--outbound-proxy-bypass", "*"], "a domain such"),
     ):
         command = [BINARY, "config", "serve", "--data", str(setup.directory / "unused"), *flags]
         done = subprocess.run(command, capture_output=True, text=True, timeout=120, check=False)

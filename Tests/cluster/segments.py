@@ -202,7 +202,7 @@ def not_a_directory():
     with tempfile.TemporaryDirectory() as empty:
         for command in ("list", "verify"):
             _, said = daybook("segment", command, "--data", empty, expected=4)
-            holds("is no data directory" in said, f"the reason: {said}")
+            holds("is not a data directory" in said, f"the reason: {said}")
             _, said = daybook("segment", command, "--data", empty + "/none", expected=4)
             holds("there is no directory" in said, f"the reason: {said}")
         with open(os.path.join(empty, "identity"), "wb") as file:

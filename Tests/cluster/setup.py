@@ -125,8 +125,8 @@ def bad_input(suite, directory):
         (["--hosts", "fd00::1,fd00:0::1,fd00::3"], "fd00:0::1 is named twice"),
         (["--hosts", "fd00::1,[fd00::1],fd00::3"], "fd00::1 is named twice"),
         (["--hosts", "fd00::1,[fd00::2]:7401,fd00::3"], "has a port"),
-        (["--hosts", "a.example,b example,c.example"], '"b example" is no host name'),
-        (["--hosts", "a.example,10.0.0.256,c.example"], '"10.0.0.256" is no host name'),
+        (["--hosts", "a.example,b example,c.example"], '"b example" is not a valid host name'),
+        (["--hosts", "a.example,10.0.0.256,c.example"], '"10.0.0.256" is not a valid host name'),
         (["--hosts", "a.example:7401,b.example,c.example"], "has a port"),
         (["--hosts", "a.example,b.example"], "two hosts are no safer than one"),
         (["--hosts", "a.example"], "`daybook serve`"),
@@ -141,7 +141,7 @@ def bad_input(suite, directory):
             holds(not os.path.exists(new), "a directory was made")
     with suite.check("a directory that exists, and one that cannot be written"):
         said = daybook("setup", "--hosts", ",".join(HOSTS), "--out", directory, expected=2)
-        holds("exists already" in said, said)
+        holds("already exists" in said, said)
         said = daybook("setup", "--hosts", ",".join(HOSTS), "--out", "/proc/setup", expected=4)
         holds("/proc/setup cannot be written" in said, said)
 
@@ -213,7 +213,7 @@ def certificates(suite, service, hosts, nodes, gateway, manager):
             process.process.send_signal(signal.SIGHUP)
         until(lambda: any(line.startswith("MONOTONIC_USEC=") for line in manager.said()), 60, "a reload")
         for process in nodes:
-            until(lambda process=process: "inside the cluster anew" in process.said(), 60, "a reload")
+            until(lambda process=process: "reloaded the peer" in process.said(), 60, "a reload")
         nodes[0].end()
         nodes[0] = hosts[0].node()
         until(lambda: "linked" in nodes[0].said(), 60, "a link with new certificates")
@@ -247,7 +247,7 @@ def settings(suite, directory):
         with open(file, "a", encoding="utf-8") as text:
             text.write("acess-log = -\ntlog-public = maybe\nloops = 0\n")
         said = daybook("config", "gateway", "--config", file, expected=2)
-        for reason in ("did you mean access-log?", "is true or false", "--loops takes", "--genesis is missing"):
+        for reason in ("did you mean access-log?", "true or false", "--loops takes", "--genesis is missing"):
             holds(reason in said, f"{reason} in {said}")
         said = daybook("gateway", "--config", file, expected=2)
         holds("did you mean access-log?" in said, said)

@@ -207,7 +207,7 @@ def check_oauth(suite: Suite, tls: Certificate, directory: Path) -> None:
         for more, message in (
             (flags("http://127.0.0.1:1/token"), "takes https://"),
             ([*flags("https://127.0.0.1:1/token"), INSECURE], "excludes"),
-            (["--smtp-oauth-scope", "x"], "of no use without --smtp-oauth-file"),
+            (["--smtp-oauth-scope", "x"], "requires --smtp-oauth-file"),
         ):
             data = ("--data", str(directory / "data"), "--listen", "127.0.0.1:0")
             with Daybook("serve", *data, "--smtp-server", "smtp://127.0.0.1:1", *more) as process:

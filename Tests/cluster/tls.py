@@ -249,7 +249,7 @@ def check_renewal(suite, place, gateway):
         with open(place.web("pem"), "w", encoding="utf-8") as file:
             file.write("nonsense")
         gateway.process.send_signal(signal.SIGHUP)
-        until(lambda: "keeps its certificate" in gateway.said(), 60, "it says so")
+        until(lambda: "keeping the old one" in gateway.said(), 60, "it says so")
         post(place.https(), place, 105)
 
 
@@ -260,8 +260,8 @@ def check_peers(suite, place, nodes):
         daybook("tls", "make-ca", "--dir", foreign)
         daybook("tls", "issue", "--dir", foreign, "--node", "3")
         for flags, reason in ((place.peer_flags("node-3", foreign), None),
-                              (place.peer_flags("node-2"), "its certificate is that of"),
-                              (place.peer_flags("gateway-front"), "its certificate is that of")):
+                              (place.peer_flags("node-2"), "its certificate belongs to"),
+                              (place.peer_flags("gateway-front"), "its certificate belongs to")):
             with place.node(3, flags) as third:
                 if reason:
                     until(lambda: reason in third.said() or any(
@@ -305,14 +305,14 @@ def check_refusals(suite, place):
     with suite.check("half a set of certificates, and files that do not belong together"):
         said = daybook("node", "--data", place.path("node-1"), "--peer-ca", f"{place.tls}/ca.pem",
                        expected=2)
-        holds("belong together" in said, said)
+        holds("must be used together" in said, said)
         said = daybook("node", "--data", place.path("node-1"), "--peer-certificate",
                        f"{place.tls}/node-1.pem", "--peer-key", f"{place.tls}/node-2.key",
                        "--peer-ca", f"{place.tls}/ca.pem", expected=4)
         holds("node-2.key" in said, said)
     with suite.check("certificates are made once, and keys are for their owner alone"):
         said = daybook("tls", "make-ca", "--dir", place.tls, expected=2)
-        holds("exists already" in said, said)
+        holds("already exists" in said, said)
         for name in ("ca", "node-1", "gateway-front"):
             equal(os.stat(f"{place.tls}/{name}.key").st_mode & 0o777, 0o600, f"{name}.key")
 

@@ -30,8 +30,8 @@ struct ConfigurationTests {
     @Test(arguments: [
         ("listn = a", "f:1: there is no setting listn; did you mean listen?"),
         ("DAYBOOK_LISTN=a", "f:1: there is no setting DAYBOOK_LISTN; did you mean DAYBOOK_LISTEN?"),
-        ("\nlisten a", "f:2: write name = value"),
-        ("config = other", "f:1: a file cannot name another one"),
+        ("\nlisten a", "f:2: expected name = value"),
+        ("config = other", "f:1: config cannot be set in a configuration file"),
     ]) func `a line that means nothing is named`(_ text: String, _ problem: String) {
         #expect(ConfigurationFile(text: text, of: "f", flags: flags).problems == [problem])
     }
@@ -44,7 +44,7 @@ struct ConfigurationTests {
         let tolerant = try Arguments([], flags: flags, collectsProblems: true) {
             $0 == "DAYBOOK_JSON" ? "maybe" : nil
         }
-        #expect(tolerant.problems == ["DAYBOOK_JSON is true or false, not \"maybe\""])
+        #expect(tolerant.problems == ["DAYBOOK_JSON must be true or false, not \"maybe\""])
     }
 
     @Test func `an example sets nothing and names every flag`() throws {

@@ -105,7 +105,7 @@ struct DoctorTests {
 
     @Test func `how many nodes may be lost is said`() throws {
         let one = try #require(try findings(second: "\"reachable\":false,").first)
-        #expect(one.meaning.contains("If one more is lost, none are taken"))
+        #expect(one.meaning.contains("If one more node fails, writes stop"))
         let none = try findings(
             second: "", others: "\"reachable\":false,", root: "\"leader\":null,", serves: false)
         #expect(none.map(\.name) == ["no-majority", "node-silent", "node-silent"])

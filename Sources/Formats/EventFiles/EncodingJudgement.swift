@@ -27,13 +27,13 @@ enum EncodingJudgement {
             if name == "utf-16" { return (counts.zeroUTF16 ?? "utf-16le", 0) }
             if counts.isForeignToSingleBytes, isSingleByte(name) {
                 throw UnreadableFile(
-                    "is UTF-8 already: leave --encoding \(asked) out, or its letters would change")
+                    "is UTF-8 already: remove --encoding \(asked), which would garble its text")
             }
             return (name, 0)
         }
         if let name = counts.zeroUTF16 { return (name, 0) }
         guard counts.zeros * 100 <= head.count else {
-            throw UnreadableFile("is no text: save or export it as CSV or JSON")
+            throw UnreadableFile("is not a text file: save or export it as CSV or JSON")
         }
         guard counts.invalid > counts.wide else { return ("utf-8", 0) }
         throw UnreadableFile(ProbableEncoding.message(head))
@@ -47,7 +47,7 @@ enum EncodingJudgement {
         default:
             if let conversion = Conversion(from: name) { return .other(conversion) }
             throw UnreadableFile(
-                "cannot be read: this system knows no encoding \(name) (`iconv -l` lists them)")
+                "cannot be read: unknown encoding \(name) (`iconv -l` lists the known ones)")
         }
     }
 
@@ -122,8 +122,8 @@ private enum ProbableEncoding {
             if score > best.score { best = (name, score) }
         }
         if isJapanese(head) { best.name = "cp932" }
-        let sample = sample(head, best.name).map { ", which makes it “\($0)”" } ?? ""
-        return "is not UTF-8 but probably \(best.name)\(sample): say --encoding \(best.name)"
+        let sample = sample(head, best.name).map { " (sample: “\($0)”)" } ?? ""
+        return "is not UTF-8 but probably \(best.name)\(sample): use --encoding \(best.name)"
     }
 
     /// Whether the text is well-formed in code page 932, and mostly has runs of kana and kanji.

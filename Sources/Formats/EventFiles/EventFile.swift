@@ -34,7 +34,7 @@ package struct EventFile {
     /// How far the end of an event or row is looked for. Beyond it, reading stops with an error.
     package static let endlessBytes = 64 * 1_024 * 1_024
     static let unfinished = "the file ends within this event"
-    static let noCharacter = "a character that is not of the file's encoding: see --encoding"
+    static let noCharacter = "invalid character for the file's encoding: see --encoding"
     /// Unpacked at once.
     private static let pieceBytes = 256 * 1_024
 
@@ -106,7 +106,8 @@ package struct EventFile {
         case .json(let events): hasUnlistedNames = events.hasUnlistedNames
         case .table(let table):
             if let line = table.unclosedQuoteLine {
-                warnings.append("line \(line): a quote has no end, and is read as text")
+                warnings.append(
+                    "line \(line): missing closing quote; the opening quote is read as text")
             }
         case nil: break
         }
@@ -186,14 +187,14 @@ package struct EventFile {
         do throws(CompressionDefect) {
             try inflation.unpack(packed.span, from: &offset, limit: Self.pieceBytes, to: &piece)
         } catch {
-            throw UnreadableFile("is damaged: what follows is no gzip")
+            throw UnreadableFile("is damaged: invalid gzip data")
         }
         packedOffset = offset
         bytes.append(contentsOf: piece)
         guard isInputOver, offset == packed.count, piece.count < Self.pieceBytes else {
             return false
         }
-        if !inflation.isAtEnd { throw UnreadableFile("is cut off: the end of the gzip is missing") }
+        if !inflation.isAtEnd { throw UnreadableFile("is truncated: unexpected end of gzip data") }
         return true
     }
 
@@ -248,7 +249,7 @@ package struct EventFile {
         if let path = WrappedEvents.path(content, options.parameters) {
             let member = path.dropFirst().filter { $0 != "[" && $0 != "]" }
             throw UnreadableFile(
-                "has its events under \(member): take them out first, "
+                "has its events under \(member): extract them with "
                     + "jq -c '\(path)' FILE | daybook append -")
         }
         return .json(JSONEvents(options.parameters))

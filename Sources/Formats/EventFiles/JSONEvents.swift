@@ -62,7 +62,7 @@ struct JSONEvents {
         }
         beginSkip(
             Self.isComment(line) ? .comment : .other,
-            "no event begins with “\(String(decoding: line, as: UTF8.self))”", &text)
+            "expected a JSON object, found “\(String(decoding: line, as: UTF8.self))”", &text)
     }
 
     /// Lines of comments, and of the fences around code in chats and documents.
@@ -116,7 +116,7 @@ struct JSONEvents {
             // A character or an escape may be cut anywhere in its 12 bytes.
             let mayGoOn = error.offset + 12 > count && !text.isAtEnd
             if mayGoOn, count - start <= EventFile.eventBytes { return nil }
-            beginSkip(.object, mayGoOn ? "the event has no end" : reason(text, error), &text)
+            beginSkip(.object, mayGoOn ? "the event is incomplete" : reason(text, error), &text)
             return nil
         }
     }
@@ -216,19 +216,19 @@ struct JSONEvents {
             let before = text.bytes[..<defect.offset].last { $0 > 0x20 }
             let byte = text.bytes[defect.offset]
             if before == UInt8(ascii: ","), byte == UInt8(ascii: "}") || byte == UInt8(ascii: "]") {
-                return "a comma too many in front of “\(Character(UnicodeScalar(byte)))”"
+                return "trailing comma before “\(Character(UnicodeScalar(byte)))”"
             }
             let character = String(
                 decoding: text.bytes[defect.offset...].prefix(4), as: UTF8.self
             ).prefix(1)
-            return "no well-formed JSON at “\(character)”"
-        case .empty, .unexpectedEnd, .trailingBytes: return "the event has no end"
+            return "invalid JSON at “\(character)”"
+        case .empty, .unexpectedEnd, .trailingBytes: return "the event is incomplete"
         case .invalidUTF8: return EventFile.noCharacter
-        case .controlCharacter: return "a line break or another control character within a text"
-        case .invalidEscape, .loneSurrogate: return "no well-formed escape in a text"
-        case .invalidNumber: return "no well-formed number"
-        case .repeatedName: return "two members of one name"
-        case .nesting, .tooManyValues: return "too many values, or too many inside each other"
+        case .controlCharacter: return "unescaped line break or control character in a string"
+        case .invalidEscape, .loneSurrogate: return "invalid escape sequence in a string"
+        case .invalidNumber: return "invalid number"
+        case .repeatedName: return "duplicate member name"
+        case .nesting, .tooManyValues: return "too many values, or nested too deeply"
         }
     }
 
@@ -236,7 +236,8 @@ struct JSONEvents {
         guard depth > 0 else { return nil }
         depth = 0
         return FileEvent(
-            line: arrayLine, .fault("the array that begins here has no end: was the file cut off?"),
+            line: arrayLine,
+            .fault("the array that begins here is not closed: is the file truncated?"),
             next: text.place, nextLine: text.place.line)
     }
 }

@@ -16,14 +16,14 @@ package enum ColumnNames: Equatable, Sendable {
         }
         func parameter(_ name: String) throws(UnreadableFile) -> String {
             if let found = Self.parameter(name, parameters) { return found }
-            throw UnreadableFile("no parameter is called \(name)")
+            throw UnreadableFile("unknown parameter \(name)")
         }
         guard parts.contains(where: { $0.count == 2 }) else {
             var names: [String?] = []
             for part in parts {
                 let name = ColumnKey(part[0]).text.isEmpty ? nil : try parameter(part[0])
                 if let name, names.contains(name) {
-                    throw UnreadableFile("\(name) stands there twice")
+                    throw UnreadableFile("\(name) is listed twice")
                 }
                 names.append(name)
             }
@@ -116,8 +116,8 @@ struct TableColumns: Equatable {
         _ column: String, _ header: [String], _ parameter: String
     ) -> UnreadableFile {
         UnreadableFile(
-            "has no column \(column), but \(list(header)): say which it is with "
-                + "--columns \(parameter)=NAME")
+            "has no column \(column) (found \(list(header))): choose one with --columns "
+                + "\(parameter)=NAME")
     }
 
     /// Names of columns for a message.
@@ -151,9 +151,8 @@ struct TableColumns: Equatable {
             let columns = zip(header, self.parameters).filter { $0.1 == place }.map(\.0)
             if columns.count > 1 {
                 throw UnreadableFile(
-                    "has \(columns.count) columns for \(parameter.name) "
-                        + "(\(Self.list(columns))): say which with "
-                        + "--columns \(parameter.name)=NAME")
+                    "has \(columns.count) columns for \(parameter.name) (\(Self.list(columns))): "
+                        + "choose one with --columns \(parameter.name)=NAME")
             }
             if columns.isEmpty, parameter.isRequired {
                 throw Self.lacks(parameter.name, header, parameter.name)
@@ -194,8 +193,8 @@ struct TableColumns: Equatable {
         let names = parameters.prefix(row.names.count).map(\.name).joined(separator: ",")
         let cells = row.names.prefix(8).map { $0.count > 20 ? $0.prefix(19) + "…" : $0 }
         return UnreadableFile(
-            "has no row that names the columns; the first is \(cells.joined(separator: " | ")). "
-                + "Name all \(row.names.count) in order, such as --columns \(names)")
+            "has no header row; the first row is \(cells.joined(separator: " | ")). Name all "
+                + "\(row.names.count) columns in order, for example --columns \(names)")
     }
 
     // MARK: The first rows

@@ -157,7 +157,7 @@ struct TableEvents {
             append(cell, text.bytes, parameters[parameter].form, to: &content)
         }
         guard !content.isEmpty else {
-            return fault(&text, "no cell of a column that is read", to: end)
+            return fault(&text, "the row has no value in any imported column", to: end)
         }
         content.append(UInt8(ascii: "}"))
         guard content.count <= EventFile.eventBytes else {

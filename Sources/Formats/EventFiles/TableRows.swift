@@ -115,13 +115,13 @@ struct TableRows {
         guard let last = closing(bytes, start) else {
             // FileMaker's files with tabs have neither quotes nor line breaks in cells.
             let isLost = isAtEnd || !mayBreakLines || givesUpOnQuote
-            return isLost ? .broken("a quote has no end") : .unfinished
+            return isLost ? .broken("missing closing quote") : .unfinished
         }
         let behind = skipSpace(bytes, last + 1)
         guard behind == bytes.count || endsCell(bytes[behind]),
             mayBreakLines && cells.count < multilineCellLimit
                 || !bytes[start..<last].contains(lineEnd)
-        else { return .broken("text behind a closing quote") }
+        else { return .broken("unexpected text after a closing quote") }
         cells.append(Cell(range: (start + 1)..<last, isQuoted: true))
         return .end(behind)
     }

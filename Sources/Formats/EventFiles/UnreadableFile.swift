@@ -20,12 +20,12 @@ package struct UnreadableFile: Error, Equatable, Sendable, CustomStringConvertib
 enum ForeignFormat {
     private static let marks: [(bytes: [UInt8], name: String)] = [
         ([0xD0, 0xCF, 0x11, 0xE0], "is an Excel workbook (.xls): \(csv)"),
-        (Array("%PDF-".utf8), "is a PDF document: export the table that it was made of as CSV"),
+        (Array("%PDF-".utf8), "is a PDF document: export the original table as CSV"),
         (Array("{\\rtf".utf8), "is formatted text (RTF): save it as plain text"),
         (Array("SQLite format 3".utf8), "is an SQLite database: export the table as CSV"),
-        (Array("BZh".utf8), "is packed with bzip2: unpack it, or pack it with gzip"),
-        ([0xFD, 0x37, 0x7A, 0x58, 0x5A], "is packed with xz: unpack it, or pack it with gzip"),
-        ([0x28, 0xB5, 0x2F, 0xFD], "is packed with zstd: unpack it, or pack it with gzip"),
+        (Array("BZh".utf8), "is compressed with bzip2: decompress it, or use gzip"),
+        ([0xFD, 0x37, 0x7A, 0x58, 0x5A], "is compressed with xz: decompress it, or use gzip"),
+        ([0x28, 0xB5, 0x2F, 0xFD], "is compressed with zstd: decompress it, or use gzip"),
         ([0x37, 0x7A, 0xBC, 0xAF], "is a 7z archive: unpack it first"),
     ]
     private static let csv = "save it as CSV UTF-8"

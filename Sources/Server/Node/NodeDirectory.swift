@@ -18,10 +18,10 @@ package enum NodeDirectory {
             if error.isInUse { throw NodeFailure("\(path) is in use by another process") }
             if error.isAbsent {
                 throw NodeFailure(
-                    "\(path) is no data directory: make it with `daybook init node`")
+                    "\(path) is not a data directory: create it with `daybook init node`")
             }
             throw NodeFailure(
-                "\(path) cannot be used: \(error). The node's user needs to write there")
+                "\(path) cannot be used: \(error). The node's user needs write access")
         }
     }
 
@@ -36,8 +36,8 @@ package enum NodeDirectory {
         let genesis = try Genesis(entry)
         guard joining || genesis.members.contains(where: { $0.id == node }) else {
             throw NodeFailure(
-                "node \(node) is not among the founders that the genesis names: with --join it "
-                    + "becomes a member of a cluster that is there")
+                "node \(node) is not among the founders in the genesis file: use --join to add it "
+                    + "to an existing cluster")
         }
         try SmallFile.createDirectory(path)
         let lock = try lock(path)
@@ -114,9 +114,9 @@ package enum NodeDirectory {
     /// How a node comes back whose directory is not good for anything any more.
     package static func comeback(of node: NodeID?) -> String {
         let id = node.map { "\($0)" } ?? "ID"
-        return "An empty directory joins again, and gets all from the other nodes: `daybook member "
-            + "remove \(id)`, `daybook init node --node \(id) --join`, `daybook member add \(id)`, start "
-            + "it, `daybook member promote \(id)`"
+        return "To rejoin with an empty directory and copy the log from the other nodes: "
+            + "`daybook member remove \(id)`, `daybook init node --node \(id) --join`, "
+            + "`daybook member add \(id)`, start the node, `daybook member promote \(id)`"
     }
 
     /// What to do about a log that cannot be opened. `node`: whose it is, where that can be read.
@@ -129,8 +129,8 @@ package enum NodeDirectory {
         case .corrupt(let file, let offset, let defect):
             NodeFailure(
                 "\(path)/\(file) is damaged at offset \(offset): \(defect). Nothing was changed. "
-                    + "\(comeback(of: node)). A cluster of one comes back from a backup: `daybook "
-                    + "restore`")
+                    + "\(comeback(of: node)). For a single-node cluster, restore a backup with "
+                    + "`daybook restore`")
         case .faulty(let faulty): Self.failure(faulty, in: path)
         case .disk(let error):
             NodeFailure(
@@ -156,8 +156,8 @@ package enum NodeDirectory {
     static func failure(_ faulty: FaultyTail, in path: String) -> NodeFailure {
         NodeFailure(
             "\(path)/\(faulty.file) is damaged at offset \(faulty.offset): \(faulty.defect). "
-                + "Entries from \(faulty.firstIndex) to \(faulty.lastPosition.index) were "
-                + "durable here and cannot all be read. Nothing was changed. "
-                + "No other node has them: a backup does, `daybook restore`")
+                + "Entries from \(faulty.firstIndex) to \(faulty.lastPosition.index) were durable "
+                + "here and cannot all be read. Nothing was changed. No other node has them: "
+                + "restore a backup with `daybook restore`")
     }
 }

@@ -109,7 +109,8 @@ package final class NodeServer {
             name != recovered.identity.clusterID.logName
         {
             throw NodeFailure(
-                "the tlog-key of \(configuration.directory) is that of another log, \(name)")
+                "the tlog-key of \(configuration.directory) belongs to another log, \(name): "
+                    + "replace it with this cluster's key")
         }
         let index = try NodeDirectory.openIndex(
             configuration.directory, of: recovered.catalogue.archive, log)
@@ -144,8 +145,8 @@ package final class NodeServer {
                 ?? own?.address
         guard configuration.inProcess || address != nil else {
             throw NodeFailure(
-                "node \(recovered.identity.nodeID) is no member as far as its log knows, and "
-                    + "no --listen HOST:PORT is given")
+                "node \(recovered.identity.nodeID) has no address because its log does not list it "
+                    + "as a member: pass --listen HOST:PORT")
         }
         connections = try NodeConnections(
             address, by: configuration.names, configuration.security, log: log)

@@ -45,9 +45,9 @@ extension NodeServer {
             let reason: String =
                 "node \(node) was restored from a backup, and node \(identity.nodeID) was not"
             fatalFailure = NodeFailure(
-                "\(reason). Stop all nodes that were not, move their directories away, and restore "
-                    + "them from the same backup with the same release and options. Events that they "
-                    + "have taken are only in those directories")
+                "\(reason). Stop all nodes that were not restored, move their directories away, "
+                    + "and restore them from the same backup with the same release and options. "
+                    + "Events that they have accepted are only in those directories")
             return HandshakeRefusal(.other, reason)
         }
         guard own != theirs else { return nil }

@@ -47,7 +47,7 @@ struct StartShortage {
         on disk: DirectoryDisk, in directory: String
     ) throws -> StartShortage? {
         guard let remains = try TailRemains(disk: disk) else {
-            throw NodeFailure("\(directory) was damaged and is not any more: start it again")
+            throw NodeFailure("\(directory) no longer appears damaged: start the node again")
         }
         let identity = remains.recovered.identity
         let members = try MemberList.members(of: remains.recovered, ArchiveSource(disk: disk))

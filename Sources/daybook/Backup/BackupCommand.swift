@@ -49,7 +49,7 @@ enum BackupCommand {
         _ = consume lock
         guard status == 0 else {
             throw CommandFailure(
-                .local, "the backup in \(path) is good, but --pipe ended with \(status)")
+                .local, "the backup in \(path) is good, but --pipe exited with \(status)")
         }
     }
 }

@@ -4,18 +4,19 @@ extension CommandTable {
             words: ["backup"], operands: "DIR", operandCount: 1,
             summary: "copy the log of a running cluster into a directory",
             details:
-                "All that was acknowledged before the command began is in it. DIR is made, or brought "
-                + "up to\ndate: only segments that it has not yet are copied. Takes an administrator's "
+                "The backup has every event that was acknowledged before the command started. DIR "
+                + "is created\n"
+                + "or updated: only missing segments are copied. Requires an administrator "
                 + "token.",
             flags: Flag.connection + [
                 Flag.wait,
                 .value(
                     "keep", "N|Nd",
-                    "make a dated backup in DIR, and keep the newest N, or those of N days"),
-                .toggle("verify", "read all of it afterwards; --keep always does"),
-                .value("pipe", "COMMAND", "then hand the verified backup to it, as a tar"),
+                    "add a dated backup to DIR; keep the newest N, or the last N days"),
+                .toggle("verify", "verify the whole backup afterwards (implied by --keep)"),
+                .value("pipe", "COMMAND", "pipe the verified backup to COMMAND as a tar archive"),
                 .value(
-                    "metrics", "FILE", "write when the last good backup was made, for Prometheus"),
+                    "metrics", "FILE", "write Prometheus metrics about the backup to FILE"),
                 .json,
             ],
             examples: [
@@ -26,20 +27,25 @@ extension CommandTable {
             ], run: BackupCommand.run),
         Command(
             words: ["restore"], operands: "DIR", operandCount: 1,
-            summary: "make a new cluster of a backup, or of the last node of a lost one",
+            summary: "create a new cluster from a backup or a surviving node",
             details:
-                "The cluster is a new one, with a new administrator's token; the events keep their "
-                + "sequences\nand times. Without --genesis it has one member, and `daybook serve --data "
-                + "NEW` runs it.\nDIR is a backup. Where a majority of the nodes is gone for good, it may "
-                + "be the directory of\none that is left, which does not run; it stays as it is.",
+                "The new cluster gets a new administrator token. Events keep their sequences and "
+                + "times.\n"
+                + "By default it has one member: start it with `daybook serve --data NEW`.\n"
+                + "DIR is a backup. If a majority of the nodes is lost for good, DIR can be "
+                + "the data directory\n"
+                + "of a surviving node, which must be stopped. DIR is not changed.",
             flags: [
-                .value("data", "NEW", "the node's directory, which is new", isRequired: true),
+                .value(
+                    "data", "NEW", "data directory to create; must be absent or empty",
+                    isRequired: true),
                 .value("until", "SEQ", "leave out the events from this sequence on"),
-                .toggle("keep-tokens", "tokens of the backed-up cluster stay valid"),
-                .value("genesis", "FILE", "genesis that `init cluster` made for the new cluster"),
-                .value("node", "ID", "which member of it this is; 1 by default"),
+                .toggle("keep-tokens", "keep the old cluster's tokens valid"),
+                .value("genesis", "FILE", "genesis file of the new cluster, from `init cluster`"),
+                .value("node", "ID", "id of the member to restore (default: 1)"),
                 .value("members", "ID=HOST:PORT,…", "without --genesis: the new cluster's nodes"),
-                .value("admin-token-file", "FILE", "without --genesis: where the token goes"),
+                .value(
+                    "admin-token-file", "FILE", "without --genesis: where to write the new token"),
                 .json,
             ],
             examples: [
@@ -50,15 +56,19 @@ extension CommandTable {
             ], run: RestoreCommand.run),
         Command(
             words: ["verify"], operands: "PATH", operandCount: 1,
-            summary: "say whether a backup, a node's directory, an export or a proof is right",
+            summary: "verify a backup, a data directory, an export or a proof",
             details:
-                "Reads the files alone and changes nothing. Ends with 1 when something is wrong.\nA proof is "
-                + "what a gateway answers to /tlog/proof?sequence=N. With --key a directory's events are\n"
-                + "held against those that were signed once, and the ones that differ are named.",
+                "Works offline and changes nothing. Exits with 1 if verification fails.\n"
+                + "A proof is a gateway's response to /tlog/proof?sequence=N. With --key, the "
+                + "events in a\n"
+                + "directory are compared with a signed checkpoint, and those that differ are "
+                + "listed.",
             flags: [
-                .json, .value("key", "KEY", "what /tlog/vkey says"),
-                .value("checkpoint", "FILE", "what was signed; by default that of the backup"),
-                .value("tree", "DIR", "a backup with the tree that was signed; PATH by default"),
+                .json, .value("key", "KEY", "the log's public key, from /tlog/vkey"),
+                .value(
+                    "checkpoint", "FILE",
+                    "signed checkpoint to verify against (default: the backup's)"),
+                .value("tree", "DIR", "backup that has the signed Merkle tree (default: PATH)"),
             ] + VerifyFlags.all,
             examples: [
                 "daybook verify /backup/daybook", "daybook verify /var/lib/daybook/1",

@@ -22,12 +22,12 @@ enum BackupLocation {
         if !mounted.isEmpty, let absent = absentMount(for: resolved, missing, mounted) {
             throw CommandFailure(
                 .local,
-                "\(path) is below \(absent), which /etc/fstab lists and is not mounted. No backup "
-                    + "was made: mount it first")
+                "\(path) is below \(absent), which is in /etc/fstab but not mounted. No backup was "
+                    + "made: mount it first")
         }
         let advice =
             "Is its disk mounted? No backup was made. To start a new backup there, create the "
-            + "directory for the user who runs this: mkdir -p " + ShellWord.quoted(path)
+            + "directory as the backup user: mkdir -p " + ShellWord.quoted(path)
         if hadBackup, !missing.isEmpty {
             throw CommandFailure(.local, "\(path) held a backup before, and is gone. \(advice)")
         }
@@ -37,8 +37,8 @@ enum BackupLocation {
         if missing.count > 1, existing != ".", isEmpty || holdsMounts, !mounted.contains(resolved) {
             throw CommandFailure(
                 .local,
-                "\(SmallFile.parent(of: path)) does not exist, and \(existing) looks like a place "
-                    + "for a mount. \(advice)")
+                "\(SmallFile.parent(of: path)) does not exist, and \(existing) looks like a mount "
+                    + "point. \(advice)")
         }
     }
 

@@ -27,8 +27,8 @@ struct BackupRun {
         if Generations.newest(in: path) != nil, BackupMarker(in: path) == nil {
             throw CommandFailure(
                 .local,
-                "\(path) holds dated backups: add --keep, or give a single backup a directory of "
-                    + "its own")
+                "\(path) holds dated backups: add --keep, or use a separate directory for a single "
+                    + "backup")
         }
         let (marker, copied) = try copy(to: path, named: path)
         var result = Result(marker: marker, copied: copied)
@@ -72,8 +72,8 @@ struct BackupRun {
         let marker = try target.finish(checkpoint)
         if checkpoint == nil {
             StandardStream.error.write(
-                "daybook: warning: the cluster gave no signed checkpoint, so the backup has none, or "
-                    + "that of an earlier run. If that lasts, run `daybook doctor`\n")
+                "daybook: warning: the cluster returned no signed checkpoint, so the backup has an "
+                    + "older one or none. If this persists, run `daybook doctor`\n")
         }
         return (marker, target.copied)
     }
@@ -106,9 +106,9 @@ struct BackupRun {
         if let still = try VerifyCommand.damage(ofBackup: path).first {
             throw CommandFailure(
                 .refused,
-                "\(path)/\(still.file) is damaged, also after it was copied anew: check this disk, "
-                    + "and the nodes with `daybook verify` (\(still.damage.first?.reason ?? "")). "
-                    + "Earlier backups were kept")
+                "\(path)/\(still.file) is damaged even after copying it again "
+                    + "(\(still.damage.first?.reason ?? "")). Check this disk, and run "
+                    + "`daybook verify` on the nodes. Earlier backups were kept")
         }
         for name in shared { try mended(name) }
     }

@@ -35,7 +35,8 @@ struct BackupSource {
         }
         let answer = try JSONAnswer(body)
         guard let index = UInt64(answer.text("sealed_through", answer.document.root)) else {
-            throw CommandFailure(.notReady, "the gateway did not say where the log is sealed")
+            throw CommandFailure(
+                .notReady, "cannot seal the log: invalid response from the gateway")
         }
         return index
     }
@@ -83,7 +84,8 @@ struct BackupSource {
             client.turnToNext()
             guard Clock.monotonicNanoseconds() - start < patienceSeconds * 1_000_000_000 else {
                 throw CommandFailure(
-                    .notReady, "no node has archived its log through entry \(index) in time")
+                    .notReady,
+                    "timed out waiting for a node to archive its log through entry \(index)")
             }
             client.pause(nanoseconds: 50_000_000)
         }
@@ -152,7 +154,7 @@ struct BackupSource {
             case 404: throw .absent
             case 409:
                 throw .failed(
-                    CommandFailure(.refused, "the node cannot read what is asked for: \(query)"))
+                    CommandFailure(.refused, "the node cannot read the requested file (\(query))"))
             default: throw .failed(refusal.failure)
             }
         } catch let failure as CommandFailure {

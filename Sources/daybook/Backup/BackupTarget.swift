@@ -52,7 +52,7 @@ struct BackupTarget {
             || names.allSatisfy { BackupFiles.isOwn($0) || BackupFiles.isSystemFile($0) }
         guard isBackup, !names.contains(FileName.identity) else {
             throw CommandFailure(
-                .local, "\(path) is not empty and holds no backup; give a directory of its own")
+                .local, "\(path) is not empty and holds no backup: use a new or empty directory")
         }
         do throws(SystemError) {
             lock = try DirectoryLock(path)
@@ -74,8 +74,8 @@ struct BackupTarget {
                 guard try take(from: source, node, checkpoint, &choice) else { continue }
                 for (_, reason) in refused {
                     StandardStream.error.write(
-                        "warning: copied from node \(node.id), and not from \(reason). Somebody may "
-                            + "have changed its files: run `daybook verify` on its directory\n")
+                        "warning: copied from node \(node.id) instead of \(reason). Its files may "
+                            + "have been tampered with: run `daybook verify` on its directory\n")
                 }
                 copied.refusedNodes = refused.map(\.node)
                 return
@@ -99,7 +99,8 @@ struct BackupTarget {
             }
         }
         throw CommandFailure(
-            .notReady, "the cluster's files changed \(Self.attempts) times meanwhile: try again")
+            .notReady,
+            "the cluster's files changed \(Self.attempts) times during the backup: try again")
     }
 
     private func noNodeAgrees(_ reasons: [String]) -> HistoryConflict {
@@ -214,7 +215,7 @@ struct BackupTarget {
         let cause = SystemError(
             call: "\(error.operation) \(path)/\(error.file)", code: error.code)
         return CommandFailure(
-            .local, "\(cause). The backup that was there before is as it was; run this again")
+            .local, "\(cause). The previous backup is intact; run the command again")
     }
 }
 

@@ -45,17 +45,18 @@ struct FetchValidation {
         }
         guard next.lastIndex >= known.lastIndex else {
             throw HistoryConflict(
-                reason: "\(name) is of a later state than the cluster's. Keep this backup, which "
-                    + "may have events that the cluster lacks, and use a new directory")
+                reason: "\(name) is ahead of the cluster's log. Keep this backup, which may "
+                    + "have events that the cluster lacks, and use a new directory")
         }
         let pairs = zip(known.segments, next.segments)
         // A SEAL stays the same through compactions, and its checksum depends on all entries before.
         if let (own, _) = pairs.first(where: { $0.seal != $1.seal }) {
             throw HistoryConflict(
                 reason:
-                    "\(name) holds another history than the cluster, from \(own.file) on: a node "
-                    + "may have been reset to an earlier copy of its files. Nothing was changed. Keep "
-                    + "this backup, which may have events that the cluster lacks, and use a new directory"
+                    "\(name) diverges from the cluster's history at \(own.file): a node may have "
+                    + "been reset to an earlier copy of its files. Nothing was changed. Keep "
+                    + "this backup, which may have events that the cluster lacks, and use a "
+                    + "new directory"
             )
         }
         // The log decides what a file of one name holds. Leaves would not show a forged erasure.
@@ -124,8 +125,8 @@ struct FetchValidation {
     static func foreignTree(_ name: String) -> CommandFailure {
         CommandFailure(
             .local,
-            "the tree in \(name) was made from other events than its segments hold. Move the "
-                + "files `tree` and `tree.*` elsewhere and run this again, or use a new directory")
+            "the Merkle tree in \(name) does not match the events in its segments. Move the files "
+                + "`tree` and `tree.*` elsewhere and run the command again, or use a new directory")
     }
 
     /// Whether nothing speaks against the backup's own events.

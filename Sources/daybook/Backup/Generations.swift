@@ -16,8 +16,8 @@ enum Keeping: Equatable, Sendable {
             (1...Self.limit).contains(number)
         else {
             throw UsageError(
-                "--keep takes a number of backups, or of days such as 30d, from 1 to \(Self.limit), "
-                    + "not \"\(text)\"")
+                "--keep takes 1 to \(Self.limit) backups (such as 14) or days (such as 30d), not "
+                    + "\"\(text)\"")
         }
         self = isDays ? .days(number) : .newest(number)
     }
@@ -86,7 +86,8 @@ struct Generations: ~Copyable {
         guard BackupMarker(in: path) == nil else {
             throw CommandFailure(
                 .local,
-                "\(path) holds a single backup: give --keep a directory of its own, such as \(path)-nightly"
+                "\(path) holds a single backup: use a separate directory with --keep, such as "
+                    + "\(path)-nightly"
             )
         }
         try SmallFile.createDirectory(path)
@@ -100,7 +101,7 @@ struct Generations: ~Copyable {
         }
         guard others.isEmpty || !Self.list(path).isEmpty else {
             throw CommandFailure(
-                .local, "\(path) holds something else (\(others[0])); give a directory of its own")
+                .local, "\(path) contains other files (\(others[0])): use a new or empty directory")
         }
         let lock = try FileLock(path + "/lock")
         for name in known where name.hasSuffix(Self.removed) {

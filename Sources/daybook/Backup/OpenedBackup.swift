@@ -69,9 +69,9 @@ struct OpenedBackup {
         if let note, note.checkpoint == nil {
             throw CommandFailure(
                 .refused,
-                "\(path(of: TreeCheck.checkpointName)) is not signed with \(TreeCheck.keyName): one "
-                    + "of them is damaged. Use another backup, or move `checkpoint` away to restore "
-                    + "events that nobody vouches for")
+                "\(path(of: TreeCheck.checkpointName)) is not signed with \(TreeCheck.keyName): "
+                    + "one of them is damaged. Use another backup, or move `checkpoint` away to "
+                    + "restore without verifying the events against it")
         }
         if let until, until <= validation.intactEnd { return }
         if let finding = validation.audit.findings.first, validation.audit.contradicted.isEmpty,
@@ -85,7 +85,7 @@ struct OpenedBackup {
                 .refused,
                 "\(name) contradicts its own checkpoint or tree: \(path(of: report.file)): "
                     + "\(report.damage.first?.reason ?? ""). Nothing was restored. Use another backup"
-                    + (end > 0 ? ", or --until \(end) for the events before these" : ""))
+                    + (end > 0 ? ", or --until \(end) to restore only the earlier events" : ""))
         }
         guard let unreadable = validation.unreadable else {
             guard let finding = validation.audit.unreadable,
@@ -112,8 +112,8 @@ struct OpenedBackup {
         throw CommandFailure(
             .refused,
             "\(name) contradicts its own checkpoint: \(text). Nothing was restored. Use another "
-                + "backup, or --until \(finding.firstSequence) for the events before these, or move "
-                + "`checkpoint` away to restore it as it is")
+                + "backup, or --until \(finding.firstSequence) to restore only the earlier events, "
+                + "or move `checkpoint` away to restore it as it is")
     }
 
     /// A file of the backup, for messages.

@@ -17,7 +17,7 @@ enum RestoreCommand {
         let target = try create(data)
         let (file, files) = try founding(arguments, data)
         guard file.genesis.members.contains(where: { $0.id == node }) else {
-            throw CommandFailure(.local, "node \(node) is not among the members of the genesis")
+            throw CommandFailure(.local, "node \(node) is not a member in the genesis file")
         }
         let restored = try source.restore(into: target, founding: file.entry)
         let genesisPath = files?.genesis ?? arguments.value("genesis") ?? ""
@@ -87,7 +87,7 @@ enum RestoreCommand {
         } catch { throw CommandFailure(.local, "\(error.operation) \(path): errno \(error.code)") }
         guard names.isEmpty else {
             throw CommandFailure(
-                .local, "\(path) is not empty: restore into a directory that is new")
+                .local, "\(path) is not empty: restore into a new directory")
         }
         return disk
     }
@@ -101,7 +101,8 @@ enum RestoreCommand {
         let genesis = data + "/genesis"
         let token = arguments.value("admin-token-file") ?? data + "/admin-token"
         guard !SmallFile.exists(token) else {
-            throw CommandFailure(.local, "\(token) exists already; a cluster is made once")
+            throw CommandFailure(
+                .local, "\(token) already exists: choose another --admin-token-file")
         }
         do {
             let restore = GenesisFile.unfinishedRestore
@@ -119,8 +120,9 @@ enum RestoreCommand {
         guard let restore = file.restore, !file.names(restored.manifest) else { return }
         throw CommandFailure(
             .refused,
-            "\(path) belongs to a restore \(restore), and this is one \(GenesisFile.name(of: restored)). "
-                + "All members need the same backup, --until and --keep-tokens"
+            "\(path) belongs to a restore \(restore), but this is a restore "
+                + "\(GenesisFile.name(of: restored)). All members need the same backup, --until "
+                + "and --keep-tokens"
                 + RestoreSource.incomplete(data))
     }
 

@@ -92,7 +92,7 @@ final class RestoreSource {
         guard let node = identity.flatMap(NodeFiles.identity) else {
             throw CommandFailure(
                 .local,
-                "\(directory.path) is no backup that `daybook backup` finished, and no node's directory"
+                "\(directory.path) is neither a complete backup nor a data directory"
             )
         }
         return node
@@ -108,7 +108,8 @@ final class RestoreSource {
             guard error.isInUse else { throw .local(error) }
             throw CommandFailure(
                 .local,
-                "\(directory.path) is no backup, and its node runs: `daybook backup` copies the cluster"
+                "\(directory.path) is in use by a running node: copy a running cluster with "
+                    + "`daybook backup`, or stop the node if its cluster is lost"
             )
         }
     }
@@ -155,7 +156,7 @@ final class RestoreSource {
     }
 
     static func incomplete(_ data: String) -> String {
-        ". \(data) is not complete, and no node starts on it: remove it"
+        ". \(data) is incomplete and cannot be started: remove it"
     }
 
     private static func failure(
@@ -168,7 +169,7 @@ final class RestoreSource {
         return switch failure {
         case .source(let error): CommandFailure(.local, system(error, backup) + incomplete)
         case .target(let error): CommandFailure(.local, system(error, data) + incomplete)
-        case .noBackup: CommandFailure(.local, "\(backup) has no manifest that is whole")
+        case .noBackup: CommandFailure(.local, "\(backup) has no valid manifest")
         case .damaged(let file, let offset, let reason):
             CommandFailure(
                 .refused, "\(backup)/\(file) is damaged at offset \(offset): \(reason)" + incomplete
@@ -178,16 +179,16 @@ final class RestoreSource {
         case .newer(let file):
             CommandFailure(
                 .refused,
-                "a later release wrote \(backup)/\(file), which is whole: restore the backup with that "
-                    + "release" + incomplete)
+                "a later release wrote \(backup)/\(file). The file is intact: restore the backup "
+                    + "with that release" + incomplete)
         case .beyondEnd(let end):
             CommandFailure(
                 .refused, "the backup ends before sequence \(end): --until may be \(end) at most")
         case .sameCluster:
             CommandFailure(
                 .refused,
-                "the genesis is that of the cluster that was backed up; a restored one is new: make "
-                    + "it with `daybook init cluster`")
+                "the genesis file belongs to the cluster that was backed up, and a restore needs a "
+                    + "new one: create it with `daybook init cluster`")
         }
     }
 }

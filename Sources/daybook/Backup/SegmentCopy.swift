@@ -79,7 +79,7 @@ struct SegmentCopy {
                 ChunkDigests.digest(bytes.span, in: 0..<bytes.count, hash) == digests.chunks[number]
             else {
                 let text: String =
-                    "node \(node.id) sent other bytes of \(segment.file) than its manifest names"
+                    "\(segment.file) from node \(node.id) does not match the digest in its manifest"
                 throw BackupSource.Failure.failed(CommandFailure(.refused, text))
             }
             hasAdvanced = true

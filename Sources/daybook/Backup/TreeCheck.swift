@@ -105,7 +105,7 @@ extension LogKey {
     /// The value of `--key`.
     init(flag text: String) throws(UsageError) {
         guard let key = LogKey(text) else {
-            throw UsageError("--key takes a key as /tlog/vkey says it, not \"\(text)\"")
+            throw UsageError("--key takes the log's public key from /tlog/vkey, not \"\(text)\"")
         }
         self = key
     }

@@ -216,9 +216,10 @@ enum VerifyCommand {
         }
         let advice =
             marker == nil
-            ? "The node's archive is the same on every node of its cluster; see "
-                + "docs/guides/troubleshooting.md, \"A damaged segment\"."
-            : "Run `daybook backup --verify` while the cluster is there: it copies damaged files anew."
+            ? "All nodes of a cluster have the same archive; see docs/guides/troubleshooting.md, "
+                + "\"A damaged segment\"."
+            : "Run `daybook backup --verify` while the cluster is running to copy the damaged "
+                + "files again."
         return text + "\n" + advice + "\n"
     }
 }

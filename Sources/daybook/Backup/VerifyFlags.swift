@@ -12,17 +12,17 @@ enum VerifyFlags {
             summary: "fail unless this witness has signed the checkpoint; may be repeated",
             isRequired: false, ownVariable: "DAYBOOK_VERIFY_WITNESS"),
         .value(
-            "recorded-since", "TIME", "fail unless the export covers the time from here on",
+            "recorded-since", "TIME", "fail unless the export's period starts at or before TIME",
             variable: "DAYBOOK_VERIFY_RECORDED_SINCE"),
         .value(
-            "recorded-until", "TIME", "fail unless the export covers the time before this",
+            "recorded-until", "TIME", "fail unless the export's period ends at or after TIME",
             variable: "DAYBOOK_VERIFY_RECORDED_UNTIL"),
     ]
 
     /// The keys of `--key` and `--witness`.
     static func keys(_ arguments: Arguments) throws(UsageError) -> TrustedKeys {
         guard let text = arguments.value("key") else {
-            throw UsageError("--key is missing: the log's key, as its gateway's /tlog/vkey says it")
+            throw UsageError("--key is missing: pass the log's public key, from /tlog/vkey")
         }
         var witnesses: [LogKey] = []
         for text in arguments.all("witness") {
@@ -51,7 +51,7 @@ enum VerifyFlags {
     /// An export or a proof has its own checkpoint, and must not seem to be tied to another.
     static func refuseCheckpoint(_ arguments: Arguments) throws(UsageError) {
         for name in ["checkpoint", "tree"] where arguments.value(name) != nil {
-            throw UsageError("--\(name) applies only to backups and nodes' directories")
+            throw UsageError("--\(name) applies only to backups and data directories")
         }
     }
 

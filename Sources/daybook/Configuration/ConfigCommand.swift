@@ -74,9 +74,9 @@ enum ConfigCommand {
         var text = """
             # Settings of `daybook \(server.name)`: \(server.summary).
             #
-            # Each line is `name = value`. Remove the # in front of those that you need. Variables such as
-            # DAYBOOK_LISTEN come before this file, and flags such as --listen before both.
-            # `daybook config \(server.name) --config FILE` shows what is in force, and what is wrong.
+            # Each line is `name = value`. Uncomment the settings that you need. Variables such as
+            # DAYBOOK_LISTEN override this file, and flags such as --listen override both.
+            # `daybook config \(server.name) --config FILE` shows the effective settings and any errors.
 
             """
         for flag in server.flags where flag.name != ConfigurationFile.flagName {
@@ -115,11 +115,13 @@ extension CommandTable {
             return flag
         }
         flags.append(.value("user", "NAME", "as root: fail if this user cannot read the files"))
-        flags.append(.toggle("example", "print a file with all settings, explained"))
+        flags.append(.toggle("example", "print an example file that explains every setting"))
         return Command(
             words: ["config", server.name],
             summary: "show the settings of `daybook \(server.name)`, and where they come from",
-            details: "It reads flags, variables and the file like the server, and starts nothing.",
+            details: "Reads flags, environment variables and the configuration file as the "
+                + "server would.\n"
+                + "Does not start the server.",
             flags: flags,
             examples: [
                 "daybook config \(server.name) --config /etc/daybook/\(server.name).conf",

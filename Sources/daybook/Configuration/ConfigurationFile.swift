@@ -54,10 +54,12 @@ struct ConfigurationFile: Equatable {
         _ line: Substring, _ number: Int, of path: String, _ flags: [Flag]
     ) throws(UsageError) -> Setting {
         guard let sign = line.firstIndex(of: "=") else {
-            throw UsageError("write name = value")
+            throw UsageError("expected name = value")
         }
         let name = Self.trimmed(line[..<sign])
-        guard name != Self.flagName else { throw UsageError("a file cannot name another one") }
+        guard name != Self.flagName else {
+            throw UsageError("config cannot be set in a configuration file")
+        }
         guard let flag = flags.first(where: { $0.name == name || $0.variable == name }) else {
             let isVariable = name.hasPrefix("DAYBOOK_")
             let names = flags.map { isVariable ? $0.variable : $0.name }
@@ -71,8 +73,8 @@ struct ConfigurationFile: Equatable {
             // Earlier releases took the comment into the name. Without it a server would start empty.
             value = text
             warnings.append(
-                "\(path):\(number): \"\(text)\" exists, so its # begins no comment: put the name "
-                    + "in quotes, or rename it")
+                "\(path):\(number): \"\(text)\" exists, so # is read as part of the name, not as a "
+                    + "comment: quote the name, or rename it")
         } else if hasComment, name == flag.variable {
             warnings.append("\(path):\(number): \(Self.systemdHint)")
         }

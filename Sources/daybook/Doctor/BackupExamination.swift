@@ -38,8 +38,8 @@ struct BackupExamination {
             findings.append(
                 Finding(
                     name: "backup-late",
-                    problem: "The last backup in \(path) is of \(marker.createdAt).",
-                    meaning: "Events that were recorded since are on the nodes alone.",
+                    problem: "The last backup in \(path) was made at \(marker.createdAt).",
+                    meaning: "Events recorded since then are not in this backup.",
                     command: "journalctl -u daybook-backup -n 50"))
         }
         if let first = try damage(in: newest) {
@@ -49,8 +49,9 @@ struct BackupExamination {
                     name: "files-damaged",
                     problem: "\(newest)/\(first.file) is damaged (\(reason)).",
                     meaning:
-                        "A restore from it would fail. The next `daybook backup` with --verify or --keep "
-                        + "copies it anew while the cluster has it; the command names all damage.",
+                        "A restore from it would fail. The next `daybook backup` with --verify or "
+                        + "--keep copies the file again if the cluster still has it. The "
+                        + "command lists all damage.",
                     command: "daybook verify \(word)"))
         }
         let count = generations.isEmpty ? "a backup" : Counted.text(generations.count, "backup")
@@ -68,7 +69,7 @@ struct BackupExamination {
         return Finding(
             name: "backup-mixed", problem: "\(path) holds both a single backup and dated ones.",
             meaning:
-                "`verify` and `restore` take the single one, and `backup --keep` fails. Move the "
+                "`verify` and `restore` use the single one, and `backup --keep` fails. Move the "
                 + "dated ones to a new directory, and use that with --keep.",
             command: "mkdir -m 700 \(target) && mv \(ShellWord.quoted(directory))/2*Z \(target)")
     }
@@ -82,7 +83,7 @@ struct BackupExamination {
             if first == nil, let note = try SignedNote.load(from: directory.disk),
                 note.checkpoint == nil
             {
-                let reason: String = "not signed with \(TreeCheck.keyName), or that is missing"
+                let reason: String = "not signed with \(TreeCheck.keyName), or the key is missing"
                 first = FileReport(
                     TreeCheck.checkpointName, note.note.count, "what was signed",
                     [Damage(0..<note.note.count, reason)])

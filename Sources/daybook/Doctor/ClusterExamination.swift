@@ -112,13 +112,14 @@ struct ClusterExamination {
             findings.append(
                 Finding(
                     name: "no-majority",
-                    problem: "No events are taken: \(count) "
+                    problem: "No events are accepted: \(count) "
                         + (answeringVoters == 1 ? "answers" : "answer")
                         + ", and \(majority) are needed.",
                     meaning:
-                        "What was acknowledged is safe on the nodes' disks. Clients have to post again "
-                        + "what was refused. Start \(missing) more. If they run, this gateway is cut off "
-                        + "from them, and others may still take events.",
+                        "Acknowledged events are safe on the nodes' disks. Clients must post "
+                        + "refused events again. Start \(missing) more. If the nodes are "
+                        + "running, this gateway is cut off from them, and other gateways may "
+                        + "still accept events.",
                     host: down.map(host), command: "systemctl start daybook-node"))
             return
         }
@@ -127,19 +128,22 @@ struct ClusterExamination {
             findings.append(
                 Finding(
                     name: "leader-not-serving", node: leader,
-                    problem: "No events are taken: node \(leader) leads, and does not serve yet.",
+                    problem: "No events are accepted: node \(leader) is the leader, but is not "
+                        + "ready yet.",
                     meaning:
-                        "After a start it applies its log first, while APPLIED rises. Nothing is lost.",
+                        "After starting, it must apply its log first: APPLIED shows the progress. "
+                        + "Nothing is lost.",
                     command: daybook("status")))
             return
         }
         findings.append(
             Finding(
                 name: "no-leader",
-                problem: "No events are taken: \(count) answer the gateway, and none leads.",
+                problem: "No events are accepted: \(count) answer the gateway, but there is no "
+                    + "leader.",
                 meaning:
-                    "An election takes about a second. If this lasts, the nodes do not reach each "
-                    + "other, and their logs say why. What was acknowledged is safe.",
+                    "An election takes about a second. If this persists, the nodes cannot reach "
+                    + "each other, and their logs say why. Acknowledged events are safe.",
                 host: voters.first(where: isReachable).map(host),
                 command: "journalctl -u daybook-node -g 'does not reach a node'"))
     }
@@ -152,17 +156,21 @@ struct ClusterExamination {
             if answer.text("member", node) == "learner" {
                 "It has no vote, so the cluster is as safe as before."
             } else if lacksRoom {
-                "The others are short of room, so the cluster may need it to take events."
+                "The other nodes are low on disk space, so the cluster may need it to accept "
+                    + "events."
             } else if spare < 0, answer.isTrue("serves", root) {
-                "Events are taken, so other nodes reach it, and this gateway does not: look at its network."
+                "Events are accepted, so other nodes reach it, but this gateway does not. Check "
+                    + "the gateway's network."
             } else if spare < 0 {
-                "The cluster needs it, or another one, to take events."
+                "The cluster needs it, or another node, to accept events."
             } else if !answer.isTrue("serves", root) {
                 "The cluster has one voter less."
             } else if spare == 0 || view.survivesNodeLoss == false {
-                "Events are taken and safe on \(working) nodes. If one more is lost, none are taken."
+                "Events are accepted and safe on \(working) nodes. If one more node fails, writes "
+                    + "stop."
             } else {
-                "Events are taken. \(Counted.text(spare, "more node")) may be lost before that ends."
+                "Events are accepted. The cluster can tolerate the loss of "
+                    + "\(Counted.text(spare, "more node"))."
             }
         findings.append(
             Finding(
@@ -178,8 +186,8 @@ struct ClusterExamination {
                 Finding(
                     name: "disk-went-back", node: id(node),
                     problem:
-                        "\(title(node)) has forgotten entries that it had acknowledged: its disk is "
-                        + "another one, or went back to an earlier state.",
+                        "\(title(node)) has lost entries that it had acknowledged: its disk was "
+                        + "replaced or rolled back.",
                     meaning: "Its vote does not count. Remove it, add it again and promote it, as "
                         + "docs/guides/members.md shows.",
                     command: daybook("member remove \(id(node))")))
@@ -194,8 +202,8 @@ struct ClusterExamination {
             findings.append(
                 Finding(
                     name: "node-taking-over", node: id(node),
-                    problem: "\(title(node)) was far behind, and copies the archive of another: "
-                        + "\(ByteText.text(Int(clamping: fetched))) of "
+                    problem: "\(title(node)) was far behind and is copying another node's "
+                        + "archive: \(ByteText.text(Int(clamping: fetched))) of "
                         + "\(ByteText.text(Int(clamping: total))).",
                     meaning: "Until it is done, new events are not on its disk." + toleranceSentence
                         + " If the number does not rise, check its network.",
@@ -206,8 +214,8 @@ struct ClusterExamination {
                     name: "node-lags", node: id(node),
                     problem: "\(title(node)) lacks the last \(lag) entries of the log.",
                     meaning:
-                        "New events are safe on the other nodes alone until it has caught up. If the "
-                        + "number does not fall, its disk or network is slow.",
+                        "Until it catches up, new events are stored only on the other nodes. If "
+                        + "the number does not fall, its disk or network is slow.",
                     host: host(node), command: "journalctl -u daybook-node -n 50"))
         }
     }

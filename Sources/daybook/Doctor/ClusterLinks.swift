@@ -23,11 +23,11 @@ extension ClusterExamination {
             + "between the gateway and the node."
         return Finding(
             name: isLeader ? "leader-unreached" : "node-silent", node: id(row),
-            problem: "\(title(row)) \(isLeader ? "leads" : "is heard by other nodes"), and this "
-                + "gateway does not reach it.",
+            problem: "\(title(row)) \(isLeader ? "leads" : "is heard by other nodes"), but "
+                + "this gateway does not reach it.",
             meaning: (isLeader
-                ? "Clients cannot post through this gateway; gateways that reach the leader take "
-                    + "events. "
+                ? "Clients cannot post through this gateway; gateways that reach the leader still "
+                    + "accept events. "
                 : "If it becomes the leader, clients cannot post through this gateway. ") + advice,
             host: "the host of the gateway", command: "journalctl -u daybook-gateway -n 50")
     }
@@ -62,7 +62,7 @@ extension ClusterExamination {
             let phrases = LinkText.cuts(among: [first, second])
             let effect =
                 first.isVoter == false || second.isVoter == false
-                ? "A learner gets no events while a node that it cannot reach leads."
+                ? "A learner gets no events while it cannot reach the leader."
                 : "These two cannot vote for each other in an election."
             findings.append(
                 Finding(

@@ -16,12 +16,13 @@ extension ClusterExamination {
             let isWhole = reachable.count == nodes.count
             let meaning =
                 if !isLost {
-                    "Other nodes have them, and this one copies them from there. No event is lost."
+                    "It is copying them from other nodes. No event is lost."
                 } else if isWhole {
-                    "No other node has them whole. Reading these events fails; all others are readable. "
-                        + "The command names the files, which can be copied from a backup."
+                    "No other node has an intact copy. Reading these events fails; all others are "
+                        + "readable. List the damaged files, then copy them from a backup."
                 } else {
-                    "No node that answers has them whole. Start the others: one of them may."
+                    "No reachable node has an intact copy. Start the other nodes: one of them may "
+                        + "have it."
                 }
             findings.append(
                 Finding(
@@ -36,13 +37,15 @@ extension ClusterExamination {
             findings.append(
                 Finding(
                     name: "events-differed", node: id(node),
-                    problem: "\(title(node)) had other events than the majority, first at sequence "
-                        + "\(number("differed_from", node)), and has repaired its log.",
+                    problem: "\(title(node)) had events that differed from the majority's, "
+                        + "first at sequence \(number("differed_from", node)), and has "
+                        + "repaired its log.",
                     meaning:
-                        "The majority's events are intact. What only this node had from there on is "
-                        + "gone. Its checksums were right, so its files were changed, or restored from "
-                        + "another backup than the others: keep that backup. The administrative event "
-                        + "nodes/repair has the hashes.",
+                        "The majority's events are intact. Events from that sequence on that only "
+                        + "this node had are gone. Its checksums were valid, so its files were "
+                        + "edited, or restored from a different backup than the other nodes. "
+                        + "Keep that backup. The administrative event nodes/repair has the "
+                        + "hashes.",
                     host: host(node), command: "journalctl -u daybook-node --grep majority"))
         }
         for node in reachable {
@@ -56,8 +59,8 @@ extension ClusterExamination {
                         "\(title(node)) has repaired \(Counted.text(repaired, "damaged piece")) of "
                         + "its files since its start.",
                     meaning:
-                        "No event is lost, but its disk returned wrong bytes. Check it; a restart "
-                        + "of the node begins the count anew.",
+                        "No event is lost, but its disk returned wrong bytes. Check the disk. "
+                        + "Restarting the node resets the count.",
                     host: host(node), command: "journalctl -k -p warning"))
         }
     }
@@ -82,11 +85,12 @@ extension ClusterExamination {
             Finding(
                 name: "disk-full", node: id(node),
                 problem:
-                    "\(title(node)) takes no events: \(free) are free, and \(watermark) have to be.",
+                    "\(title(node)) is low on disk space and accepts no events: \(free) free, "
+                    + "\(watermark) required.",
                 meaning: (lacksRoom
-                    ? "Too few nodes have room, so events are refused."
-                    : "Events are refused when this holds for a majority.")
-                    + " Nothing is lost, and reads go on. A compaction removes old revisions.",
+                    ? "Too few nodes have disk space, so events are refused."
+                    : "Events are refused once a majority of the nodes is low on space.")
+                    + " Nothing is lost, and reads still work. A compaction removes old revisions.",
                 command: daybook("compact --wait")))
     }
 
@@ -105,9 +109,10 @@ extension ClusterExamination {
             findings.append(
                 Finding(
                     name: "disk-fills", node: id(node),
-                    problem: "The disk of \(name(node)) is full in "
+                    problem: "The disk of \(name(node)) will be full in "
                         + "\(Counted.text(Int(days), "day")) at the rate of the last week.",
-                    meaning: "Then it takes no more events. See what a compaction would free.",
+                    meaning: "The node will then accept no more events. Check how much a "
+                        + "compaction would free.",
                     command: daybook("compact --dry-run")))
         }
     }
@@ -116,11 +121,11 @@ extension ClusterExamination {
         findings += ExpiringCertificate.all(in: answer).map { certificate in
             let name = "certificate-runs-out"
             let problem = "The \(certificate.summary)."
-            let effect = "From then on new connections fail. No event is lost. "
+            let effect = "Once it has expired, new connections fail. No event is lost. "
             guard let issuer = certificate.externalIssuer else {
                 return Finding(
                     name: name, problem: problem,
-                    meaning: effect + "Renew it where the authority's key is kept.",
+                    meaning: effect + "Renew it on the machine that has the CA key.",
                     command: "daybook tls renew --dir setup")
             }
             return Finding(
@@ -156,10 +161,12 @@ extension ClusterExamination {
             Finding(
                 name: "log-ahead",
                 problem:
-                    "The log's time is \(Self.span(ahead)) ahead of \(clocks) clocks: that of a leader was.",
+                    "The log's time is \(Self.span(ahead)) ahead of \(clocks) clocks, because a "
+                    + "leader's clock was ahead.",
                 meaning:
-                    "New events get times in the future until the clocks have caught up, and no "
-                    + "compaction by age runs if it is more than 5 minutes. No event is lost; wait.",
+                    "New events get times in the future until the clocks have caught up. "
+                    + "Compaction by age does not run while the gap exceeds 5 minutes. No "
+                    + "event is lost; wait.",
                 command: daybook("status")))
     }
 
@@ -189,8 +196,8 @@ extension ClusterExamination {
                     + (all == "0"
                         ? "." : ", with \(done) of \(Counted.text(all, "segment")) done."),
                 meaning:
-                    "No event is lost, and disks have no more room than before. Another run names the "
-                    + "nodes that take no part, and why.",
+                    "No event is lost, but the unfinished segments freed no disk space. Run it "
+                    + "again to see which nodes do not take part, and why.",
                 command: daybook("compact --policy \(policy) --wait")))
     }
 
@@ -203,11 +210,12 @@ extension ClusterExamination {
             Finding(
                 name: "erasures-pending",
                 problem:
-                    "\(Counted.text(count, "erasure is", "erasures are")) not finished; the last one "
-                    + "was asked for at \(last).",
+                    "\(Counted.text(count, "erasure is", "erasures are")) not finished; the last "
+                    + "one was requested at \(last).",
                 meaning:
-                    "The events are hidden, but their bytes are still in files. A majority of the nodes "
-                    + "has to rewrite these; a compaction does so and says which take no part.",
+                    "The events are hidden, but their bytes are still in files. A majority of the "
+                    + "nodes must rewrite those files. A compaction does that, and lists the "
+                    + "nodes that do not take part.",
                 command: daybook("compact --wait")))
     }
 
@@ -229,9 +237,9 @@ extension ClusterExamination {
                     problem:
                         "\(Counted.text(owed, "mail waits", "mails wait")) to be sent, since \(oldest).",
                     meaning:
-                        "No gateway has delivered them, and after 24 hours they are given up. The "
-                        + "gateways' logs say why; one of them needs a mail server or a Mandrill key, "
-                        + "or for a chat target its file in --sink-secrets.",
+                        "No gateway has delivered them, and they are dropped after 24 hours. The "
+                        + "gateways' logs say why. At least one gateway needs a mail server or "
+                        + "a Mandrill key; a chat target needs its file in --sink-secrets.",
                     host: "the host of a gateway", command: "journalctl -u daybook-gateway -g mail")
             )
         }
@@ -242,7 +250,8 @@ extension ClusterExamination {
                     name: "notifications-unread",
                     problem:
                         "\(Counted.text(unread, "notification has", "notifications have")) not been read.",
-                    meaning: "They tell of mail, sinks and settings that need somebody.",
+                    meaning: "They report problems with mail, sinks or settings that need "
+                        + "attention.",
                     command: daybook("notification list --unread")))
         }
     }
@@ -257,8 +266,9 @@ extension ClusterExamination {
                     problem:
                         "The sink \(name) has skipped \(Counted.text(answer.text("skipped", sink), "event")).",
                     meaning:
-                        "Its receiver may lack that many: a range counts all its sequences. Remove the "
-                        + "cause and run `daybook sink resend`, or give them up with `daybook sink dismiss`.",
+                        "Its receiver may lack up to that many, since every sequence in a skipped "
+                        + "range is counted. Fix the cause and run `daybook sink resend`, or "
+                        + "dismiss them with `daybook sink dismiss`.",
                     command: daybook("sink skipped \(ShellWord.quoted(name))")))
         }
         guard state == "failing" || (state != "delivering" && behind != "0") else { return }
@@ -278,13 +288,14 @@ extension ClusterExamination {
         switch state {
         case "paused":
             return (
-                "Its receiver gets nothing, and never what a compaction removes before it goes on.",
+                "Nothing is delivered. Events that a compaction removes before it is resumed are "
+                    + "never delivered.",
                 nil, daybook("sink resume \(name)")
             )
         case "failing":
             return (
-                "Events wait in the log, except those that a compaction removes first. "
-                    + "The command hands it a test event.",
+                "Events wait in the log, except those that a compaction removes first. The command "
+                    + "sends the sink a test event.",
                 nil, daybook("sink test \(name)")
             )
         default:

@@ -14,7 +14,8 @@ extension ClusterExamination {
                     name: "release-older", node: id(node),
                     problem: "\(title(node)) runs an older release than others.",
                     meaning:
-                        "They work together. New features wait until all nodes have the newest release.",
+                        "The releases are compatible. New features are unavailable until all nodes "
+                        + "are upgraded.",
                     host: host(node), command: "apt install ./daybook_*.deb"))
         }
         guard older.isEmpty, let upgrade = answer.member("upgrade", root) else { return }
@@ -30,8 +31,8 @@ extension ClusterExamination {
                     "The upgrade is not finished: the log has rules \(rules), and this release "
                     + "knows \(newestRules)."
                     + (obstacles.isEmpty ? "" : " " + obstacles.joined(separator: " ")),
-                meaning: "Until then you can go back to the older release, and new features wait. "
-                    + "Read docs/guides/upgrading.md first.",
+                meaning: "Until it is finished, you can roll back to the older release, and "
+                    + "new features are unavailable. Read docs/guides/upgrading.md first.",
                 command: daybook(obstacles.isEmpty ? "upgrade finish" : "upgrade status")))
     }
 
@@ -45,7 +46,8 @@ extension ClusterExamination {
                 findings.append(
                     Finding(
                         name: "address-unrecorded", node: id,
-                        problem: "Node \(id) is reached at \(address), which the log does not say.",
+                        problem: "Node \(id) is reached at \(address), but the log has a "
+                            + "different address.",
                         meaning: "Nodes and gateways that start without --nodes do not find it.",
                         command: daybook("member move \(id) --address \(ShellWord.quoted(address))")
                     ))
@@ -55,7 +57,7 @@ extension ClusterExamination {
             findings.append(
                 Finding(
                     name: "setting-doubtful", problem: answer.text("message", doubt) + ".",
-                    meaning: "Times of these events may be read wrongly. Nothing is lost.",
+                    meaning: "The times of these events may be misinterpreted. Nothing is lost.",
                     command: answer.text("command", doubt) + flags))
         }
     }
@@ -70,9 +72,10 @@ extension ClusterExamination {
             Finding(
                 name: "token-single",
                 problem:
-                    "The cluster has one administrator's token, and no user who administers it.",
+                    "The cluster has only one administrator token, and no administrator user.",
                 meaning:
-                    "If it is lost, nobody can administer the cluster. Keep a second one elsewhere.",
+                    "If the token is lost, nobody can administer the cluster. Keep a second one "
+                    + "elsewhere.",
                 command: daybook("token create --kind admin --name spare --out admin-token-2")))
     }
 }

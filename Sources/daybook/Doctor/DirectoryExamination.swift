@@ -78,10 +78,10 @@ struct DirectoryExamination {
         findings.append(
             Finding(
                 name: "events-differ",
-                problem: "\(path) has other events than the majority of the nodes.",
+                problem: "\(path) has events that differ from those of the majority of the nodes.",
                 meaning:
-                    "The node serves nothing until it has the log of the others, which have to "
-                    + "run. Its journal names the first event that differs.",
+                    "The node serves nothing until it has copied the log from the other nodes, "
+                    + "which must be running. Its journal names the first event that differs.",
                 command: "journalctl -u daybook-node --grep majority"))
     }
 
@@ -111,8 +111,8 @@ struct DirectoryExamination {
                 Finding(
                     name: "owner-wrong",
                     problem:
-                        "\(Counted.text(foreign.count, "file")) in \(path) belong to another user than "
-                        + "\(model), such as \(first).",
+                        "\(Counted.text(foreign.count, "file")) in \(path) must have the same "
+                        + "owner as \(model), for example \(first).",
                     meaning: "A node that runs as that user cannot open them, and does not start.",
                     command:
                         "chown -R --reference=\(ShellWord.quoted(model)) \(ShellWord.quoted(path))")
@@ -162,9 +162,10 @@ struct DirectoryExamination {
                     name: "identity-missing",
                     problem: "The file identity in \(path) is missing or not readable.",
                     meaning:
-                        "No node starts here. Never copy the file from another node: remove the node "
-                        + "from the cluster and let it join with an empty directory "
-                        + "(docs/guides/members.md). A cluster of one node comes back from a backup.",
+                        "No node starts here. Never copy the file from another node: remove the "
+                        + "node from the cluster and let it join with an empty directory "
+                        + "(docs/guides/members.md). Restore a single-node cluster from a "
+                        + "backup.",
                     command: "daybook member list\(flags)"))
             return
         }
@@ -182,8 +183,9 @@ struct DirectoryExamination {
             findings.append(
                 Finding(
                     name: "cluster-foreign", node: "\(identity.nodeID)",
-                    problem: "\(path) belongs to another cluster than the one behind the gateway.",
-                    meaning: "Its node cannot join this cluster. Each cluster's events are whole.",
+                    problem: "\(path) belongs to a different cluster than the gateway.",
+                    meaning: "Its node cannot join this cluster. Neither cluster's events are "
+                        + "affected.",
                     command: "daybook status\(flags)"))
             return
         }
@@ -196,7 +198,8 @@ struct DirectoryExamination {
         findings.append(
             Finding(
                 name: "disk-unknown", node: "\(identity.nodeID)",
-                problem: "The cluster knows node \(identity.nodeID) by another disk than \(path).",
+                problem: "\(path) is not the disk that the cluster has on record for node "
+                    + "\(identity.nodeID).",
                 meaning:
                     "This directory does not hold what the node acknowledged, so its vote does not "
                     + "count. Remove the node and add it again (docs/guides/members.md).",
@@ -212,10 +215,10 @@ struct DirectoryExamination {
         findings.append(
             Finding(
                 name: "disk-full",
-                problem: "\(ByteText.text(Int(free))) are free for \(path), and "
-                    + "\(ByteText.text(Int(watermark))) have to be.",
+                problem: "\(path) is low on disk space: \(ByteText.text(Int(free))) free, "
+                    + "\(ByteText.text(Int(watermark))) required.",
                 meaning:
-                    "The node starts and takes no events until there is room. Nothing is lost.",
+                    "The node starts, but accepts no events until space is freed. Nothing is lost.",
                 command: "df -h \(ShellWord.quoted(path))"))
     }
 
@@ -234,8 +237,8 @@ struct DirectoryExamination {
                 name: "files-damaged",
                 problem: "\(path)/\(first.file) is damaged (\(reason))\(others).",
                 meaning:
-                    "A node of several repairs its files from the others when it starts; a node alone "
-                    + "needs a backup. The command names all damage.",
+                    "A node with peers repairs its files from them when it starts; a single node "
+                    + "needs a backup. The command lists all damage.",
                 command: "daybook segment verify --data \(ShellWord.quoted(given))"))
     }
 }

@@ -36,16 +36,19 @@ extension CommandTable {
     static let doctorCommands: [Command] = [
         Command(
             words: ["doctor"], operands: "[DIR]", operandCount: 1, isLastOptional: true,
-            summary: "say what is wrong with a cluster or a node's directory, and what helps",
+            summary: "diagnose a cluster, a data directory or a backup, and suggest fixes",
             details:
-                "Looks at the cluster behind --to, at DIR, which is a node's or a backup, or at both, and "
-                + "changes nothing.\nEnds with 0 when all is well, 1 when something is to be done, "
-                + "3 when no events are taken.\nWith --can-stop it watches the cluster for 4 s and ends "
-                + "with 0 when the node can be stopped, 1 when it cannot, 2 when there is no such "
-                + "node, 3 when that could not be checked.",
+                "Checks the cluster at --to, DIR (a data directory or a backup), or both. Changes "
+                + "nothing.\n"
+                + "Exits with 0 if all is well, 1 if action is needed, 3 if the cluster "
+                + "accepts no events.\n"
+                + "With --can-stop, watches the cluster for 4 s and exits with 0 if the node "
+                + "can be stopped,\n"
+                + "1 if it cannot, 2 if there is no such node, 3 if the check could not be "
+                + "completed.",
             flags: Flag.connection + [
                 .json,
-                .value("can-stop", "NODE", "only check that the cluster can do without this node"),
+                .value("can-stop", "NODE", "only check whether this node can be stopped safely"),
             ],
             examples: [
                 "daybook doctor --to http://gateway:7400 --token-file admin-token",

@@ -101,8 +101,9 @@ struct GatewayVisit {
             gateways.endpoints.allSatisfy(lacksMailServer)
         else { return [] }
         return [
-            "Mail rules are set, and no gateway that was asked has a mail server. Unless another "
-                + "one has, no alert is sent: set --smtp-server (docs/guides/alerts.md)."
+            "Mail rules are set, but none of the checked gateways has a mail server. Unless "
+                + "another gateway has one, no alert is sent: set --smtp-server "
+                + "(docs/guides/alerts.md)."
         ]
     }
 
@@ -178,9 +179,9 @@ struct GatewayVisit {
             name: "gateway-silent",
             problem: "The gateway \(endpoint.url) does not answer: \(reason).",
             meaning: isOnly
-                ? "Clients cannot post through it, and nothing more can be told of the cluster from here. "
-                    + "Events that were acknowledged are safe on the nodes."
-                : "Clients that know this one alone cannot post.",
+                ? "Clients cannot post through it, and the cluster cannot be checked from here. "
+                    + "Acknowledged events are safe on the nodes."
+                : "Clients that use only this gateway cannot post.",
             host: endpoint.host, command: "systemctl restart daybook-gateway")
     }
 
@@ -238,7 +239,7 @@ struct GatewayVisit {
                 name: "gateway-lacks-libcurl",
                 problem: "The gateway \(endpoint.url) cannot deliver: "
                     + "\(status.text(name, status.document.root)).",
-                meaning: "Its HTTP sinks, mail and witnesses wait until the library is there.",
+                meaning: "Its HTTP sinks, mail and witnesses wait until the library is installed.",
                 host: endpoint.host, command: "apt-get install libcurl4 ca-certificates")
         ]
     }
@@ -255,8 +256,8 @@ struct GatewayVisit {
             name: "gateway-misses-nodes",
             problem: "The gateway \(endpoint.url) does not reach "
                 + "\(LinkText.nodes(missed.map(\.id))), which another gateway does.",
-            meaning: "Its clients cannot post while a node leads that it does not reach. Check the "
-                + "network between them.",
+            meaning: "Its clients cannot post while the leader is a node that it cannot reach. "
+                + "Check the network between them.",
             host: endpoint.host, command: "journalctl -u daybook-gateway -n 50")
     }
 

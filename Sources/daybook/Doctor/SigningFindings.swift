@@ -69,8 +69,9 @@ struct SigningFindings {
             Finding(
                 name: "log-keys-differ",
                 problem: "The nodes have different signing keys: \(keys.joined(separator: ", ")).",
-                meaning: "The key of checkpoints changes with the leader, and verifiers reject "
-                    + "them. Copy one tlog-key to every node, and restart those that had another.",
+                meaning: "Checkpoints are signed with a different key whenever the leader "
+                    + "changes, and verifiers reject them. Copy one tlog-key to every node, "
+                    + "and restart those that had another.",
                 command: "systemctl restart daybook-node")
         ]
     }
@@ -91,9 +92,9 @@ struct SigningFindings {
                     + "\(examination.number("unsigned_seconds", node)) s: "
                     + "\(examination.number("signed_events", node)) of "
                     + "\(examination.number("next_sequence", node)) events are signed.",
-                meaning: "The others are safe, but have no proofs. A checkpoint needs a key, and "
-                    + "the same tree on a majority. Events in the trees: "
-                    + "\(trees.joined(separator: ", ")).",
+                meaning: "The unsigned events are safe, but have no proofs. Signing needs the "
+                    + "key, and a majority of the nodes with the same Merkle tree. Events in "
+                    + "the trees: \(trees.joined(separator: ", ")).",
                 host: examination.host(node), command: "journalctl -u daybook-node -n 50")
         ]
     }

@@ -114,8 +114,8 @@ struct StopAssessment {
             verdict = isOpen ? .unknown : .no
             reasons = problems + linkProblems(among: fit, in: view)
             notes = [
-                "\(view.majority) of \(Counted.text(view.voters.count, "voter")) have to stay up, "
-                    + "level and linked to each other."
+                "\(view.majority) of \(Counted.text(view.voters.count, "voter")) must be running, "
+                    + "caught up and connected to each other."
             ]
         }
     }
@@ -223,8 +223,8 @@ struct StopAssessment {
         var notes: [String] = []
         if view.leader == target {
             notes.append(
-                "It leads. On SIGTERM it hands over first, and posts wait a moment. If it is "
-                    + "killed, they wait for an election.")
+                "It leads. On SIGTERM it transfers leadership first, and posts wait a moment. If "
+                    + "it is killed, they wait for an election.")
         } else if !node.isReachable, node.answersLeader == false {
             notes.append("It is down or cut off already.")
         }

@@ -16,7 +16,7 @@ enum StopCheck {
 
     static func run(_ node: UInt64, _ arguments: Arguments) throws -> ExitCode {
         guard arguments.positional.isEmpty else {
-            throw UsageError("--can-stop asks the cluster, and takes no DIR")
+            throw UsageError("--can-stop checks the cluster and takes no DIR")
         }
         let assessment: StopAssessment
         do {

@@ -30,8 +30,9 @@ struct TLSRemedy {
             command = "daybook doctor --to \(ShellWord.quoted("http://" + endpoint.authority))"
         } else if reason.contains("(the issuer"), isTrustedBySystem() {
             advice =
-                "Its certificate is from an authority that the system trusts, and --ca replaces "
-                + "those. Leave out --ca and DAYBOOK_CA, also in backup.conf and saved logins."
+                "Its certificate is from an authority that the system trusts, but --ca replaces "
+                + "the system's authorities. Leave out --ca and DAYBOOK_CA, also in "
+                + "backup.conf and saved logins."
             command = "DAYBOOK_CA= daybook doctor --to \(url)"
         } else if reason.contains("(the issuer \"daybook ") {
             advice =

@@ -25,7 +25,7 @@ struct InspectedDirectory {
             return
         }
         throw CommandFailure(
-            .local, "\(path) is no data directory: it has neither `identity` nor a manifest")
+            .local, "\(path) is not a data directory: it has neither `identity` nor a manifest")
     }
 
     private static func holdsLog(_ directory: String) -> Bool {

@@ -2,8 +2,8 @@ extension CommandTable {
     static let segmentCommands: [Command] = [
         Command(
             words: ["segment", "list"],
-            summary: "show what of a node's log is where, and what of it is still needed",
-            details: "Reads the files alone, also beside a running node, and changes nothing.",
+            summary: "list a node's segments and how much of each is live",
+            details: "Only reads files, so it is safe while the node is running.",
             flags: [data, .json],
             examples: [
                 "daybook segment list --data /var/lib/daybook/1",
@@ -11,10 +11,10 @@ extension CommandTable {
             ], run: SegmentListCommand.run),
         Command(
             words: ["segment", "inspect"], operands: "FILE|FIRST-INDEX", operandCount: 1,
-            summary: "show the header, the entries and the damage of one segment",
-            details: "Ends with 1 when something in it is damaged.",
+            summary: "show a segment's header, entries and any damage",
+            details: "Exits with 1 if the segment is damaged.",
             flags: [
-                .value("data", "DIR", "the node's directory; FILE may be a path instead"),
+                .value("data", "DIR", "the node's data directory; not needed if FILE is a path"),
                 .toggle("entries", "one line for each entry"), .json,
             ],
             examples: [
@@ -23,10 +23,10 @@ extension CommandTable {
             ], run: SegmentInspectCommand.run),
         Command(
             words: ["segment", "verify"],
-            summary: "read every byte of a node's directory and name what is damaged",
+            summary: "check every byte of a data directory for damage",
             details:
-                "Reads the files alone, also beside a running node, and changes nothing. Ends with 1 "
-                + "when\nsomething is damaged.",
+                "Only reads files, so it is safe while the node is running. Exits with 1 if a file "
+                + "is damaged.",
             flags: [data, .json],
             examples: [
                 "daybook segment verify --data /var/lib/daybook/1",

@@ -32,7 +32,7 @@ enum SegmentInspectCommand {
     ) throws -> (InspectedDirectory, SegmentFile) {
         let name = text.split(separator: "/").last.map(String.init) ?? text
         guard let path = data ?? (text.contains("/") ? SmallFile.parent(of: text) : nil) else {
-            throw UsageError("--data is missing: which directory is \(text) in?")
+            throw UsageError("--data is missing: name the directory that contains \(text)")
         }
         let directory = try InspectedDirectory(path)
         let files: SegmentFiles

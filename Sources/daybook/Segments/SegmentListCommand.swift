@@ -22,8 +22,8 @@ enum SegmentListCommand {
         let damaged = listing.rows.filter { !$0.damage.isEmpty }
         for row in damaged {
             StandardStream.error.write(
-                "daybook: \(directory.prefix)\(row.file.name) is damaged; what cannot be read is "
-                    + "counted nowhere. See `daybook segment inspect \(row.file.firstIndex)`\n")
+                "daybook: \(directory.prefix)\(row.file.name) is damaged; unreadable parts are not "
+                    + "counted. See `daybook segment inspect \(row.file.firstIndex)`\n")
         }
         return damaged.isEmpty ? .done : .refused
     }

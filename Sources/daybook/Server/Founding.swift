@@ -52,12 +52,13 @@ enum Founding {
                 !members.contains(where: { $0.id == NodeID(number) })
             else {
                 throw NodeFailure(
-                    "\"\(part)\" is no member: write ID=HOST:PORT, each id once, from 1")
+                    "\"\(part)\" is not a valid member: expected ID=HOST:PORT with a unique ID of "
+                        + "1 or more")
             }
             members.append(Member(id: NodeID(number), address: String(sides[1])))
         }
         guard !members.isEmpty, members.count <= Limits.members else {
-            throw NodeFailure("a cluster has 1 to \(Limits.members) members")
+            throw NodeFailure("a cluster must have 1 to \(Limits.members) members")
         }
         return members
     }

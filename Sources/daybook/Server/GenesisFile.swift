@@ -29,7 +29,7 @@ struct GenesisFile {
     init(reading path: String) throws {
         let bytes: [UInt8] = try SmallFile.read(path, limit: Self.limit)
         let invalid: NodeFailure = NodeFailure(
-            "\(path) is no genesis file: make one with `daybook init cluster`")
+            "\(path) is not a genesis file: create one with `daybook init cluster`")
         guard let header = try? EntryHeader(verifying: bytes.span, at: 0),
             let entry = try? Entry(verifying: Array(bytes.prefix(header.byteCount)))
         else { throw invalid }
@@ -71,8 +71,8 @@ struct GenesisFile {
     func requireEmptyStart(_ path: String) throws {
         guard let restore else { return }
         throw NodeFailure(
-            "\(path) belongs to a restore \(restore), so an empty directory cannot found this "
-                + "cluster. Restore the node with `daybook restore`, or add it with "
+            "\(path) belongs to a restore \(restore), so a founding node cannot start with an "
+                + "empty directory. Restore the node with `daybook restore`, or add it with "
                 + "`daybook init node --join`")
     }
 }

@@ -18,7 +18,7 @@ enum LogKeyFile {
         guard Ed25519.isAvailable else {
             return StandardStream.error.write(
                 "daybook: warning: OpenSSL has no Ed25519 here, so the log gets no signing key and "
-                    + "no proofs. `daybook tlog create-key` on another host makes one\n")
+                    + "no proofs. Run `daybook tlog create-key` on another host to create one\n")
         }
         let signer = LogSigner(
             name: genesis.clusterID.logName, secret: RandomBytes.make(count: Ed25519.keyByteCount))
@@ -64,7 +64,7 @@ enum LogKeyFile {
         }
         let text = String(decoding: try SmallFile.read(path, limit: limit), as: UTF8.self)
         guard let signer = LogSigner(file: text) else {
-            throw NodeFailure("\(path) is no key that `daybook tlog create-key` made")
+            throw NodeFailure("\(path) is not a signing key from `daybook tlog create-key`")
         }
         return signer
     }
@@ -81,7 +81,7 @@ enum LogKeyFile {
         let path = arguments.positional[0]
         let text = String(decoding: try SmallFile.read(path, limit: limit), as: UTF8.self)
         guard let known = LogSigner(file: text) else {
-            throw NodeFailure("\(path) is no key that `daybook tlog create-key` made")
+            throw NodeFailure("\(path) is not a signing key from `daybook tlog create-key`")
         }
         let signer = LogSigner(
             name: known.key.name, secret: RandomBytes.make(count: Ed25519.keyByteCount))
@@ -102,7 +102,7 @@ enum LogKeyFile {
         let path = arguments.value("genesis") ?? ""
         let key = Self.path(beside: path)
         guard !SmallFile.exists(key) else {
-            throw NodeFailure("\(key) exists already: a log has one key")
+            throw NodeFailure("\(key) already exists: use `daybook tlog rotate-key` to replace it")
         }
         try write(for: try Founding.readGenesis(path).genesis, beside: path)
         StandardStream.output.write(
@@ -119,12 +119,11 @@ extension CommandTable {
     static let treeCommands: [Command] = [
         Command(
             words: ["tlog", "create-key"],
-            summary: "make the key that checkpoints are signed with",
+            summary: "create the key that signs checkpoints",
             details:
-                "For clusters that were made without one. The key belongs to the log, and every node gets a "
-                + "copy.",
+                "For clusters that were created without a key. Copy the same key to every node.",
             flags: [
-                .value("genesis", "FILE", "the cluster's genesis", isRequired: true)
+                .value("genesis", "FILE", "the cluster's genesis file", isRequired: true)
             ],
             examples: [
                 "daybook tlog create-key --genesis genesis",
@@ -132,12 +131,13 @@ extension CommandTable {
             ], run: LogKeyFile.create),
         Command(
             words: ["tlog", "rotate-key"], operands: "FILE", operandCount: 1,
-            summary: "put a new key in the place of the log's key",
+            summary: "replace the log's signing key",
             details:
-                "The old key goes on signing beside the new one, until everybody who checks the log has the new "
-                + "public key. Then remove its line, the second, from the file.",
+                "Checkpoints are signed with both the old and the new key. Once every verifier has "
+                + "the new\n"
+                + "public key, remove the old key, which is the second line of FILE.",
             flags: [
-                .toggle("drop-old", "the old key signs nothing more: somebody else may have it")
+                .toggle("drop-old", "stop signing with the old key, for example if it was leaked")
             ],
             examples: [
                 "daybook tlog rotate-key genesis.tlog-key",

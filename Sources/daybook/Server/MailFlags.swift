@@ -8,30 +8,31 @@ enum MailFlags {
     static let all: [Flag] = [
         .credential(
             "mandrill-key-file",
-            "hand mail over with the Mandrill key in FILE's first line; without it others do"),
+            "send mail through Mandrill with the API key in the first line of FILE"),
         .value(
             "mandrill-endpoint", "URL",
-            "Mandrill's address", standard: MailDelivery.standardEndpoint),
+            "URL of the Mandrill API", standard: MailDelivery.standardEndpoint),
         .value(
             "mandrill-ca", "FILE",
-            "the authority that certifies Mandrill's address; the system's by default"),
+            "CA certificate for Mandrill (default: the system's CAs)"),
         .value(
             "smtp-server", "URL",
-            "hand mail over to this server instead: smtps://HOST, or smtp://HOST with STARTTLS"),
-        .credential("smtp-login-file", "user and password for the SMTP server, a line each"),
+            "send mail through this server: smtps://HOST, or smtp://HOST with STARTTLS"),
+        .credential("smtp-login-file", "SMTP user and password, one per line"),
         .value(
             "smtp-ca", "FILE",
-            "the authority that certifies the SMTP server; the system's by default"),
+            "CA certificate for the SMTP server (default: the system's CAs)"),
         .credential(
-            "smtp-oauth-file", "log in by XOAUTH2: user, client id and client secret, a line each"),
+            "smtp-oauth-file",
+            "log in with XOAUTH2: user, client id and client secret, one per line"),
         .value("smtp-oauth-url", "URL", "the token endpoint for --smtp-oauth-file"),
-        .value("smtp-oauth-scope", "SCOPE", "the scope to request there"),
+        .value("smtp-oauth-scope", "SCOPE", "the OAuth scope to request"),
         .value(
             "smtp-oauth-ca", "FILE",
-            "the authority that certifies the token endpoint; the system's by default"),
+            "CA certificate for the token endpoint (default: the system's CAs)"),
         .toggle(
             "insecure-plain-mail",
-            "allow other hosts without TLS, for all to read: key or login, addresses, texts"),
+            "allow mail to other hosts without TLS; exposes credentials and messages"),
     ]
 
     private static let oauthFlags: [String] = [
@@ -45,11 +46,11 @@ enum MailFlags {
         if let server = arguments.value("smtp-server") { return try smtp(server, arguments) }
         for flag in ["smtp-login-file", "smtp-ca", "smtp-oauth-file"] + oauthFlags
         where arguments.value(flag) != nil {
-            throw UsageError("--\(flag) is of no use without --smtp-server")
+            throw UsageError("--\(flag) requires --smtp-server")
         }
         guard let path = arguments.value("mandrill-key-file") else {
             for flag in ["mandrill-endpoint", "mandrill-ca"] where arguments.value(flag) != nil {
-                throw UsageError("--\(flag) is of no use without --mandrill-key-file")
+                throw UsageError("--\(flag) requires --mandrill-key-file")
             }
             return nil
         }
@@ -63,15 +64,15 @@ enum MailFlags {
         let authority = arguments.value("mandrill-ca")
         if !endpoint.isSecure {
             guard authority == nil else {
-                throw UsageError("--mandrill-ca is of no use to an endpoint without TLS")
+                throw UsageError("--mandrill-ca requires an https:// endpoint")
             }
             guard
                 SocketAddress.isLoopback(endpoint.authority)
                     || arguments.isSet("insecure-plain-mail")
             else {
                 throw UsageError(
-                    "\(endpoint) is another host, to which the key and all mail would go in the "
-                        + "clear: write https://, or say --insecure-plain-mail")
+                    "\(endpoint) is another host, so the key and all mail would be sent in the "
+                        + "clear: use https://, or pass --insecure-plain-mail")
             }
         }
         return MailDelivery(
@@ -81,7 +82,7 @@ enum MailFlags {
 
     private static func smtp(_ server: String, _ arguments: Arguments) throws -> MailDelivery {
         guard arguments.value("mandrill-key-file") == nil else {
-            throw UsageError("mail goes by --smtp-server or --mandrill-key-file, not by both")
+            throw UsageError("use --smtp-server or --mandrill-key-file, not both")
         }
         let endpoint: ServiceAddress
         do throws(ServiceAddress.Defect) {
@@ -108,11 +109,11 @@ enum MailFlags {
     private static func login(_ arguments: Arguments) throws -> MailLogin? {
         if let path = arguments.value("smtp-oauth-file") { return try oauth(path, arguments) }
         for flag in oauthFlags where arguments.value(flag) != nil {
-            throw UsageError("--\(flag) is of no use without --smtp-oauth-file")
+            throw UsageError("--\(flag) requires --smtp-oauth-file")
         }
         guard let path = arguments.value("smtp-login-file") else { return nil }
         guard let lines = try lines(of: path, count: 2) else {
-            throw UsageError("\(path) holds no user in its first line and password in its second")
+            throw UsageError("\(path) must have two lines: the user, then the password")
         }
         return .password(CurlCredentials(user: lines[0], password: lines[1]))
     }
@@ -121,7 +122,7 @@ enum MailFlags {
         guard arguments.value("smtp-login-file") == nil, !arguments.isSet("insecure-plain-mail")
         else {
             throw UsageError(
-                "--smtp-oauth-file excludes --smtp-login-file and --insecure-plain-mail")
+                "--smtp-oauth-file cannot be used with --smtp-login-file or --insecure-plain-mail")
         }
         guard let url = arguments.value("smtp-oauth-url") else {
             throw UsageError("--smtp-oauth-file needs --smtp-oauth-url")
@@ -131,7 +132,7 @@ enum MailFlags {
             throw UsageError("--smtp-oauth-url takes https://HOST/PATH, without a user")
         }
         guard let lines = try lines(of: path, count: 3) else {
-            throw UsageError("\(path) must hold user, client id and client secret, a line each")
+            throw UsageError("\(path) must have three lines: user, client id and client secret")
         }
         let client: OAuthClient = OAuthClient(
             id: lines[1], secret: lines[2], scope: arguments.value("smtp-oauth-scope"))

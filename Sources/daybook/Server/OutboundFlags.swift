@@ -8,10 +8,10 @@ enum OutboundFlags {
         .value(
             "outbound-proxy", "URL",
             "reach sinks, witnesses and mail that use TLS through the proxy http://HOST:PORT"),
-        .credential("outbound-proxy-login-file", "user and password for that proxy, a line each"),
+        .credential("outbound-proxy-login-file", "proxy user and password, one per line"),
         .repeated(
             "outbound-proxy-bypass", "HOST|.DOMAIN|ADDRESS[/BITS]",
-            "reach this without the proxy; any number of times"),
+            "connect to these hosts without the proxy; may be repeated"),
     ]
 
     /// Bytes of the file with the login.
@@ -37,7 +37,7 @@ enum OutboundFlags {
         guard let text = arguments.value("outbound-proxy") else {
             guard exceptions.isEmpty, loginFile == nil else {
                 throw UsageError(
-                    "--outbound-proxy-bypass and --outbound-proxy-login-file are of no use without "
+                    "--outbound-proxy-bypass and --outbound-proxy-login-file require "
                         + "--outbound-proxy")
             }
             return nil
@@ -51,8 +51,8 @@ enum OutboundFlags {
         }
         for host in exceptions where !SinkReach.isHost(host) {
             throw UsageError(
-                "--outbound-proxy-bypass takes a host's name, a domain as .example.com, an address "
-                    + "or a block of them, not \"\(host)\"")
+                "--outbound-proxy-bypass takes a host name, a domain such as .example.com, an IP "
+                    + "address or a CIDR block, not \"\(host)\"")
         }
         return OutboundProxy(
             address: address, credentials: try loginFile.map(credentials), exceptions: exceptions)
@@ -69,8 +69,7 @@ enum OutboundFlags {
             .split(whereSeparator: \.isNewline)
         guard lines.count == 2, !lines[0].contains(":") else {
             throw UsageError(
-                "\(path) holds no user (without a colon) in its first line and password in its "
-                    + "second")
+                "\(path) must have two lines: the user (without a colon), then the password")
         }
         return CurlCredentials(user: String(lines[0]), password: String(lines[1]))
     }

@@ -7,29 +7,28 @@ enum SinkFlags {
     static let all: [Flag] = [
         .value(
             "sink-secrets", "DIR",
-            "deliver to the sinks that have a file in DIR, with their host and secret; without it "
-                + "others do"),
+            "deliver to each sink that has a file with its host and secret in DIR"),
         .repeated(
             "sink-allow", "HOST|ADDRESS[/BITS]",
-            "also deliver there: to private addresses, or without TLS; any number of times"),
-        .value("sink-ca", "FILE", "the authority that certifies sinks; the system's by default"),
+            "allow delivery to this host even if it is private or has no TLS; may be repeated"),
+        .value("sink-ca", "FILE", "CA certificate for sinks (default: the system's CAs)"),
         .value("sink-certificate", "FILE", "a client certificate for receivers that ask for one"),
         .credential("sink-key", "the private key of that certificate"),
         .repeated(
             "sink-server-name", "HOST=NAME",
-            "expect NAME in the certificate of HOST, instead of HOST; any number of times"),
+            "expect NAME in the certificate of HOST, instead of HOST; may be repeated"),
     ]
 
     static func delivery(_ arguments: Arguments) throws -> SinkDelivery? {
         let allowed = arguments.all("sink-allow")
         for host in allowed where !SinkReach.isHost(host) {
             throw UsageError(
-                "--sink-allow takes a host's name, an address or a block of them, as "
+                "--sink-allow takes a host name, an IP address or a CIDR block such as "
                     + "10.0.0.0/24, not \"\(host)\"")
         }
         guard let secrets = arguments.value("sink-secrets") else {
             for flag in all where !arguments.all(flag.name).isEmpty {
-                throw UsageError("--\(flag.name) is of no use without --sink-secrets")
+                throw UsageError("--\(flag.name) requires --sink-secrets")
             }
             return nil
         }
@@ -49,7 +48,7 @@ enum SinkFlags {
         switch (arguments.value("sink-certificate"), arguments.value("sink-key")) {
         case (nil, nil): return nil
         case (let certificate?, let key?): return TLSIdentity(certificate: certificate, key: key)
-        default: throw UsageError("--sink-certificate and --sink-key need each other")
+        default: throw UsageError("--sink-certificate and --sink-key must be used together")
         }
     }
 
@@ -61,8 +60,8 @@ enum SinkFlags {
             guard parts.count == 2, parts.allSatisfy({ SinkReach.isHost($0) && !$0.contains("/") })
             else {
                 throw UsageError(
-                    "--sink-server-name takes a sink's host and the name in its certificate, as "
-                        + "10.0.0.5=SplunkServerDefaultCert, not \"\(text)\"")
+                    "--sink-server-name takes a sink's host and the name in its certificate, such "
+                        + "as 10.0.0.5=SplunkServerDefaultCert, not \"\(text)\"")
             }
             guard names.updateValue(parts[1], forKey: parts[0].lowercased()) == nil else {
                 throw UsageError("--sink-server-name names \(parts[0]) twice")

@@ -8,7 +8,7 @@ enum WitnessFlags {
     static let all: [Flag] = [
         .repeated(
             "witness", "KEY@URL",
-            "have a witness sign that the log only grows (C2SP tlog-witness); any number of times")
+            "have this witness cosign checkpoints (C2SP tlog-witness); may be repeated")
     ]
 
     static func witnesses(_ arguments: Arguments) throws -> [Witness] {
@@ -18,7 +18,7 @@ enum WitnessFlags {
             guard parts.count == 2, let key = LogKey(String(parts[0]), type: Cosignature.keyType)
             else {
                 throw UsageError(
-                    "--witness takes its public key and its URL, as "
+                    "--witness takes the witness's public key and URL, such as "
                         + "witness.example.org/w1+5b593d9c+BP…@https://witness.example.org, not "
                         + "\"\(text)\"")
             }

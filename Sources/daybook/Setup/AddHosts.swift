@@ -24,7 +24,7 @@ struct AddHosts {
     ) throws -> ExitCode {
         for flag in ["hosts", "restore", "until", "keep-tokens"]
         where arguments.origins[flag] == .flag {
-            throw UsageError("--\(flag) is for a new cluster, and --add-host for one that exists")
+            throw UsageError("--\(flag) is for a new cluster and cannot be used with --add-host")
         }
         let setup = try AddHosts(directory, port: port)
         let first = try arguments.number("node", in: 1...UInt64(UInt32.max))
@@ -39,7 +39,8 @@ struct AddHosts {
         for name in ["genesis", "ca.pem", "ca.key"] where !SmallFile.exists("\(directory)/\(name)")
         {
             throw UsageError(
-                "\(directory)/\(name) is missing: name the directory of `daybook setup` with --out")
+                "\(directory)/\(name) is missing: --out must be the directory that `daybook setup` "
+                    + "created")
         }
         self.directory = directory
         file = try GenesisFile(reading: "\(directory)/genesis")
@@ -102,7 +103,8 @@ struct AddHosts {
             else { throw UsageError("there is no node number left: give a lower --node") }
             let host = HostFiles(node: NodeID(number), host: name, port: port)
             for path in [folder(of: host), folder(of: host) + ".tar"] where SmallFile.exists(path) {
-                throw UsageError("\(path) exists already: remove it to make the host's files again")
+                throw UsageError(
+                    "\(path) already exists: remove it to create the host's files again")
             }
             if let other = known.first(where: { $0.node == host.node }) {
                 throw UsageError(

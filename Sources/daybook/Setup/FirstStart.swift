@@ -50,8 +50,8 @@ enum FirstStart {
         let (node, cluster, isJoining) = try read(path)
         if let present, present.nodeID != node || present.clusterID != cluster {
             throw NodeFailure(
-                "\(directory) holds node \(present.nodeID) of cluster \(present.clusterID), and \(path) "
-                    + "is for node \(node) of cluster \(cluster): move one of them away")
+                "\(directory) holds node \(present.nodeID) of cluster \(present.clusterID), but "
+                    + "\(path) is for node \(node) of cluster \(cluster): move one of them away")
         }
         if try !SmallFile.exists(identityPath) || NodeDirectory.lacksGenesis(directory) {
             guard let genesisPath = arguments.value("genesis") else {
@@ -59,7 +59,7 @@ enum FirstStart {
             }
             let file = try GenesisFile(reading: genesisPath)
             guard file.genesis.clusterID == cluster else {
-                throw NodeFailure("\(genesisPath) and \(path) are of different clusters")
+                throw NodeFailure("\(genesisPath) and \(path) belong to different clusters")
             }
             if isJoining || file.restore == nil {
                 try NodeDirectory.found(
@@ -74,7 +74,7 @@ enum FirstStart {
             try SmallFile.removeDurably(path)
         } catch {
             throw NodeFailure(
-                "\(path) has to be removed before the node runs, and cannot be: \(error)")
+                "cannot remove \(path), which must be gone before the node runs: \(error)")
         }
     }
 
@@ -85,14 +85,15 @@ enum FirstStart {
         if isJoining { words.removeFirst() }
         guard words.count == 5, words[0] == "node", let number = UInt32(words[1]),
             let cluster = Identifier(String(words[4]))
-        else { throw NodeFailure("\(path) is no file that `daybook setup` made") }
+        else { throw NodeFailure("\(path) is not a founding file from `daybook setup`") }
         return (NodeID(number), cluster, isJoining)
     }
 
     private static func refusal(_ directory: String, _ path: String) -> NodeFailure {
         NodeFailure(
-            "\(directory) holds no node, and \(path), which allows the first start to make one, is gone. "
-                + "If the disk is not mounted, mount it. Otherwise it was lost. "
+            "\(directory) holds no node, and cannot be initialized because \(path) is gone (the "
+                + "first start removes it). If the disk is not mounted, mount it. Otherwise the "
+                + "node's data is lost. "
                 + NodeDirectory.comeback(of: nil))
     }
 }

@@ -59,7 +59,7 @@ struct SetupHosts: Equatable {
         if parts.count == 2 || name.hasPrefix("["), isAddress(host) || isDomainName(host) {
             throw UsageError("\(name) has a port: name the host alone, and give --port")
         }
-        throw UsageError("\"\(name)\" is no host name and no address")
+        throw UsageError("\"\(name)\" is not a valid host name or IP address")
     }
 
     /// Whether it is a numeric address, IPv6 without brackets.

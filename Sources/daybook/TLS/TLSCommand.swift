@@ -18,7 +18,7 @@ enum TLSCommand {
         StandardStream.output.write(
             """
             authority: \(files.certificate), valid for ten years; every node and gateway needs it
-            its key:   \(files.key); keep it away from all hosts, it makes members
+            its key:   \(files.key); keep it off the cluster's hosts: whoever has it can join the cluster
 
             """)
         return .done
@@ -60,10 +60,10 @@ enum TLSCommand {
             return ("gateway-\(name)", PeerSecurity.gatewayPrefix + name)
         case (nil, nil, true):
             guard let first = arguments.all("host").first else {
-                throw UsageError("--web needs --host NAME: whom clients ask for")
+                throw UsageError("--web needs --host NAME, the host name that clients connect to")
             }
             return ("web-\(first)", first)
-        default: throw UsageError("say one of --node ID, --gateway NAME and --web")
+        default: throw UsageError("specify exactly one of --node ID, --gateway NAME or --web")
         }
     }
 
@@ -84,7 +84,7 @@ enum TLSCommand {
 
     private static func refuseExisting(_ files: (certificate: String, key: String)) throws {
         for path in [files.certificate, files.key] where SmallFile.exists(path) {
-            throw UsageError("\(path) exists already; remove it to make another")
+            throw UsageError("\(path) already exists: remove it to create a new one")
         }
     }
 
@@ -100,24 +100,29 @@ enum TLSCommand {
 extension CommandTable {
     static let tlsCommands: [Command] = [
         Command(
-            words: ["tls", "make-ca"], summary: "make the authority that a cluster's members trust",
+            words: ["tls", "make-ca"], summary: "create a certificate authority (CA) for a cluster",
             details: "Writes DIR/ca.pem and DIR/ca.key.",
-            flags: [directory, .value("name", "TEXT", "its name; \"daybook cluster\" by default")],
+            flags: [
+                directory, .value("name", "TEXT", "name of the CA (default: \"daybook cluster\")"),
+            ],
             examples: [
                 "daybook tls make-ca --dir tls", "daybook tls make-ca --dir tls --name 'orders EU'",
             ], run: TLSCommand.makeAuthority),
         Command(
             words: ["tls", "issue"],
-            summary: "make the certificate of a node, a gateway or a website",
+            summary: "issue a certificate for a node, a gateway or HTTPS",
             details:
-                "Signed by DIR/ca.key. Nodes and gateways are known by the name in it, wherever they "
-                + "run;\n--web is for HTTPS clients, who ask for a host by name.",
+                "Signs with DIR/ca.key. A node or gateway certificate identifies its holder on any "
+                + "host.\n"
+                + "A --web certificate must list the host names that HTTPS clients connect to.",
             flags: [
                 directory, .value("node", "ID", "for this node: DIR/node-ID.pem and .key"),
-                .value("gateway", "NAME", "for a gateway's links: DIR/gateway-NAME.pem and .key"),
+                .value(
+                    "gateway", "NAME",
+                    "for a gateway's connections to nodes: DIR/gateway-NAME.pem and .key"),
                 .toggle("web", "for HTTPS: DIR/web-HOST.pem and .key"),
-                .repeated("host", "NAME", "a DNS name or address that it is for; may be repeated"),
-                .value("days", "N", "how long it is valid; \(TLSCommand.standardDays) by default"),
+                .repeated("host", "NAME", "DNS name or IP address to include; may be repeated"),
+                .value("days", "N", "days of validity (default: \(TLSCommand.standardDays))"),
             ],
             examples: [
                 "daybook tls issue --dir tls --node 1",
@@ -127,5 +132,5 @@ extension CommandTable {
         renewalCommand,
     ]
 
-    static let directory = Flag.value("dir", "DIR", "where the files are; . by default")
+    static let directory = Flag.value("dir", "DIR", "directory of the certificates (default: .)")
 }

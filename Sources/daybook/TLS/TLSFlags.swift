@@ -4,25 +4,28 @@ import Server
 /// How the servers are told of certificates, and what is refused without any.
 enum TLSFlags {
     static let peers: [Flag] = [
-        .value("peer-certificate", "FILE", "this process's certificate inside the cluster"),
+        .value(
+            "peer-certificate", "FILE", "certificate for connections between nodes and gateways"),
         .credential("peer-key", "the key of --peer-certificate"),
-        .value("peer-ca", "FILE", "the cluster's authority; others' certificates are refused"),
+        .value("peer-ca", "FILE", "the cluster's CA; certificates from other CAs are refused"),
         .toggle(
             "insecure-plain-tcp",
-            "let nodes and gateways on different hosts speak without TLS, for all to read and forge"
+            "allow cluster traffic between hosts without TLS; it can be read and forged"
         ),
     ]
     static let web: [Flag] = [
         .value(
-            "tls-certificate", "FILE", "serve HTTPS with this certificate; SIGHUP reads it anew"),
+            "tls-certificate", "FILE", "serve HTTPS with this certificate; reloaded on SIGHUP"),
         .credential("tls-key", "the key of --tls-certificate"),
         .toggle(
             "insecure-plain-http",
-            "serve other hosts without TLS, for all to read: tokens, passwords, events"),
+            "serve other hosts without TLS; exposes tokens, passwords and events"),
     ]
     static let monitor: [Flag] = [
-        .value("http-listen", "ADDRESS", "serve this node's /health and /metrics there"),
-        .value("http-certificate", "FILE", "serve them by HTTPS, which other hosts need"),
+        .value("http-listen", "ADDRESS", "serve this node's /health and /metrics on ADDRESS"),
+        .value(
+            "http-certificate", "FILE",
+            "certificate for --http-listen; required unless that is loopback"),
         .credential("http-key", "the key of --http-certificate"),
     ]
 
@@ -46,10 +49,10 @@ enum TLSFlags {
             return arguments.isSet("insecure-plain-tcp") ? .plainBetweenHosts : .plain
         }
         guard let certificate = files[0], let key = files[1], let authority = files[2] else {
-            throw UsageError("--peer-certificate, --peer-key and --peer-ca belong together")
+            throw UsageError("--peer-certificate, --peer-key and --peer-ca must be used together")
         }
         guard !arguments.isSet("insecure-plain-tcp") else {
-            throw UsageError("--insecure-plain-tcp contradicts --peer-certificate")
+            throw UsageError("--insecure-plain-tcp cannot be used with --peer-certificate")
         }
         return .mutual(
             try PeerCertificates(
@@ -66,7 +69,7 @@ enum TLSFlags {
             throw UsageError(
                 "\(listen) can be reached by other hosts, which would send tokens in the clear. "
                     + "Give --tls-certificate and --tls-key (`daybook tls issue` makes them), or "
-                    + "listen on 127.0.0.1 behind a TLS proxy, or say --insecure-plain-http")
+                    + "listen on 127.0.0.1 behind a TLS proxy, or pass --insecure-plain-http")
         }
         return files
     }
@@ -75,7 +78,8 @@ enum TLSFlags {
         switch (arguments.value("\(prefix)-certificate"), arguments.value("\(prefix)-key")) {
         case (let certificate?, let key?): TLSFiles(certificate: certificate, key: key)
         case (nil, nil): nil
-        default: throw UsageError("--\(prefix)-certificate and --\(prefix)-key belong together")
+        default:
+            throw UsageError("--\(prefix)-certificate and --\(prefix)-key must be used together")
         }
     }
 }

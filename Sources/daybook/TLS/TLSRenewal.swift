@@ -82,16 +82,17 @@ private struct Renewal {
 
 extension CommandTable {
     static let renewalCommand = Command(
-        words: ["tls", "renew"], summary: "replace certificates that run out soon",
+        words: ["tls", "renew"], summary: "renew certificates that expire soon",
         details:
-            "Issues them anew for the same names, with new keys. In a directory of `daybook setup` it also\n"
-            + "makes an archive for each host.",
+            "Issues new certificates and keys for the same names. In a directory from "
+            + "`daybook setup`,\n"
+            + "also writes an archive for each host with renewed certificates.",
         flags: [
             directory,
-            .value("within", "DAYS", "renew what runs out by then; 60 by default"),
+            .value("within", "DAYS", "renew certificates that expire within DAYS (default: 60)"),
             .value(
                 "days", "N",
-                "how long the new ones are valid; \(TLSCommand.standardDays) by default"),
+                "days of validity of the new certificates (default: \(TLSCommand.standardDays))"),
         ],
         examples: ["daybook tls renew --dir setup", "daybook tls renew --dir tls --within 3650"],
         run: TLSRenewal.run)
