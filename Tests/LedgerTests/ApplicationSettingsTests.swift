@@ -29,16 +29,16 @@ import Testing
     }
 
     private static func doubt(
-        _ host: String, _ setting: SettingDoubt.Setting = .dateOrder, of application: String,
+        _ host: String, _ setting: SettingWarning.Setting = .dateOrder, of application: String,
         in directory: Directory
-    ) -> SettingDoubt {
-        SettingDoubt(
+    ) -> SettingWarning {
+        SettingWarning(
             application: application, host: host, setting: setting,
             times: directory.application(application)?.times ?? TimeConventions(),
             minutesAhead: setting == .timeZone ? 60 : 0)
     }
 
-    private static func report(_ doubts: SettingDoubt...) -> DirectoryCommand.Change {
+    private static func report(_ doubts: SettingWarning...) -> DirectoryCommand.Change {
         .directory(.mail(.reports(doubts.map { .doubt($0) })))
     }
 

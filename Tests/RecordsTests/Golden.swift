@@ -138,7 +138,7 @@ enum Golden {
                     .mail(
                         .reports([
                             .doubt(
-                                SettingDoubt(
+                                SettingWarning(
                                     application: "planox2", host: "fms-01", setting: .timeZone,
                                     times: times(.dayFirst, "UTC"), minutesAhead: -300))
                         ]))))

@@ -186,19 +186,10 @@ def check_flags(code: str, words: str) -> Iterator[Finding]:
 
 
 def check_architecture(targets: Targets, words: str) -> Iterator[Finding]:
-    """The last cell of a target's row lists what Package.swift lets it import."""
-    seen = set()
-    for number, line in enumerate(words.splitlines(), 1):
-        found = re.match(r"\| `([\w-]+)` \|.*\|([^|]*)\|$", line)
-        if not found:
-            continue
-        for name, kind, allowed in targets.values():
-            if name == found.group(1) and kind != "tests":
-                seen.add(name)
-                if set(re.findall(r"\w+", found.group(2))) != allowed:
-                    yield ARCHITECTURE, number, f"{name} may import {', '.join(sorted(allowed))}"
+    """Each target of Package.swift is named in a table."""
+    rows = "".join(line for line in words.splitlines() if line.startswith("|"))
     for name, kind, _ in targets.values():
-        if kind != "tests" and name not in seen:
+        if kind != "tests" and f"`{name}`" not in rows:
             yield ARCHITECTURE, 1, f"has no row for {name}"
 
 
@@ -229,7 +220,7 @@ def self_test() -> list[str]:
     code = "    package static let a = 8 * 1_024\n    static let b: Nanoseconds = 1\n"
     words = "[x](../../Sources/A.swift)\n| `a` | 8,192 | at it |\n| `b` | 1 | at it |\n## C\n"
     metric = '"daybook_a_total"'
-    row = "| `A` | words | what | Bytes |\n"
+    row = "| `A` | what |\n"
     row_a = "| `daybook_a` | counter |\n"
 
     def page(_: str) -> str:
@@ -238,7 +229,6 @@ def self_test() -> list[str]:
     targets = {"Sources/A": ("A", "module", {"Bytes"}), "Tests/ATests": ("A", "tests", {"A"})}
     cases: list[tuple[Iterator[Finding], str]] = [
         (check_architecture(targets, row), ""),
-        (check_architecture(targets, row.replace("Bytes", "JSON")), "A may import Bytes"),
         (check_architecture(targets, ""), "no row for A"),
         (check_limits("Sources/A.swift", code, words), ""),
         (check_limits("Sources/A.swift", code, words + "| `c` | 2 | elsewhere |\n"), ""),

@@ -34,9 +34,9 @@ import Records
         var settings = GatewaySettings()
         settings.requestsPerSecondPerAddress = nil
         settings.requestsPerSecondPerToken = nil
-        var core = GatewayCore(settings: settings, seed: 1)
-        core.directory = directory
-        core.heardAt = moment.now
+        var core = GatewayCore(router: .standard, settings: settings, seed: 1)
+        core.state.directory = directory
+        core.state.heardAt = moment.now
         return core
     }
 
@@ -70,7 +70,7 @@ import Records
         switch connection.advance(now: 0) {
         case .needsBytes, .closed, .malformed: return false
         case .head:
-            let limit = RouteTable.bodyLimit(
+            let limit = Router.standard.bodyLimit(
                 connection.head.method, path: connection.head.path, in: connection.bytes.span)
             connection.admitBody(limit: limit, now: 0)
         case .bodyTooLarge: return false
@@ -85,22 +85,22 @@ import Records
     private static func judge(
         _ connection: borrowing HTTPConnection, _ core: inout GatewayCore, _ isKnown: Bool
     ) {
-        var (admission, _) = core.admit(
-            connection.head, body: connection.body, isOversized: false, in: connection.bytes.span,
-            requestID: "r", at: moment, entropy: { [UInt8](repeating: 7, count: Entropy.byteCount) }
-        )
+        let incoming: IncomingRequest = IncomingRequest(
+            head: connection.head, body: connection.body, isOversized: false, id: "r", time: moment,
+            randomBytes: { [UInt8](repeating: 7, count: Entropy.byteCount) })
+        var (admission, _) = core.plan(incoming, in: connection.bytes.span)
         if case .hash(let work) = admission {
-            admission = core.resume(
-                work, digest: [UInt8](repeating: 0, count: PasswordHash.digestByteCount),
+            admission = work.resume(
+                digest: [UInt8](repeating: 0, count: PasswordHash.digestByteCount),
                 at: moment,
-                requestID: "r")
+                requestID: "r", core.state, &core.features.rateLimits)
         }
         switch admission {
-        case .answer(let answer): check(answer)
+        case .respond(let answer): check(answer)
         case .live, .ready, .metrics: break
         case .append:
             precondition(isKnown, "let in without a token")
-            checkRecords(core.draft)
+            checkRecords(core.features.events.draft)
         case .bulk(let credential, let order), .dryRun(let credential, let order):
             precondition(isKnown, "let in without a token")
             readEvents(connection, credential, order, &core)
@@ -109,7 +109,7 @@ import Records
     }
 
     /// What is said in JSON is JSON.
-    private static func check(_ answer: Answer) {
+    private static func check(_ answer: Response) {
         guard answer.contentType != nil, answer.body.count < 16_384 else { return }
         var document = JSONDocument()
         precondition(
@@ -126,7 +126,7 @@ import Records
         _ connection: borrowing HTTPConnection, _ credential: Credential,
         _ order: TimeConventions.DateOrder?, _ core: inout GatewayCore
     ) {
-        let isArray = core.isArray(connection.head, connection.bytes.span)
+        let isArray = BulkParsing.isArray(connection.head, connection.bytes.span)
         guard
             var bulk = try? BulkParsing(
                 connection.bytes, in: connection.body, isArray: isArray, credential: credential,
@@ -134,11 +134,11 @@ import Records
             (try? bulk.check()) != nil
         else { return }
         while true {
-            core.draft.removeAll(keepingCapacity: true)
-            switch core.nextEvent(&bulk) {
+            core.features.events.draft.removeAll(keepingCapacity: true)
+            switch bulk.nextEvent(in: &core) {
             case .end: return
             case .refused: break
-            default: checkRecords(core.draft)
+            default: checkRecords(core.features.events.draft)
             }
         }
     }

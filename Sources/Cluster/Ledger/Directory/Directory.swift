@@ -28,7 +28,7 @@ package struct Directory: Equatable, Sendable {
     /// Of those with a sink, in ascending order: gateways ask for them at every turn.
     package internal(set) var sinkIDs: [SubscriptionID] = []
     /// In the order in which they came.
-    package internal(set) var doubts: [ToldDoubt] = []
+    package internal(set) var doubts: [ReportedWarning] = []
     /// Whether events have owners, and tokens and roles a reach: from `LogRules.v3` on.
     package internal(set) var knowsOwners = false
     /// Whether searches, reads and replays are on record.

@@ -38,7 +38,7 @@ extension Directory {
             applications[place].times = try TimeConventions(&cursor, bytes)
         }
         for _ in 0..<(try cursor.integer(bytes, as: UInt32.self)) {
-            doubts.append(try ToldDoubt(&cursor, bytes))
+            doubts.append(try ReportedWarning(&cursor, bytes))
         }
         recordsReads = try cursor.flag(bytes)
         subscriptionTable = try RowTable(&cursor, bytes, SubscriptionRow.init)

@@ -8,8 +8,8 @@ package import Records
 //   deleted, or its host's name is erased
 
 /// What developers were told of a setting that is probably wrong.
-package struct ToldDoubt: Equatable, Sendable {
-    package let doubt: SettingDoubt
+package struct ReportedWarning: Equatable, Sendable {
+    package let doubt: SettingWarning
     package let since: Timestamp
     /// Its number; later doubts have higher ones.
     package let notification: UInt64
@@ -27,7 +27,7 @@ extension Directory {
         }
     }
 
-    package func isNews(_ doubt: SettingDoubt) -> Bool {
+    package func isNews(_ doubt: SettingWarning) -> Bool {
         guard knowsOwners, application(doubt.application)?.times == doubt.times else {
             return false
         }
@@ -47,15 +47,15 @@ extension Directory {
         for case .doubt(let doubt) in reports where isNews(doubt) {
             let notification = mail.notify(
                 .wrongSetting, at: time, reason: "\(doubt.message); \(doubt.command)")
-            doubts.append(ToldDoubt(doubt: doubt, since: time, notification: notification))
+            doubts.append(ReportedWarning(doubt: doubt, since: time, notification: notification))
         }
     }
 
     /// The setting of the application was mended, or confirmed; nil: all of them are gone.
     mutating func settle(
-        _ setting: SettingDoubt.Setting?, of application: String, at time: Timestamp
+        _ setting: SettingWarning.Setting?, of application: String, at time: Timestamp
     ) {
-        func isSettled(_ told: ToldDoubt) -> Bool {
+        func isSettled(_ told: ReportedWarning) -> Bool {
             told.doubt.application == application
                 && (setting == nil || told.doubt.setting == setting)
         }
@@ -64,9 +64,9 @@ extension Directory {
     }
 }
 
-extension ToldDoubt {
+extension ReportedWarning {
     init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
-        doubt = try SettingDoubt(&cursor, bytes)
+        doubt = try SettingWarning(&cursor, bytes)
         since = try cursor.time(bytes)
         notification = try cursor.integer(bytes)
     }

@@ -126,7 +126,7 @@ package enum MailReport: Equatable, Sendable {
     /// The gateway of this name is about to end, and leaves delivering to others.
     case release(Identifier)
     /// Events speak against a setting of their application. From `LogRules.v3` on.
-    case doubt(SettingDoubt)
+    case doubt(SettingWarning)
     /// Mandrill got the attempt of this number and did not say what became of it: the mail may be under way.
     /// This and what follows is known from `LogRules.v3` on, too.
     case unanswered(UInt64, attempt: UInt32, reason: String)
@@ -185,7 +185,7 @@ package enum MailReport: Equatable, Sendable {
         case 5:
             self = .release(
                 Identifier(bytes, at: try cursor.take(Identifier.encodedSize).lowerBound))
-        case 6: self = .doubt(try SettingDoubt(&cursor, bytes))
+        case 6: self = .doubt(try SettingWarning(&cursor, bytes))
         case 9: self = .slow(try cursor.integer(bytes))
         case 10: self = .sink(try SinkReport(&cursor, bytes))
         case 40: self = .compactionPassed(try cursor.sequences(bytes))

@@ -15,7 +15,7 @@ package enum OpenAPIDocument {
         + "Any request may send the header back, and gets 409 `other-log` from any other log."
 
     /// The document, as JSON.
-    package static func json(version: String, routes: [Route] = RouteTable.routes) -> [UInt8] {
+    package static func json(version: String, routes: [Route]) -> [UInt8] {
         var output: [UInt8] = []
         var object = JSONObjectWriter(to: &output)
         object.member("openapi", "3.1.0", to: &output)
@@ -30,7 +30,7 @@ package enum OpenAPIDocument {
         object.name("paths", to: &output)
         appendPaths(routes, to: &output)
         object.name("components", to: &output)
-        appendComponents(to: &output)
+        appendComponents(routes, to: &output)
         object.close(to: &output)
         return output
     }
@@ -38,13 +38,15 @@ package enum OpenAPIDocument {
     private static func appendPaths(_ routes: [Route], to output: inout [UInt8]) {
         var object = JSONObjectWriter(to: &output)
         var paths: [String] = []
-        for route in routes where !paths.contains(route.template) { paths.append(route.template) }
+        for route in routes where !paths.contains(route.path.template) {
+            paths.append(route.path.template)
+        }
         for path in paths {
             object.name(path, to: &output)
             var item = JSONObjectWriter(to: &output)
-            for route in routes where route.template == path {
+            for route in routes where route.path.template == path {
                 for method in route.methods {
-                    item.name(RouteTable.name(method).lowercased(), to: &output)
+                    item.name(method.name.lowercased(), to: &output)
                     Operation(route: route, method: method).append(to: &output)
                 }
             }
@@ -53,11 +55,15 @@ package enum OpenAPIDocument {
         object.close(to: &output)
     }
 
-    private static func appendComponents(to output: inout [UInt8]) {
+    private static func appendComponents(_ routes: [Route], to output: inout [UInt8]) {
         var object = JSONObjectWriter(to: &output)
         object.name("schemas", to: &output)
         var schemas = JSONObjectWriter(to: &output)
-        for (name, schema) in AnswerSchemas.components {
+        let used: [Schema] =
+            [Problem.schema] + Envelope.refusalCodes.map(Envelope.schema(refusal:))
+            + routes.flatMap { $0.response.types.compactMap(\.schema) }
+        var names: Set<String> = []
+        for (name, schema) in used.flatMap(\.components) where names.insert(name).inserted {
             schemas.name(name, to: &output)
             schema.append(to: &output)
         }
@@ -84,7 +90,7 @@ private struct Operation {
     func append(to output: inout [UInt8]) {
         var object = JSONObjectWriter(to: &output)
         object.member("operationId", identifier, to: &output)
-        object.member("summary", RouteWords.summary(route.action) ?? route.label, to: &output)
+        object.member("summary", route.summary, to: &output)
         if let (resource, action) = route.permission {
             object.member("description", "Needs `\(resource)/\(action)`.", to: &output)
         }
@@ -99,17 +105,17 @@ private struct Operation {
     }
 
     private var identifier: String {
-        let one = route.query.contains { $0.place == .path } ? " one" : ""
-        let words =
-            "\(RouteTable.name(method).lowercased()) \(route.path)\(one)\(route.pathEnd)"
+        let one = route.path.hasParameter ? " one" : ""
+        let path: [UInt8] = route.path.prefix + Array(one.utf8) + route.path.suffix
+        let words = "\(method.name.lowercased()) \(String(decoding: path, as: UTF8.self))"
         return words.split { !$0.isLetter && !$0.isNumber && $0 != "_" }.joined(separator: "_")
     }
 
     private var tags: [String] {
-        let parts = "\(route.path)".split(separator: "/").map(String.init)
+        let parts = route.path.template.split(separator: "/").map(String.init)
         let resource = isCompatible ? parts[2] : parts.count > 1 ? parts[1] : parts[0]
-        return [resource] + (RouteWords.isStreaming(route.action) ? ["streaming"] : [])
-            + (RouteWords.isDestructive(route) ? ["destructive"] : [])
+        return [resource] + (route.options.contains(.streaming) ? ["streaming"] : [])
+            + (route.options.contains(.destructive) ? ["destructive"] : [])
     }
 
     private var security: String {
@@ -122,7 +128,7 @@ private struct Operation {
     private func appendParameters(_ object: inout JSONObjectWriter, to output: inout [UInt8]) {
         object.name("parameters", to: &output)
         var array = JSONArrayWriter(to: &output)
-        for parameter in route.query + [NativeParameters.strict] {
+        for parameter in route.query + [NativeParameter.strict] {
             array.element(to: &output)
             var entry = JSONObjectWriter(to: &output)
             entry.member("name", "\(parameter.name)", to: &output)
@@ -138,7 +144,7 @@ private struct Operation {
 
     private func appendBody(_ object: inout JSONObjectWriter, to output: inout [UInt8]) {
         let content: [(mediaType: String, schema: Schema)]
-        switch route.form {
+        switch route.body {
         case .none: return
         case .parameters: content = [("application/json", parameters)]
         case .sensitive: content = [("text/plain", .base64(parameters))]
@@ -203,18 +209,15 @@ private struct Operation {
     }
 
     private func content(_ code: Int) -> [(mediaType: String, schema: Schema?)] {
-        if code == 200 {
-            return isCompatible
-                ? [("application/json", AnswerSchemas.envelope(AnswerSchemas.data(route.action)))]
-                : AnswerSchemas.content(route.action)
+        if code == 200 || code == 503 && route.options.contains(.unreadyLikeSuccess) {
+            return route.response.types
         }
-        if route.action == .ready, code == 503 { return [("text/plain", nil)] }
-        let problem = ("application/problem+json", Schema?.some(.reference("Problem")))
+        let problem = ("application/problem+json", Schema?.some(Problem.schema))
         if route.hasStrictLines(code) {
-            return AnswerSchemas.content(route.action) + (code == 422 ? [] : [problem])
+            return route.response.types + (code == 422 ? [] : [problem])
         }
-        guard isCompatible, AnswerSchemas.codes.contains(code) else { return [problem] }
-        let refusal = ("application/json", Schema?.some(.reference("Refusal\(code)")))
+        guard isCompatible, Envelope.refusalCodes.contains(code) else { return [problem] }
+        let refusal = ("application/json", Schema?.some(Envelope.schema(refusal: code)))
         // What is no HTTP request is refused before there is a route.
         return code == 400 ? [refusal, problem] : [refusal]
     }
@@ -263,15 +266,9 @@ private struct Operation {
 }
 
 extension Route {
-    /// The path as a template.
-    var template: String {
-        let name = query.first { $0.place == .path }
-        return name.map { "\(path){\($0.name)}\(pathEnd)" } ?? "\(path)"
-    }
-
     /// Whether a strict bulk post can have this status with a line for each event.
     fileprivate func hasStrictLines(_ code: Int) -> Bool {
-        form == .events && [200, 401, 422, 503].contains(code)
+        body == .events && [200, 401, 422, 503].contains(code)
     }
 
     /// The statuses that its answers may have.
@@ -280,16 +277,10 @@ extension Route {
         var codes: Set = [200, 400, 409, 414, 429, 431]
         if needsToken { codes.formUnion([401, 500, 503]) }
         if permission != nil { codes.formUnion([403, 404]) }
-        if form != .none { codes.insert(413) }
-        if form == .events { codes.insert(422) }
+        if body != .none { codes.insert(413) }
+        if body == .events { codes.insert(422) }
         if surface == .compatible { codes.formUnion([500, 503]) }
-        switch action {
-        case .ready: codes.insert(503)
-        case .replayEvents: codes.insert(204)
-        case .checkpoint, .logKey, .inclusionProof, .tile: codes.insert(404)
-        case .readSession, .deleteSession, .registerClient, .permissions: codes.insert(403)
-        default: break
-        }
+        codes.formUnion(extraStatuses)
         return codes.sorted()
     }
 }
@@ -302,8 +293,8 @@ extension RouteParameter {
         case .integer: .integer(0...UInt64(Int64.max))
         case .texts: .either([.array(.text(255)), .text(255)])
         case .values: .array(.any)
-        case .view: .words(EventParsing.View.allCases.map(\.rawValue))
-        case .rowView: .words(EventParsing.View.allCases.map(\.rawValue) + ["list"])
+        case .view: .words(ViewDetail.allCases.map(\.rawValue))
+        case .rowView: .words(ViewDetail.allCases.map(\.rawValue) + ["list"])
         case .time: .text(64)
         }
     }

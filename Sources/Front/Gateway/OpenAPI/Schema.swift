@@ -22,8 +22,8 @@ indirect enum Schema: Sendable {
     case object([Member], isOpen: Bool = false)
     case null
     case either([Schema])
-    /// A name under `components/schemas`.
-    case reference(String)
+    /// A schema that stands once under `components/schemas`, and is referred to by its name.
+    case named(String, Schema)
     /// A string that is JSON in base64.
     case base64(Schema)
 
@@ -34,6 +34,23 @@ indirect enum Schema: Sendable {
     }
 
     static func nullable(_ schema: Schema) -> Schema { .either([schema, .null]) }
+
+    /// The id of a token, session or user.
+    static let id: Schema = .hexadecimal(16)
+    static let reach: Schema = .words(["own", "all"])
+
+    /// The named schemas in it, at any depth.
+    var components: [(name: String, schema: Schema)] {
+        switch self {
+        case .named(let name, let schema): [(name, schema)] + schema.components
+        case .array(let schema), .base64(let schema): schema.components
+        case .either(let schemas): schemas.flatMap(\.components)
+        case .object(let members, _): members.flatMap(\.schema.components)
+        case .any, .text, .name, .time, .hexadecimal, .words, .integer, .number, .flag, .constant,
+            .code, .null:
+            []
+        }
+    }
 }
 
 extension Schema.Member {
@@ -84,7 +101,7 @@ extension Schema {
         case .constant(let value): object.member("const", value, to: &output)
         case .code(let code): object.member("const", UInt64(code), to: &output)
         case .null: object.member("type", "null", to: &output)
-        case .reference(let name):
+        case .named(let name, _):
             object.member("$ref", "#/components/schemas/\(name)", to: &output)
         case .array, .object, .either, .base64: appendNested(&object, to: &output)
         }

@@ -33,10 +33,10 @@ package struct AccessRecord: Sendable {
         self.time = time
         self.startedAt = startedAt
         self.source = source
-        method = head.map { RouteTable.name($0.method) } ?? "?"
+        method = head.map { $0.method.name } ?? "?"
         var label: String?
         if let head,
-            case .route(let route) = RouteTable.match(head.method, path: head.path, in: bytes)
+            case .route(let route) = Router.standard.match(head.method, path: head.path, in: bytes)
         {
             label = route.label
         }

@@ -15,7 +15,7 @@ package struct Console: Sendable {
         + "connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; "
         + "require-trusted-types-for 'script'"
 
-    private var answers: [String: Answer] = [:]
+    private var answers: [String: Response] = [:]
 
     /// `settings`: what the page has to know before somebody logs in.
     package init(files: [(name: String, bytes: [UInt8])], settings: KeyValuePairs<String, String>) {
@@ -49,22 +49,22 @@ package struct Console: Sendable {
         object.close(to: &json)
         answers["\(Self.path)settings.json"] = Self.answer(
             "application/json; charset=utf-8", json, isKept: false)
-        answers["/console"] = Answer(
+        answers["/console"] = Response(
             status: 308, contentType: nil, body: [], headers: [("Location", Self.path)])
     }
 
-    private static func answer(_ type: StaticString, _ bytes: [UInt8], isKept: Bool) -> Answer {
-        Answer(
+    private static func answer(_ type: StaticString, _ bytes: [UInt8], isKept: Bool) -> Response {
+        Response(
             status: 200, contentType: type, body: bytes,
             headers: [
                 ("Cache-Control", isKept ? "public, max-age=31536000, immutable" : "no-cache"),
                 ("Content-Security-Policy", policy), ("X-Content-Type-Options", "nosniff"),
                 ("Referrer-Policy", "no-referrer"),
-            ], isPackable: true)
+            ], isCompressible: true)
     }
 
     /// The file that is asked for; nil for paths of others, and for what is none of its files.
-    func answer(_ head: HTTPHead, _ bytes: Span<UInt8>) -> Answer? {
+    func answer(_ head: HTTPHead, _ bytes: Span<UInt8>) -> Response? {
         guard head.method == .get || head.method == .head, head.path.count >= 8,
             bytes[head.path.lowerBound + 1] == UInt8(ascii: "c"), !answers.isEmpty
         else { return nil }

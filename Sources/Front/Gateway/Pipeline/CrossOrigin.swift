@@ -18,13 +18,15 @@ package enum CrossOrigin {
 
     /// The answer to a browser that asks what a page may send; nil for any other request, and where
     /// there is no route.
-    package static func preflight(_ head: HTTPHead, _ bytes: Span<UInt8>) -> Answer? {
+    package static func preflight(_ head: HTTPHead, _ bytes: Span<UInt8>, _ router: Router)
+        -> Response?
+    {
         guard head.method == .options,
             head.value("access-control-request-method", in: bytes) != nil,
-            case .noMethod(_, let allowed) = RouteTable.match(
+            case .noMethod(let allowed) = router.match(
                 head.method, path: head.path, in: bytes)
         else { return nil }
-        return Answer(
+        return Response(
             status: 204, contentType: nil, body: [],
             headers: [
                 ("Access-Control-Allow-Methods", allowed),

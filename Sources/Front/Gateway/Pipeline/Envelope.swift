@@ -128,3 +128,54 @@ package enum Problem {
         object.close(to: &output)
     }
 }
+
+extension Envelope {
+    /// The HTTP statuses of its refusals.
+    static let refusalCodes: [Int] = Set(Status.allCases.map(\.code)).subtracting([200]).sorted()
+
+    private static let commonMembers: [Schema.Member] = [
+        .optional("session", SessionJSON.schema), .optional("application", Views.applicationSchema),
+        .optional("redirect", .text()), .required("request_id", .text()),
+    ]
+
+    /// Of a success.
+    static func schema(data: Schema) -> Schema {
+        .object(
+            [
+                .required("code", .code(200)), .required("status", .words(["action-successful"])),
+                .required("message", .text()), .required("data", data),
+            ] + commonMembers)
+    }
+
+    static func schema(refusal code: Int) -> Schema {
+        let slugs: [String] = Status.allCases.filter { $0.code == code }.map { "\($0.slug)" }
+        let outcome: Schema = .object([.required("outcome", .words(["none", "unknown"]))])
+        let members: [Schema.Member] = [
+            .required("code", .code(code)), .required("status", .words(slugs)),
+            .required("message", .text()),
+            .optional("data", code == 503 ? outcome : .object([], isOpen: true)),
+            .optional("errors", .array(ParameterFault.schema)),
+        ]
+        return .named("Refusal\(code)", .object(members + commonMembers))
+    }
+}
+
+extension Problem {
+    static let schema: Schema = .named(
+        "Problem",
+        .object([
+            .required("type", .text()), .required("title", .text()),
+            .required("status", .integer(400...599)), .required("detail", .text()),
+            .optional("request_id", .text()),
+            .optional("errors", .array(ParameterFault.schema)),
+        ]))
+}
+
+extension ParameterFault {
+    static let schema: Schema = .named(
+        "Fault",
+        .object([
+            .required("attr", .text()), .required("message", .words(Kind.allCases.map(\.rawValue))),
+            .required("detail", .text()),
+        ]))
+}

@@ -26,7 +26,7 @@ struct UnknownParameters {
         let text: Span<UInt8> = query.text.span
         for parameter in query.parameters {
             let name: Span<UInt8> = text.extracting(parameter.name)
-            guard !Self.equals(name, NativeParameters.strict.name),
+            guard !Self.equals(name, NativeParameter.strict.name),
                 !Self.takesInQuery(name, route)
             else { continue }
             add(text.copy(parameter.name), isInQuery: true)

@@ -2,154 +2,73 @@ import JSON
 import Ledger
 import Records
 
-/// The objects `session` and `application` of an answer, as they were asked for; written already.
+/// How much of an object a response shows.
+enum ViewDetail: String, CaseIterable, Sendable { case none, summary, full }
+
+/// The parameters `application_view` and `session_view`.
+struct RequestedViews: Sendable {
+    var application: ViewDetail = .none
+    var session: ViewDetail = .none
+}
+
+extension RequestedViews {
+    init(_ set: ParameterSet, _ faults: inout [ParameterFault]) {
+        application = Self.detail(.applicationView, set, &faults)
+        session = Self.detail(.sessionView, set, &faults)
+    }
+
+    private static func detail(
+        _ name: ParameterName, _ set: ParameterSet, _ faults: inout [ParameterFault]
+    ) -> ViewDetail {
+        switch set[name] {
+        case .absent: break
+        case .value:
+            faults.append(ParameterFault(name.text, .wrongType, "a string: none, summary or full"))
+        case .text(let range):
+            guard !range.isEmpty else { break }
+            let slug: String = String(decoding: set.text[range], as: UTF8.self)
+            if let detail = ViewDetail(rawValue: slug) { return detail }
+            faults.append(ParameterFault(name.text, .unrecognized, "none, summary or full"))
+        }
+        return .none
+    }
+}
+
+/// The members `session` and `application` of an envelope, already encoded.
 package struct Views: Sendable, Equatable {
+    static let applicationSchema: Schema = .named(
+        "ApplicationView",
+        .object([
+            .required("id", .integer()), .required("slug", .text()), .required("name", .text()),
+            .optional("permissions", .array(.text())),
+        ]))
+
     /// `,"session":{…},"application":{…}`, or a part of it.
-    var bytes: [UInt8] = []
+    private(set) var bytes: [UInt8] = []
     /// Whether they show the session, and its token with it.
-    private(set) var hasToken = false
+    private(set) var hasToken: Bool = false
 
     package init() {}
-}
 
-extension GatewayCore {
-    /// The views that the request asked for; `reading.readViews` was called.
-    func views(_ credential: Credential) -> Views {
-        guard reading.sessionView != .none || reading.applicationView != .none else {
-            return Views()
+    init(_ requested: RequestedViews, of credential: Credential, _ state: GatewayState) {
+        if requested.session != .none, let session = credential.session {
+            hasToken = true
+            JSONWriter.appendRaw(",\"session\":", to: &bytes)
+            bytes += SessionJSON.object(
+                session, text: credential.text, application: credential.application,
+                isFull: requested.session == .full, state)
         }
-        var views = Views()
-        if reading.sessionView != .none, let session = credential.session {
-            views.append(
-                session: sessionObject(
-                    session, text: credential.text, application: credential.application,
-                    isFull: reading.sessionView == .full))
+        guard requested.application != .none,
+            let row = state.directory?.application(credential.application)
+        else { return }
+        JSONWriter.appendRaw(",\"application\":", to: &bytes)
+        var object: JSONObjectWriter = JSONObjectWriter(to: &bytes)
+        object.member("id", UInt64(row.number), to: &bytes)
+        object.member("slug", row.slug, to: &bytes)
+        object.member("name", row.name, to: &bytes)
+        if requested.application == .full {
+            object.member("permissions", credential.authority.permissions, to: &bytes)
         }
-        appendApplication(
-            credential.application, reading.applicationView, credential.authority.permissions,
-            to: &views)
-        return views
-    }
-
-    /// The views of a session that was begun just now.
-    func views(_ login: Login, _ session: SessionRow, token: String) -> Views {
-        var views = Views()
-        if login.sessionView != .none {
-            views.append(
-                session: sessionObject(
-                    session, text: Array(token.utf8), application: session.application,
-                    isFull: login.sessionView == .full))
-        }
-        let authority = directory?.authority(of: session.id, application: "")
-        appendApplication(
-            session.application, login.applicationView, authority?.permissions ?? [], to: &views)
-        return views
-    }
-
-    private func appendApplication(
-        _ slug: String, _ view: EventParsing.View, _ permissions: [String], to views: inout Views
-    ) {
-        guard view != .none, let row = directory?.application(slug) else { return }
-        JSONWriter.appendRaw(",\"application\":", to: &views.bytes)
-        var object = JSONObjectWriter(to: &views.bytes)
-        object.member("id", UInt64(row.number), to: &views.bytes)
-        object.member("slug", row.slug, to: &views.bytes)
-        object.member("name", row.name, to: &views.bytes)
-        if view == .full { object.member("permissions", permissions, to: &views.bytes) }
-        object.close(to: &views.bytes)
-    }
-
-    /// A session as an object. `text`: its token, which the directory does not have; empty where it
-    /// is not known. `application`: in which its roles are told.
-    func sessionObject(
-        _ session: SessionRow, text: [UInt8], application: String, isFull: Bool
-    ) -> [UInt8] {
-        var output: [UInt8] = []
-        var object = JSONObjectWriter(to: &output)
-        if text.isEmpty {
-            object.member("id", session.id.description, to: &output)
-        } else {
-            object.member("token", String(decoding: text, as: UTF8.self), to: &output)
-        }
-        object.member("user_id", session.user.description, to: &output)
-        object.member("created_at", RFC3339.text(session.createdAt), to: &output)
-        object.name("expires_at", to: &output)
-        if let expiry = directory?.expiry(of: session) {
-            JSONWriter.append(RFC3339.text(expiry), to: &output)
-        } else {
-            JSONWriter.appendNull(to: &output)
-        }
-        if isFull, let user = directory?.user(session.user) {
-            let application = application.isEmpty ? session.application : application
-            object.member("application", application, to: &output)
-            object.name("user", to: &output)
-            DirectoryRow.append(user, to: &output)
-            object.member("records", user.records.slugs, to: &output)
-            let roles = directory?.roles(of: user, in: application).map(\.slug) ?? []
-            object.member("roles", roles, to: &output)
-        }
-        object.close(to: &output)
-        return output
-    }
-}
-
-extension Views {
-    fileprivate mutating func append(session: [UInt8]) {
-        hasToken = true
-        JSONWriter.appendRaw(",\"session\":", to: &bytes)
-        bytes.append(contentsOf: session)
-    }
-}
-
-/// Rows of the directory as objects: never a password, a secret or the digest of one.
-enum DirectoryRow {
-    static func append(_ user: UserRow, to output: inout [UInt8]) {
-        var object = JSONObjectWriter(to: &output)
-        object.member("id", user.id.description, to: &output)
-        object.member("email", user.email, to: &output)
-        object.member("first_name", user.firstName, to: &output)
-        object.member("last_name", user.lastName, to: &output)
-        object.member("phone", user.phone, to: &output)
-        object.member("company_name", user.companyName, to: &output)
-        object.member("has_password", user.password != nil, to: &output)
-        object.member("records", user.records.slugs, to: &output)
-        object.member(
-            "roles", user.roles.map { "\($0.application)/\($0.role)" }, to: &output)
-        object.member("remember_me", user.remembersMe, to: &output)
-        object.member(
-            "cluster_administrator", user.standing.contains(.administersCluster), to: &output)
-        object.member("created_at", RFC3339.text(user.createdAt), to: &output)
-        object.member("updated_at", RFC3339.text(user.updatedAt), to: &output)
-        object.close(to: &output)
-    }
-
-    static func append(_ role: RoleRow, to output: inout [UInt8]) {
-        var object = JSONObjectWriter(to: &output)
-        object.member("application", role.application, to: &output)
-        object.member("slug", role.slug, to: &output)
-        object.member("name", role.name, to: &output)
-        object.member("permissions", role.permissions, to: &output)
-        object.member("reach", role.reach.slug, to: &output)
-        object.close(to: &output)
-    }
-
-    static func append(_ application: ApplicationRow, to output: inout [UInt8]) {
-        var object = JSONObjectWriter(to: &output)
-        object.member("id", UInt64(application.number), to: &output)
-        object.member("slug", application.slug, to: &output)
-        object.member("name", application.name, to: &output)
-        object.member("time_zone", application.times.timeZone, to: &output)
-        object.member("date_order", application.times.dateOrder.slug, to: &output)
-        object.close(to: &output)
-    }
-
-    /// A service or route.
-    static func append(_ name: String, _ value: String, isDeployed: Bool, to output: inout [UInt8])
-    {
-        var object = JSONObjectWriter(to: &output)
-        object.name(name, to: &output)
-        JSONWriter.append(value, to: &output)
-        object.member("deployed", isDeployed, to: &output)
-        object.close(to: &output)
+        object.close(to: &bytes)
     }
 }

@@ -5,9 +5,9 @@ import Records
 // A node closes the connection over which a malformed frame comes, and with it every request of this
 // gateway. So each frame that a request leads to is first read here, by the node's own decoder.
 
-extension Admission {
+extension RequestPlan {
     /// Refuses the request if a node would not accept one of its frames.
-    func validated() throws(Refusal) -> Admission {
+    func validated() throws(Refusal) -> RequestPlan {
         guard isAcceptedByNodes else {
             throw Refusal.judging([
                 ParameterFault("parameters", .tooLong, "more than a node accepts for one request")
@@ -38,7 +38,8 @@ extension Admission {
         case .append, .bulk:
             // The limits of an event's parameters are stricter than those of a submit.
             return true
-        case .answer, .dryRun, .hash, .awaitUse, .settings, .trySink, .subscription, .clusterStatus,
+        case .respond, .dryRun, .hash, .awaitUse, .settings, .trySink, .subscription,
+            .clusterStatus,
             .live, .ready, .metrics:
             return true
         }

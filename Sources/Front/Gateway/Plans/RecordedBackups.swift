@@ -20,7 +20,7 @@ struct RecordedBackups {
     }
 
     /// Takes note of a command that is in the log.
-    mutating func add(_ command: CommandAdmission, now: Instant) {
+    mutating func add(_ command: CommandPlan, now: Instant) {
         switch command.then {
         case .cluster(.seal, _), .fetch: break
         default: return

@@ -46,26 +46,43 @@ package struct EventAccess: Equatable, Sendable {
     package var reach: EventReach
 }
 
-extension GatewayCore {
-    /// Whether the log's rules give events owners. Before, whoever may read sees everything.
-    var knowsOwners: Bool { directory?.knowsOwners ?? false }
+extension EventAccess {
+    /// Refuses if the credential may not do it.
+    init(_ credential: Credential, to use: EventUse, _ state: GatewayState) throws(Refusal) {
+        self.credential = credential
+        self.use = use
+        reach = try Self.reach(of: credential.authority, in: use, state)
+    }
 
-    func access(_ credential: Credential, to use: EventUse) throws(Refusal) -> EventAccess {
-        EventAccess(
-            credential: credential, use: use, reach: try reach(of: credential.authority, in: use))
+    /// What a response that is under way may show from now on. Refuses if the access has ended.
+    package func renewedReach(
+        isStale: Bool, at time: Moment, _ state: GatewayState
+    ) throws(Refusal) -> EventReach {
+        try Authorization.requireValid(credential.id, isStale: isStale, at: time, state)
+        guard
+            let authority = state.directory?.authority(
+                of: credential.id, application: credential.application)
+        else { throw Refusal(.invalidToken) }
+        let reach: EventReach = try Self.reach(of: authority, in: use, state)
+        if state.knowsOwners, let session = credential.session,
+            state.directory?.user(session.user)?.records.isEmpty ?? true
+        {
+            throw Authorization.missingRecord(session, text: credential.text, state)
+        }
+        return reach
     }
 
     /// Whose events the authority reaches; refuses where it may not do it at all, or an administrator has
     /// withdrawn it.
-    private func reach(
-        of authority: Authority, in use: EventUse
+    private static func reach(
+        of authority: Authority, in use: EventUse, _ state: GatewayState
     ) throws(Refusal) -> EventReach {
-        let permissions = use.permissions(whereOwnersAreKnown: knowsOwners)
+        let permissions = use.permissions(whereOwnersAreKnown: state.knowsOwners)
         for permission in permissions {
-            if knowsOwners { try judgeDeployment(permission) }
-            try authorize(authority, permission)
+            if state.knowsOwners { try Authorization.requireDeployed(permission, state) }
+            try Authorization.authorize(authority, permission)
         }
-        guard knowsOwners, use != .append else { return .all }
+        guard state.knowsOwners, use != .append else { return .all }
         let reaches = permissions.map { authority.reach($0.resource, $0.action) ?? .own }
         if use == .completeExport, reaches.contains(.own) {
             throw Refusal(
@@ -82,47 +99,6 @@ extension GatewayCore {
         let isBounded = use == .subscription(.own)
         return EventReach(
             auditEvents: isBounded ? .own : reaches[0], administration: reaches[reaches.count - 1],
-            of: directory?.application(authority.application))
-    }
-
-    /// What an answer that goes on may show from now on. Refuses when what it was admitted by is gone.
-    package mutating func renewedReach(
-        of access: EventAccess, isStale: Bool, at moment: Moment
-    ) throws(Refusal) -> EventReach {
-        let credential = access.credential
-        try judgeStanding(of: credential.id, isStale: isStale, at: moment)
-        guard
-            let authority = directory?.authority(
-                of: credential.id, application: credential.application)
-        else { throw Refusal(.invalidToken) }
-        let reach = try reach(of: authority, in: access.use)
-        if knowsOwners, let session = credential.session,
-            directory?.user(session.user)?.records.isEmpty ?? true
-        {
-            throw withoutRecord(session, text: credential.text)
-        }
-        return reach
-    }
-
-    /// What a read of one event asks for. Whoever may not see its history sees an older revision no more by its
-    /// number than with all others.
-    func readAdmission(
-        _ credential: Credential, of uniqueID: [UInt8], revision: Revision?, history: Bool,
-        on surface: Route.Surface, stale: Bool = false, after: Sequence? = nil, views: Views
-    ) throws(Refusal) -> ReadAdmission {
-        let isOfHistory = history && (knowsOwners || surface == .compatible)
-        var access = try access(credential, to: isOfHistory ? .history : .read)
-        var objection: Refusal?
-        if revision != nil, knowsOwners {
-            do throws(Refusal) {
-                access = try self.access(credential, to: .history)
-            } catch {
-                objection = error
-            }
-        }
-        return ReadAdmission(
-            access: access, uniqueID: uniqueID, revision: revision, history: history,
-            objectionToOlder: objection, surface: surface, stale: stale, after: after,
-            views: views)
+            of: state.directory?.application(authority.application))
     }
 }

@@ -13,25 +13,25 @@ package struct PermittedOperation: Sendable {
     /// With methods, as the gateway's description has them.
     var paths: [String] {
         routes.flatMap { route in
-            route.methods.map { "\(RouteTable.name($0)) \(route.template)" }
+            route.methods.map { "\($0.name) \(route.path.template)" }
         }
     }
 
     /// Whether this is what `text` names: `resource/action`, a path, or a path with its method.
     func isNamed(_ text: String) -> Bool {
-        name == text || paths.contains(text) || routes.contains { $0.template == text }
+        name == text || paths.contains(text) || routes.contains { $0.path.template == text }
     }
 }
 
-extension RouteTable {
+extension PermittedOperation {
     /// Permissions for a part of what routes do that need another one.
     static let partial = [
         (resource: "audit_events_fmp", action: "revise"),
         (resource: "administration", action: "replay"),
     ]
 
-    /// All there is to do, in the order of the table.
-    package static let operations: [PermittedOperation] = {
+    /// One for each permission, in the order of the routes.
+    static func all(of routes: [Route]) -> [PermittedOperation] {
         var operations: [PermittedOperation] = []
         for route in routes {
             let name = route.permission.map { "\($0.resource)/\($0.action)" }
@@ -42,5 +42,5 @@ extension RouteTable {
             }
         }
         return operations + partial.map { PermittedOperation(permission: $0, routes: []) }
-    }()
+    }
 }

@@ -47,13 +47,13 @@ package struct RateRefusals: Equatable, Sendable {
 }
 
 /// How often clients may ask, by their addresses and by their tokens.
-struct RateLimits: Sendable {
+package struct RateLimits: Sendable {
     private var addresses: TokenBuckets?
     private var tokens: TokenBuckets?
-    private(set) var refused = RateRefusals()
+    package private(set) var refused = RateRefusals()
     private var logins: LoginThrottle
     /// Replaces `logins` where loops share theirs.
-    var sharedLogins: LoginThrottle.Access?
+    package var sharedLogins: LoginThrottle.Access?
 
     init(_ settings: GatewaySettings, seed: UInt64) {
         let buckets = { (rate: Int?) in

@@ -1,10 +1,9 @@
 import Bytes
 import Compression
-package import HTTPWire
-package import Records
+import HTTPWire
 
 /// A request's gzip body on its way to what it says, piece by piece.
-package final class BodyUnpacking {
+package final class BodyDecompression {
     package enum Progress: Equatable, Sendable {
         /// There is more to do.
         case unfinished
@@ -29,7 +28,7 @@ package final class BodyUnpacking {
     /// How much of the body was read.
     private var offset = 0
 
-    fileprivate init(_ http: borrowing HTTPConnection, on surface: Route.Surface, limit: Int) {
+    init(_ http: borrowing HTTPConnection, on surface: Route.Surface, limit: Int) {
         self.surface = surface
         buffer = http.bytesBeforeBody
         self.limit = buffer.count + limit
@@ -39,6 +38,10 @@ package final class BodyUnpacking {
         let count = http.bytes.span.littleEndian(UInt32.self, at: body.upperBound - 4)
         buffer.reserveCapacity(buffer.count + min(Int(count), limit) + 1)
     }
+
+    /// For a body that is not the gzip that it claims to be.
+    package static let malformed: Refusal = Refusal(
+        .invalidEncodedParams, "The body is not whole gzip, as its Content-Encoding says it is.")
 
     /// Bytes of memory.
     package var heldBytes: Int { buffer.capacity }
@@ -65,38 +68,5 @@ package final class BodyUnpacking {
         var taken: [UInt8] = []
         swap(&taken, &buffer)
         return taken
-    }
-}
-
-extension GatewayCore {
-    /// Begins to unpack the body of the request that is there; nil where there is nothing to unpack, or
-    /// `admit` refuses the request without looking at it.
-    ///
-    /// `isIdentified`: whether the client has shown a good token. For others a body may unpack to
-    /// `GatewayLimits.unidentifiedBodyBytes`, for a few bytes must not cause the work of a megabyte. Without a
-    /// directory nobody can tell.
-    package mutating func unpacking(
-        _ http: borrowing HTTPConnection, isIdentified: Bool, at moment: Moment
-    ) -> BodyUnpacking? {
-        let (head, bytes) = (http.head, http.bytes.span)
-        guard !http.body.isEmpty, (try? ContentCoding.isGzip(head, bytes)) == true,
-            case .route(let route) = RouteTable.match(head.method, path: head.path, in: bytes),
-            route.form != .none, (try? judgeContentType(head, route, bytes)) != nil
-        else { return nil }
-        self.moment = moment
-        let isKnown = isIdentified || directory == nil || showsToken(head, bytes)
-        return BodyUnpacking(
-            http, on: route.surface,
-            limit: isKnown
-                ? route.bodyLimit : min(route.bodyLimit, GatewayLimits.unidentifiedBodyBytes))
-    }
-
-    /// The answer to a body that is not the gzip that it is said to be.
-    package func refuseMalformed(_ unpacking: BodyUnpacking, requestID: String) -> Answer {
-        refuse(
-            Refusal(
-                .invalidEncodedParams,
-                "The body is not whole gzip, as its Content-Encoding says it is."),
-            on: unpacking.surface, requestID: requestID)
     }
 }

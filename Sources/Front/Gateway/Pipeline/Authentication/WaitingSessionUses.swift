@@ -5,42 +5,52 @@ package import Records
 // it waits until it is recorded. So a session is never good longer than it should be, and at most 60
 // seconds shorter, whatever becomes of gateways and leaders meanwhile.
 
-extension GatewayCore {
+package struct WaitingSessionUses {
     /// Uses that wait at once. Requests beyond it are `not-ready`.
-    static let waitingUses = 65_536
+    static let limit = 65_536
     /// A use that the directory does not show after so long is reported again.
     static let reportNanoseconds: UInt64 = 1_000_000_000
 
     /// What waits to be recorded of one session.
-    struct WaitingUse {
+    private struct WaitingUse {
         var usedAt: Timestamp
         var reportedAt: Instant?
     }
 
-    /// Whether the session's use has to be recorded first; then it waits from here on.
-    mutating func awaitsUse(_ credential: Credential) throws(Refusal) -> Bool {
-        guard let id = credential.session?.id, let session = directory?.session(id) else {
+    private var waitingUses: [TokenID: WaitingUse] = [:]
+
+    /// Whether the credential is a session whose use must be recorded before its request is served.
+    static func isDue(_ credential: Credential, at time: Moment, _ state: GatewayState) -> Bool {
+        guard let id = credential.session?.id, let session = state.directory?.session(id) else {
             return false
         }
-        let due = session.usedAt.advanced(byMicroseconds: SessionRules.useInterval)
-        guard moment.wall >= due, directory?.expiry(of: session) != nil else {
+        let due: Timestamp = session.usedAt.advanced(byMicroseconds: SessionRules.useInterval)
+        return time.wall >= due && state.directory?.expiry(of: session) != nil
+    }
+
+    /// The same as `isDue`; if so, the use waits from here on.
+    mutating func mustWait(_ credential: Credential, at time: Moment, _ state: GatewayState)
+        throws(Refusal) -> Bool
+    {
+        guard let id = credential.session?.id else { return false }
+        guard Self.isDue(credential, at: time, state) else {
             waitingUses[id] = nil
             return false
         }
         guard waitingUses[id] == nil else { return true }
-        guard waitingUses.count < Self.waitingUses else {
+        guard waitingUses.count < Self.limit else {
             throw Refusal(.notReady, "Too many sessions wait at the moment. Send it again.")
         }
-        waitingUses[id] = WaitingUse(usedAt: moment.wall)
+        waitingUses[id] = WaitingUse(usedAt: time.wall)
         return true
     }
 
     /// The uses that the leader is to be told of now.
-    package mutating func takeUses(now: Instant) -> [SessionUse] {
+    package mutating func take(now: Instant, _ state: GatewayState) -> [SessionUse] {
         var uses: [SessionUse] = []
         for (id, use) in waitingUses {
             let isRecorded =
-                directory?.session(id).map {
+                state.directory?.session(id).map {
                     use.usedAt < $0.usedAt.advanced(byMicroseconds: SessionRules.useInterval)
                 } ?? true
             if isRecorded {
@@ -56,8 +66,7 @@ extension GatewayCore {
     }
 
     /// The leader is another one: what the last one was told may be lost.
-    package mutating func reportUsesAgain() {
+    package mutating func reportAgain() {
         for id in waitingUses.keys { waitingUses[id]?.reportedAt = nil }
-        subscriptionUses.reportAgain()
     }
 }

@@ -1,7 +1,7 @@
 package import Bytes
 
 /// A host whose events speak against a setting of its application.
-package struct SettingDoubt: Equatable, Sendable {
+package struct SettingWarning: Equatable, Sendable {
     /// What is probably wrong. The number is the log's.
     package enum Setting: UInt8, Sendable {
         /// A date cannot be read in this order.

@@ -1,11 +1,21 @@
 import Bytes
 import JSON
 
-// Reading parameters by what the route table says of them; faults come in the order of the reading.
+/// Reads a request's parameters as its route declares them, and collects their errors.
+struct ParameterReader {
+    /// Bytes of a name, and of each text in an array. More is `too long`.
+    static let nameBytes: Int = 255
 
-extension GatewayCore {
+    let route: Route
+    var set: ParameterSet = ParameterSet()
+    /// In the order in which they were found.
+    var faults: [ParameterFault] = []
+    private(set) var views: RequestedViews = RequestedViews()
+
+    init(route: Route) { self.route = route }
+
     /// The text of a parameter; nil when it is absent, or faulty.
-    mutating func text(_ name: ParameterName, of route: Route) -> String? {
+    mutating func text(_ name: ParameterName) -> String? {
         let rule = route.parameter(name)
         guard case .text(let limit, let isName) = rule.kind else {
             preconditionFailure("\(name.text) is no text")
@@ -126,23 +136,24 @@ extension GatewayCore {
     mutating func fault(
         _ name: ParameterName, _ kind: ParameterFault.Kind, _ detail: String
     ) {
-        reading.faults.append(ParameterFault(name.text, kind, detail))
+        faults.append(ParameterFault(name.text, kind, detail))
     }
 
-    /// Begins to gather faults.
-    mutating func beginFaults() { reading.faults.removeAll(keepingCapacity: true) }
+    /// Reads `application_view` and `session_view`.
+    mutating func readViews() { views = RequestedViews(set, &faults) }
 
-    /// Refuses when there were any, in the order in which the route has its parameters.
-    mutating func judgeFaults(inOrderOf route: Route) throws(Refusal) {
-        func place(_ fault: ParameterFault) -> Int {
-            route.parameters.firstIndex { $0.name.text == fault.parameter } ?? .max
+    /// Refuses if there were errors, and lists them in the order of the route's parameters.
+    mutating func validateInDeclaredOrder() throws(Refusal) {
+        let declared: [String] = route.parameters.map(\.name.text)
+        faults.sort {
+            declared.firstIndex(of: $0.parameter) ?? .max < declared.firstIndex(of: $1.parameter)
+                ?? .max
         }
-        reading.faults.sort { place($0) < place($1) }
-        try judgeFaults()
+        try validate()
     }
 
-    /// Refuses when there were any.
-    func judgeFaults() throws(Refusal) {
-        guard reading.faults.isEmpty else { throw Refusal.judging(reading.faults) }
+    /// Refuses if there were errors, and lists them as they were found.
+    func validate() throws(Refusal) {
+        guard faults.isEmpty else { throw Refusal.judging(faults) }
     }
 }

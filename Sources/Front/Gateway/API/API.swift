@@ -1,0 +1,10 @@
+extension Router {
+    /// The routes of all features. Lists of services and permissions follow this order.
+    package static let standard: Router = Router([
+        EventRoutes.all, SearchRoutes.all, ReplayRoutes.all, ReportRoutes.all, ExportRoutes.all,
+        ErasureRoutes.all, TokenRoutes.all, SessionRoutes.all, UserRoutes.all,
+        ApplicationRoutes.all, RoleRoutes.all, DeploymentRoutes.all, AlertRoutes.all,
+        SubscriptionRoutes.all, SinkRoutes.all, PermissionRoutes.all, ClusterRoutes.all,
+        MemberRoutes.all, RetentionRoutes.all, ProofRoutes.all, HealthRoutes.all,
+    ])
+}

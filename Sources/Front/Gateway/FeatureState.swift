@@ -1,0 +1,14 @@
+/// What features remember between requests. Everything else that a handler sees is read-only.
+package struct FeatureState {
+    package var events: EventIngest = EventIngest()
+    package var warnings: SettingWarnings
+    package var subscriptionUses: WaitingSubscriptionUses = WaitingSubscriptionUses()
+    package var rateLimits: RateLimits
+    /// nil until it is first requested.
+    var openAPIDocument: [UInt8]?
+
+    init(settings: GatewaySettings, seed: UInt64) {
+        warnings = SettingWarnings(seed: seed)
+        rateLimits = RateLimits(settings, seed: seed)
+    }
+}

@@ -1,0 +1,81 @@
+import Bytes
+import Crypto
+import HTTPWire
+import Ledger
+import Records
+
+/// Turns a token into a credential, and caches that while the directory is the same.
+struct Authenticator {
+    private var directoryGeneration: UInt64 = 0
+    private var checkedTokens: CheckedTokens = CheckedTokens()
+    /// The last credential that acted for an application named in the parameters.
+    private var lastActing: Credential?
+
+    /// The token of a request. `set`: a compatible route's parameters; the header wins over them.
+    static func token(
+        _ head: HTTPHead, _ bytes: Span<UInt8>, for route: Route, _ set: ParameterSet
+    ) throws(Refusal) -> [UInt8] {
+        if let bearer = Credential.bearer(head, bytes) { return bearer }
+        guard route.surface == .compatible else {
+            throw Refusal(.invalidToken, "Send the token as `Authorization: Bearer TOKEN`.")
+        }
+        switch set[.token] {
+        case .absent:
+            throw Refusal(
+                .missingParam, faults: [ParameterFault("token", .missing, "it is required")])
+        case .value: throw Refusal(.invalidToken)
+        case .text(let range): return Array(set.text[range])
+        }
+    }
+
+    /// Whose token it is. Its secret is compared; a session's age is checked separately.
+    mutating func identify(
+        _ text: [UInt8], at time: Moment, _ state: GatewayState
+    ) throws(Refusal) -> Credential {
+        if directoryGeneration != state.directoryGeneration {
+            directoryGeneration = state.directoryGeneration
+            checkedTokens.forget()
+            lastActing = nil
+        }
+        if let known = checkedTokens.credential(text) { return known }
+        guard let token = TokenText(parsing: text.span), let directory = state.directory,
+            let authority = directory.authority(of: token.id, application: ""),
+            authority.kind == token.kind,
+            directory.standing(of: token.id, at: time.wall) != .unknown
+        else { throw Refusal(.invalidToken) }
+        let session = directory.session(token.id)
+        let digest = session?.secretDigest ?? directory.token(token.id)?.secretDigest
+        guard let digest, ConstantTime.equal(state.hash.hash(token.secret), digest) else {
+            throw Refusal(.invalidToken)
+        }
+        let credential = Credential(authority, session: session, text: text)
+        checkedTokens.remember(text, credential)
+        return credential
+    }
+
+    /// The credential as it acts for the application that the parameters name. Call `identify` first.
+    mutating func acting(
+        _ credential: Credential, _ set: ParameterSet, _ state: GatewayState
+    ) throws(Refusal) -> Credential {
+        switch set[.application] {
+        case .absent: return credential
+        case .value: throw Refusal.unknownApplication(.wrongType, "a string")
+        case .text(let range):
+            let isOwn = set.text.span.equals(credential.applicationBytes.span, in: range)
+            if range.isEmpty || isOwn { return credential }
+            if let lastActing, lastActing.id == credential.id,
+                set.text.span.equals(lastActing.applicationBytes.span, in: range)
+            {
+                return lastActing
+            }
+            let slug = try Authorization.application(
+                String(decoding: set.text[range], as: UTF8.self), isIdentified: true, state)
+            try Authorization.require(credential, mayActFor: slug)
+            guard let authority = state.directory?.authority(of: credential.id, application: slug)
+            else { throw Refusal(.invalidToken) }
+            let acting = Credential(authority, session: credential.session, text: credential.text)
+            lastActing = acting
+            return acting
+        }
+    }
+}

@@ -1,0 +1,113 @@
+import Ledger
+package import Records
+
+/// Checks of what a credential may do. Each throws the refusal.
+package enum Authorization {
+    static func requireDeployed(_ permission: Route.Permission?, _ state: GatewayState)
+        throws(Refusal)
+    {
+        guard state.hasWithdrawn, let (resource, action) = permission,
+            let directory = state.directory
+        else { return }
+        if directory.withdrawnServices.contains(resource) { throw Refusal(.serviceNotFound) }
+        if directory.withdrawnRoutes.contains("\(resource)/\(action)") {
+            throw Refusal(.routeNotFound)
+        }
+    }
+
+    /// Refuses a credential that was accepted earlier, if it has ended since or may have.
+    package static func requireValid(
+        _ id: TokenID, isStale: Bool, at time: Moment, _ state: GatewayState
+    ) throws(Refusal) {
+        if !isStale, state.isSilent(at: time.now) { throw .silence }
+        switch state.directory?.standing(of: id, at: time.wall) {
+        case .expired: throw Refusal(.sessionExpired)
+        case .usable: break
+        case .unknown, nil: throw Refusal(.invalidToken)
+        }
+    }
+
+    /// Refuses a session whose user has no record, if the route needs one.
+    static func requireRecord(
+        _ credential: Credential, for route: Route, _ state: GatewayState
+    ) throws(Refusal) {
+        guard let session = credential.session, route.access != .anySession else { return }
+        if state.directory?.user(session.user)?.records.isEmpty ?? true {
+            throw missingRecord(session, text: credential.text, state)
+        }
+    }
+
+    /// The user must register first, which the session allows; or an administrator keeps the user out.
+    static func missingRecord(_ session: SessionRow, text: [UInt8], _ state: GatewayState)
+        -> Refusal
+    {
+        if let directory = state.directory, let user = directory.user(session.user),
+            directory.keepsOut(user)
+        {
+            return .keptOut
+        }
+        var refusal: Refusal = Refusal(.clientRequired)
+        refusal.redirect = state.settings.clientRegistrationURL
+        refusal.session = SessionJSON.object(
+            session, text: text, application: "", isFull: false, state)
+        return refusal
+    }
+
+    /// `slug`, if it is an application's. Only an identified client is told which exist.
+    static func application(
+        _ slug: String, isIdentified: Bool, _ state: GatewayState
+    ) throws(Refusal) -> String {
+        guard state.directory?.application(slug) == nil else { return slug }
+        let known: String = state.directory?.applications.map(\.slug).joined(separator: ", ") ?? ""
+        throw .unknownApplication(.unrecognized, isIdentified ? known : "an application's slug")
+    }
+
+    /// An application's token acts only for its own application.
+    static func require(_ credential: Credential, mayActFor slug: String) throws(Refusal) {
+        guard credential.authority.kind == .application, slug != credential.application else {
+            return
+        }
+        throw Refusal(
+            .permissionDenied,
+            "The token belongs to \(credential.application) and cannot act for \(slug).")
+    }
+
+    /// Refuses a credential without the route's permission, unless the handler decides that itself.
+    static func authorize(_ credential: Credential, for route: Route) throws(Refusal) {
+        guard route.access == .credential, let permission = route.permission else { return }
+        if route.options.contains(.sessionsSeeOwn), credential.session != nil { return }
+        try authorize(credential.authority, permission)
+    }
+
+    /// An application's token is good only for events, whatever it holds. Erasing is administration.
+    static func authorize(
+        _ authority: Authority, _ permission: Route.Permission
+    ) throws(Refusal) {
+        let isOfEvents =
+            (permission.resource == "audit_events_fmp" || permission.resource == "events")
+            && permission.action != "erase"
+        guard isOfEvents || authority.mayAdminister else {
+            throw Refusal(
+                .permissionDenied,
+                "Only an administrator's token or a session may have "
+                    + "\(permission.resource)/\(permission.action).")
+        }
+        guard authority.permits(permission.resource, permission.action) else {
+            throw Refusal(
+                .permissionDenied,
+                "The token does not hold \(permission.resource)/\(permission.action).")
+        }
+    }
+}
+
+extension Refusal {
+    static let silence: Refusal = Refusal(
+        .notReady, "No leader was heard for more than 10 seconds.")
+    /// An administrator decides when the user is let in.
+    static let keptOut: Refusal = Refusal(
+        .permissionDenied, "This user has no record. An administrator of the cluster gives one.")
+
+    static func unknownApplication(_ kind: ParameterFault.Kind, _ detail: String) -> Refusal {
+        Refusal(.invalidParam, faults: [ParameterFault("application", kind, detail)])
+    }
+}

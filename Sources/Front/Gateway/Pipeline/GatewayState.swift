@@ -1,0 +1,65 @@
+import Crypto
+package import Ledger
+package import Records
+
+/// What a gateway knows: its settings, and what nodes have told it. Handlers only read it.
+package struct GatewayState {
+    /// How long the directory is trusted without a word from a leader. After that requests are
+    /// refused, because revocations may have been missed.
+    package static let silenceNanoseconds: UInt64 = 10_000_000_000
+
+    package let settings: GatewaySettings
+    /// Those that the machine knows.
+    package let zones: TimeZones
+    package let router: Router
+    /// Reused for every digest on this loop.
+    let hash: SHA256 = SHA256()
+
+    /// nil until a node has sent it.
+    package var directory: Directory? {
+        didSet {
+            directoryGeneration &+= 1
+            knowsDirectory = directory != nil
+            hasWithdrawn =
+                directory.map { !$0.withdrawnServices.isEmpty || !$0.withdrawnRoutes.isEmpty }
+                ?? false
+            recordsReads = directory?.recordsReads ?? false
+        }
+    }
+    /// Changes with `directory`. What is cached from it is valid for one generation.
+    private(set) var directoryGeneration: UInt64 = 0
+    // Every request asks for these three, and reading them from the directory would copy it.
+    package private(set) var knowsDirectory: Bool = false
+    private(set) var hasWithdrawn: Bool = false
+    private(set) var recordsReads: Bool = false
+
+    /// A node sent a directory that cannot be read, and none has sent a good one.
+    package var isDirectoryUnreadable: Bool = false
+    /// When the directory was last known to have every acknowledged change.
+    package var heardAt: Instant = .zero
+    /// The newest erasure, the end of the log and its rules, as far as nodes have told.
+    package var erasedThrough: LogIndex = .zero
+    package var logEnd: Sequence = .zero
+    package var logRules: LogRules = .v1
+
+    /// Whether the log's rules give events owners. Before that, whoever may read sees everything.
+    var knowsOwners: Bool { directory?.knowsOwners ?? false }
+
+    func isSilent(at now: Instant) -> Bool {
+        now.nanoseconds(since: heardAt) > Self.silenceNanoseconds
+    }
+
+    /// How an application's times are read; without an application as UTC, month first.
+    func times(of application: String) -> TimeReading {
+        TimeReading(directory?.application(application)?.times ?? TimeConventions(), zones: zones)
+    }
+
+    /// The response that says why nothing was done.
+    package func refuse(
+        _ refusal: Refusal, on surface: Route.Surface, requestID: String
+    ) -> Response {
+        refusal.response(
+            on: surface, requestID: requestID, retryAfterSeconds: UInt64(settings.retryAfterSeconds)
+        )
+    }
+}

@@ -1,0 +1,88 @@
+import HTTPWire
+import JSON
+import Records
+
+/// The query string of a native request. Nothing can be asked of it that the route's table does not
+/// have.
+struct NativeQuery {
+    private var query = QueryParameters()
+    private let route: Route
+
+    init(_ range: Range<Int>?, _ bytes: Span<UInt8>, of route: Route) throws(Refusal) {
+        self.route = route
+        guard let range else { return }
+        do {
+            try query.parse(bytes, in: range)
+        } catch {
+            throw Refusal(.invalidEncodedParams, "The query string is malformed: \(error).")
+        }
+    }
+
+    /// Whether the route has the parameter.
+    func knows(_ name: StaticString) -> Bool {
+        route.query.contains { $0.place == .query && "\($0.name)" == "\(name)" }
+    }
+
+    /// The value of a parameter; nil when it is absent or empty.
+    func text(_ name: StaticString) -> [UInt8]? {
+        precondition(knows(name), "\(route.label) does not know \(name)")
+        guard let range = query.value(name), !range.isEmpty else { return nil }
+        return Array(query.text[range])
+    }
+
+    /// The same as a String.
+    func word(_ name: StaticString) -> String? {
+        text(name).map { String(decoding: $0, as: UTF8.self) }
+    }
+
+    /// What was asked, as a JSON object without one of the parameters. Those that the route ignores
+    /// are left out, and so are the secrets of tokens.
+    func json(without left: String) -> [UInt8] {
+        var json: [UInt8] = []
+        var object = JSONObjectWriter(to: &json)
+        let known: [String] = route.query.filter { $0.place == .query }.map { "\($0.name)" }
+        for parameter in query.parameters {
+            let name = String(decoding: query.text[parameter.name], as: UTF8.self)
+            guard name != left, known.contains(name) else { continue }
+            object.name(name, to: &json)
+            JSONWriter.append(query.text.span, in: parameter.value, to: &json)
+        }
+        object.close(to: &json)
+        return TokenRedaction.redact(json)
+    }
+
+    func flag(
+        _ name: StaticString, _ faults: inout [ParameterFault]
+    ) -> Bool {
+        switch word(name) {
+        case nil, "false": return false
+        case "true": return true
+        default:
+            faults.append(ParameterFault("\(name)", .unrecognized, "true or false"))
+            return false
+        }
+    }
+
+    func sequence(
+        _ name: StaticString, _ faults: inout [ParameterFault]
+    ) -> Sequence? {
+        guard let text = self.text(name) else { return nil }
+        if text.allSatisfy({ (0x30...0x39).contains($0) }),
+            let value = UInt64(String(decoding: text, as: UTF8.self)),
+            value <= Sequence.greatest.value
+        {
+            return Sequence(value)
+        }
+        faults.append(ParameterFault("\(name)", .wrongType, "a whole number from 0"))
+        return nil
+    }
+
+    /// `after`: the sequence of an event that the reader knows to be recorded.
+    func after(isStale: Bool, _ faults: inout [ParameterFault]) -> Sequence? {
+        let after: Sequence? = sequence("after", &faults)
+        if after != nil, isStale {
+            faults.append(ParameterFault("after", .notAllowed, "not together with stale"))
+        }
+        return after
+    }
+}

@@ -1,0 +1,82 @@
+/// A whole response, ready to be sent.
+package struct Response: Sendable {
+    package let status: Int
+    package let contentType: StaticString?
+    package let body: [UInt8]
+    package var headers: [(StaticString, String)] = []
+    /// Whether it may be sent as gzip. Not with a secret in it: the compressed length would show which
+    /// texts of others resemble the secret (BREACH).
+    package let isCompressible: Bool
+
+    package init(
+        status: Int, contentType: StaticString?, body: [UInt8],
+        headers: [(StaticString, String)] = [], isCompressible: Bool = false
+    ) {
+        self.isCompressible = isCompressible
+        self.status = status
+        self.contentType = contentType
+        self.body = body
+        self.headers = headers
+    }
+
+    package static let noStore: [(StaticString, String)] = [("Cache-Control", "no-store")]
+
+    /// Caches may keep only what says so: they would keep events after their erasure.
+    package var headersWithCaching: [(StaticString, String)] {
+        if headers.isEmpty { return Self.noStore }
+        return headers.contains { $0.0.description == "Cache-Control" }
+            ? headers : headers + Self.noStore
+    }
+
+    /// A native success without secrets.
+    static func json(_ body: [UInt8]) -> Response {
+        Response(
+            status: 200, contentType: "application/json; charset=utf-8", body: body,
+            isCompressible: true)
+    }
+
+    /// A native error that is not one of the contract's statuses.
+    static func problem(
+        _ status: Int, _ slug: String, _ detail: String, _ requestID: String
+    ) -> Response {
+        var body: [UInt8] = []
+        Problem.append(
+            status: status, slug: slug, title: slug, detail: detail, requestID: requestID,
+            to: &body)
+        return Response(status: status, contentType: Problem.contentType, body: body)
+    }
+
+    static func notFound(_ requestID: String) -> Response {
+        .problem(404, "not-found", "There is nothing at this path.", requestID)
+    }
+}
+
+extension Refusal {
+    /// The response that says why nothing was done. `retryAfterSeconds` applies if it has none itself.
+    func response(on surface: Route.Surface, requestID: String, retryAfterSeconds: UInt64)
+        -> Response
+    {
+        var headers: [(StaticString, String)] = []
+        if status == .notReady || status == .rateLimitExceeded {
+            headers.append(("Retry-After", "\(self.retryAfterSeconds ?? retryAfterSeconds)"))
+        }
+        // RFC 9110 sections 15.5.2 and 12.5.3.
+        if status.code == 401 { headers.append(("WWW-Authenticate", "Bearer realm=\"daybook\"")) }
+        if isAboutCoding { headers.append(("Accept-Encoding", "gzip")) }
+        var body: [UInt8] = []
+        switch surface {
+        case .compatible:
+            Envelope.appendRefusal(self, requestID: requestID, to: &body)
+            return Response(
+                status: status.code, contentType: Envelope.contentType, body: body, headers: headers
+            )
+        case .native:
+            let slug: String = "\(status.slug)"
+            Problem.append(
+                status: status.code, slug: slug, title: slug, detail: message, faults: faults,
+                requestID: requestID, to: &body)
+            return Response(
+                status: status.code, contentType: Problem.contentType, body: body, headers: headers)
+        }
+    }
+}

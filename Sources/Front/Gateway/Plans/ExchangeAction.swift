@@ -1,0 +1,64 @@
+package import PeerWire
+package import Records
+
+/// What the server is to do for a request that takes several steps, such as a `Replay`.
+///
+/// `respond`, `refuse`, `end` and `abort` finish the request. A later reply of the cluster is dropped.
+package enum ExchangeAction: Sendable {
+    /// `anywhere`: a follower may answer.
+    case query(Query.Consistency, SliceRequest, anywhere: Bool)
+    case fetch(FetchItem)
+    /// Drop the replies to everything that was asked so far.
+    case cancelReads
+    case respond(Response)
+    /// Respond with a native error.
+    case refuse(Refusal)
+    /// Begin a streamed 200.
+    case begin(StreamHead)
+    case write([UInt8])
+    case end
+    /// End the stream so that the client sees that it is incomplete.
+    case abort
+    /// Fetch this, and respond with whatever the cluster says.
+    case forward(FetchItem)
+    /// Continue to prepare an export.
+    indirect case resumeExport(PeriodPlan)
+    /// Stop waiting for cosignatures of this request's proof.
+    case releaseHeldProof
+    /// Hand a proof to the request that fetched it, with the cosignatures that are there.
+    case deliverProof([UInt8], of: FetchItem)
+    /// The log reaches at least this far.
+    case noteLogEnd(Sequence)
+    case countReplayed(bytes: Int)
+    case log(ReplayIncident)
+}
+
+/// The head of a streamed response.
+package struct StreamHead: Sendable {
+    package let contentType: StaticString
+    package let headers: [(StaticString, String)]
+    /// Where in `headers` those about compression belong; nil if it must not be compressed.
+    package let codingIndex: Int?
+}
+
+extension StreamHead {
+    init(uncompressed contentType: StaticString) {
+        self.init(contentType: contentType, headers: Response.noStore, codingIndex: nil)
+    }
+}
+
+/// What operators are told about a replay.
+package enum ReplayIncident: Equatable, Sendable {
+    case damage(location: String)
+    case malformedSlice
+    /// An event was removed during a complete export, which has no proof of that.
+    case unprovenRemoval(Sequence)
+}
+
+extension Query.Consistency {
+    /// Of a read that may be stale, or must hold what is recorded through a sequence.
+    package static func of(stale: Bool, after: Sequence?) -> Self {
+        if stale { return .stale }
+        return after.map { .after($0.advanced(by: 1)) } ?? .linearizable
+    }
+}

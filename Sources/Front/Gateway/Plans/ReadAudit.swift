@@ -1,0 +1,103 @@
+import Bytes
+import JSON
+import Ledger
+import PeerWire
+package import Records
+
+/// Records who read events and what they asked for. The administrative event is in the log before the
+/// response begins.
+package struct ReadAudit {
+    private var recordedBackups: RecordedBackups = RecordedBackups()
+
+    /// Records a read, then continues with `plan`. `uniqueID` is that of the one event asked for, or
+    /// empty. The record holds its mark, which says nothing once the event is erased.
+    static func command(
+        _ action: String, uniqueID: [UInt8], details: [UInt8], by credential: Credential,
+        id: Identifier, on surface: Route.Surface = .native, then plan: RequestPlan
+    ) -> CommandPlan {
+        CommandPlan(
+            command: DirectoryCommand(
+                request: id, author: credential.id, change: .look(at: uniqueID)),
+            record: AuditRecord.encode(action, "", details, by: credential), surface: surface,
+            then: plan)
+    }
+
+    /// `plan`, preceded by a record if it is a search, a read, a replay or a backup.
+    func recording(_ plan: RequestPlan, of request: Request, _ bytes: Span<UInt8>) -> RequestPlan {
+        var permission: Route.Permission? = request.route.permission
+        var uniqueID: [UInt8] = []
+        var details: [UInt8]?
+        switch plan {
+        case .read(let read): uniqueID = read.uniqueID
+        case .index(let search): uniqueID = search.filter.uniqueID ?? []
+        case .replay(let replay):
+            // The creation of a subscription is on record.
+            if case .subscription = replay.access.use { return plan }
+            uniqueID = replay.slice.filter.uniqueID ?? []
+            if replay.form.isErasureListing { details = ErasureListing.details }
+        case .searchQuotes:
+            permission = ("administration", "replay")
+            details = ErasureListing.details
+        case .cluster(.seal, _): break
+        case .fetch(.chunk, _), .fetch(.stateTable, _):
+            if recordedBackups.covers(request.credential.id, now: request.time.now) { return plan }
+        default: return plan
+        }
+        guard uniqueID.count <= Limits.shortStringBytes, let permission else { return plan }
+        let asked: [UInt8] =
+            request.route.surface == .native
+            ? request.query.json(without: "unique_id")
+            : Self.parameters(request.parameters.set, of: request.route, bytes)
+        return .command(
+            Self.command(
+                "\(permission.resource)/\(permission.action)", uniqueID: uniqueID,
+                details: details ?? asked, by: request.credential,
+                id: Entropy(request.randomBytes()).request, on: request.route.surface, then: plan))
+    }
+
+    /// The command is in the log, and what follows it is carried out next.
+    package mutating func noteRecorded(_ command: CommandPlan, now: Instant) {
+        recordedBackups.add(command, now: now)
+    }
+
+    /// What a search or read asked for, as a JSON object without its token and unique_id.
+    private static func parameters(_ set: ParameterSet, of route: Route, _ bytes: Span<UInt8>)
+        -> [UInt8]
+    {
+        var json: [UInt8] = []
+        var object = JSONObjectWriter(to: &json)
+        for name in route.parameters.map(\.name) where ![.token, .uniqueID].contains(name) {
+            switch set[name] {
+            case .absent: continue
+            case .text(let range):
+                let isUniqueID = set.text[range].starts(with: "unique_id:".utf8)
+                guard name != .filters || !isUniqueID else { continue }
+                object.name(name.text, to: &json)
+                JSONWriter.append(set.text.span, in: range, to: &json)
+            case .value(let node) where name == .filters:
+                object.name(name.text, to: &json)
+                appendFilters(set, node, bytes, to: &json)
+            case .value(let node):
+                object.name(name.text, to: &json)
+                json.append(bytes.extracting(set.document[node].range))
+            }
+        }
+        object.close(to: &json)
+        return TokenRedaction.redact(json)
+    }
+
+    private static func appendFilters(
+        _ set: ParameterSet, _ node: Int, _ bytes: Span<UInt8>, to json: inout [UInt8]
+    ) {
+        var array = JSONArrayWriter(to: &json)
+        var element = set.document.firstChild(of: node)
+        while let current = element {
+            if let text = set.document.string(current, from: bytes), !text.hasPrefix("unique_id:") {
+                array.element(to: &json)
+                JSONWriter.append(text, to: &json)
+            }
+            element = set.document.next(after: current, in: node)
+        }
+        array.close(to: &json)
+    }
+}
