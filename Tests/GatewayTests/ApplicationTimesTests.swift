@@ -20,7 +20,7 @@ import Testing
 
     /// Start and stop of the record that was made last, in RFC 3339.
     private func times(_ gateway: TestGateway) throws -> [String] {
-        let bytes = gateway.core.draft
+        let bytes = gateway.core.features.events.draft
         let record = try RecordView(decoding: bytes.span, at: 0, end: bytes.count)
         return [record.startedAt, record.stoppedAt].filter { $0 != .absent }.map(RFC3339.text)
     }
@@ -79,15 +79,16 @@ import Testing
             ("{\"unique_id\":\"a\",\"script_name\":\"s\",\"host_name\":\"h\",\"file_name\":\"f\","
                 + "\"start_time\":\"12/11/2026\",\"stop_time\":\"13/11/2026\"}").utf8)
         let authority = try #require(
-            gateway.core.directory?.authority(of: TestGateway.application.row.id, application: ""))
+            gateway.core.state.directory?.authority(
+                of: TestGateway.application.row.id, application: ""))
         for (isDryRun, count) in [(true, 0), (false, 1)] {
             var bulk = try BulkParsing(
                 body, in: 0..<body.count, isArray: false, credential: Credential(authority))
-            guard case .event = gateway.core.nextEvent(&bulk, isDryRun: isDryRun) else {
+            guard case .event = bulk.nextEvent(isDryRun: isDryRun, in: &gateway.core) else {
                 Issue.record("no event")
                 return
             }
-            #expect(gateway.core.takeDoubts().count == count)
+            #expect(gateway.core.features.warnings.takeReports().count == count)
         }
     }
 
@@ -101,16 +102,16 @@ import Testing
         #expect(gateway.answer(request).status == 200)
         #expect(
             try times(gateway) == ["2026-11-12T23:59:00.000000Z", "2026-11-13T00:01:00.000000Z"])
-        #expect(gateway.core.takeDoubts().count == 1)
+        #expect(gateway.core.features.warnings.takeReports().count == 1)
         #expect(gateway.answer(.create(["start_time": "\"13.11.2026\""])).status == 200)
-        #expect(gateway.core.takeDoubts().isEmpty)
+        #expect(gateway.core.features.warnings.takeReports().isEmpty)
     }
 
     @Test func `without the zone's rules a time needs its offset, and the client may come again`()
         throws
     {
         var gateway = Self.vienna("America/Denver")
-        #expect(gateway.core.applicationsWithoutZone.map(\.zone) == ["America/Denver"])
+        #expect(ApplicationTimes.withoutZone(gateway.core.state).map(\.zone) == ["America/Denver"])
         let refused = gateway.answer(.create(["start_time": "\"2026-11-02 08:15\""]))
         #expect(refused.status == 503)
         let text = String(decoding: refused.body, as: UTF8.self)

@@ -11,7 +11,7 @@ import Testing
     ) throws -> [String] {
         var gateway = TestGateway()
         let authority = try #require(
-            gateway.core.directory?.authority(of: token.row.id, application: ""))
+            gateway.core.state.directory?.authority(of: token.row.id, application: ""))
         // Between a head and the next request, as in a connection's buffer.
         let (head, next) = (Array("POST {[\n".utf8), Array("\n[{]}".utf8))
         var bulk = try BulkParsing(
@@ -23,7 +23,7 @@ import Testing
         var draftBytes = 0
         while true {
             let offset = bulk.offset
-            let next = gateway.core.nextEvent(&bulk)
+            let next = bulk.nextEvent(in: &gateway.core)
             // An escape or a character at the end of a turn is read whole.
             #expect(bulk.offset - offset < GatewayLimits.searchedBytes + 16)
             switch next {
@@ -31,13 +31,15 @@ import Testing
             case .unfinished: continue
             case .refused(let refusal):
                 words.append(Self.text(refusal))
-                #expect(gateway.core.draft.count == draftBytes, "a refused event left a draft")
+                #expect(
+                    gateway.core.features.events.draft.count == draftBytes,
+                    "a refused event left a draft")
             case .event(let uniqueID, let expected, let refusalOfNew):
                 words.append(
                     String(decoding: uniqueID, as: UTF8.self)
                         + (refusalOfNew.map { " or \(Self.text($0))" }
                             ?? expected.map { " expects \($0)" } ?? ""))
-                let draft = gateway.core.draft
+                let draft = gateway.core.features.events.draft
                 let view = try RecordView(decoding: draft.span, at: draftBytes, end: draft.count)
                 #expect(Array(draft[view.uniqueID]) == uniqueID)
                 draftBytes = draft.count
@@ -163,5 +165,27 @@ import Testing
         #expect(
             try read(lines.joined(separator: "\n"), token: TestGateway.administrator)
                 == ["a", "b"])
+    }
+
+    @Test func `an application that is deleted during a bulk post takes no further event`() throws {
+        var gateway: TestGateway = TestGateway()
+        gateway.make(.createApplication(slug: "brief", name: "Brief"), at: gateway.wall)
+        let authority: Authority = try #require(
+            gateway.core.state.directory?.authority(
+                of: TestGateway.administrator.row.id, application: ""))
+        let line: String = event("a", ",\"application\":\"brief\"") + "\n"
+        let body: [UInt8] = Array((line + line).utf8)
+        var bulk: BulkParsing = try BulkParsing(
+            body, in: 0..<body.count, isArray: false, credential: Credential(authority))
+        guard case .event = bulk.nextEvent(in: &gateway.core) else {
+            Issue.record("the first event was refused")
+            return
+        }
+        gateway.make(.deleteApplication(slug: "brief"), at: gateway.wall)
+        guard case .refused(let refusal) = bulk.nextEvent(in: &gateway.core) else {
+            Issue.record("the second event was accepted")
+            return
+        }
+        #expect(refusal.faults.map(\.parameter) == ["application"])
     }
 }

@@ -35,7 +35,7 @@ struct EventAccessTests {
         case .read(let read): return (read.subject, read.access.reach)
         case .replay(let replay): return (.slice(replay.slice), replay.slice.filter.reach)
         case .index(let search): return (search.question, search.filter.reach)
-        case .answer(let answer):
+        case .respond(let answer):
             throw Refused(text: String(decoding: answer.body, as: UTF8.self))
         case let other: preconditionFailure("\(other)")
         }
@@ -91,7 +91,7 @@ struct EventAccessTests {
 
     private func answer(
         _ request: TestRequest, revision: Int?, _ gateway: inout TestGateway
-    ) throws -> (Answer, Query.Subject) {
+    ) throws -> (Response, Query.Subject) {
         guard case .read(let read) = gateway.admit(request).admission else {
             throw Refused(text: "not admitted")
         }
@@ -100,7 +100,9 @@ struct EventAccessTests {
         head.next = head.end
         let row = revision.map { "{\"unique_id\":\"u\",\"revision\":\($0)}\n" } ?? ""
         return (
-            gateway.core.answer(head, rows: Array(row.utf8), read, requestID: "r"), read.subject
+            ReadResponse.response(
+                head, rows: Array(row.utf8), read, requestID: "r", now: gateway.now,
+                gateway.core.state), read.subject
         )
     }
 
@@ -159,7 +161,7 @@ struct EventAccessTests {
             } ?? .post("audit_events_fmp/index", ["count": "\"true\""], token: reader)
         switch gateway.admit(request).admission {
         case .index(let search): return search
-        case .answer(let answer): throw Refused(text: String(decoding: answer.body, as: UTF8.self))
+        case .respond(let answer): throw Refused(text: String(decoding: answer.body, as: UTF8.self))
         case let other: preconditionFailure("\(other)")
         }
     }
@@ -201,9 +203,9 @@ struct EventAccessTests {
         }
         func now() -> (reach: EventReach?, refusal: Status?) {
             do throws(Refusal) {
-                let reach = try gateway.core.renewedReach(
-                    of: replay.access, isStale: false,
-                    at: Moment(now: gateway.now, wall: gateway.wall))
+                let reach = try replay.access.renewedReach(
+                    isStale: false, at: Moment(now: gateway.now, wall: gateway.wall),
+                    gateway.core.state)
                 return (reach, nil)
             } catch {
                 return (nil, error.status)

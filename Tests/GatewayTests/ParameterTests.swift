@@ -187,7 +187,7 @@ import Testing
         }
         #expect(event.uniqueID == Array("é".utf8))
         #expect(event.expected == Revision(.max))
-        let draft = gateway.core.draft
+        let draft = gateway.core.features.events.draft
         let view = try RecordView(decoding: draft.span, at: 0, end: draft.count)
         let notes = draft.span.copy(try #require(view.notes))
         #expect(notes == Array("[ 1.0, {} ]".utf8))

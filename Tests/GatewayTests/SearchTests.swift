@@ -359,7 +359,8 @@ struct SearchTests {
             let minutes: UInt64 = search.sliceCount < way.slicesInTime ? 0 : 2
             search.end(by: Instant(nanoseconds: minutes * 60_000_000_000))
         }
-        let answer = try TestAnswer(gateway.core.answer(search, requestID: "r-1"))
+        let answer = try TestAnswer(
+            SearchResponse.response(search, requestID: "r-1", now: gateway.now, gateway.core.state))
         return try IndexAnswer(answer, slices: search.sliceCount)
     }
 

@@ -25,8 +25,11 @@ struct WriterNamesTests {
     private func names(
         of rows: [String], id: TokenID, _ gateway: TestGateway
     ) throws -> [String?] {
-        let authority = try #require(gateway.core.directory?.authority(of: id, application: ""))
-        let bytes = gateway.core.named(Array(rows.joined().utf8), for: Credential(authority))
+        let authority = try #require(
+            gateway.core.state.directory?.authority(of: id, application: ""))
+        let bytes = WriterNames.named(
+            Array(rows.joined().utf8), for: Credential(authority), now: gateway.now,
+            gateway.core.state)
         let lines = String(decoding: bytes, as: UTF8.self).split(separator: "\n")
         #expect(lines.count == rows.count)
         return zip(lines, rows).map { line, row in
@@ -85,10 +88,10 @@ struct WriterNamesTests {
     @Test func `a deleted user's name is gone, and nobody is named without a leader`() throws {
         var gateway = gateway()
         let reader = TestGateway.application.row.id
-        gateway.now = gateway.now.advanced(byNanoseconds: GatewayCore.silenceNanoseconds + 1)
+        gateway.now = gateway.now.advanced(byNanoseconds: GatewayState.silenceNanoseconds + 1)
         _ = gateway.admit(.get("/v1/events?stale=true"))
         #expect(try names(of: [row(Self.eve)], id: reader, gateway) == [nil])
-        gateway.core.heardAt = gateway.now
+        gateway.core.state.heardAt = gateway.now
         #expect(try names(of: [row(Self.eve)], id: reader, gateway) != [nil])
         gateway.make(.deleteUser(UserID(10)), at: gateway.wall)
         #expect(try names(of: [row(Self.eve)], id: reader, gateway) == [nil])

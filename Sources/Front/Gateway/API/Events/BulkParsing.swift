@@ -10,7 +10,7 @@ package import Records
 package struct BulkParsing: Sendable {
     /// What became of the next event of the body.
     package enum Next: Sendable {
-        /// Its draft was appended to `GatewayCore.draft`.
+        /// Its draft was appended to `EventIngest.draft`.
         /// `refusalOfNew`: what to say unless it is recorded already.
         case event(uniqueID: [UInt8], expected: Revision?, refusalOfNew: Refusal?)
         case refused(Refusal)
@@ -95,8 +95,31 @@ package struct BulkParsing: Sendable {
         }
     }
 
+    /// Whether a bulk request's body is one array rather than lines.
+    package static func isArray(_ head: HTTPHead, _ bytes: Span<UInt8>) -> Bool {
+        MediaType.isJSON(head.contentType, bytes)
+    }
+
+    /// Reads the next event, and appends its record to `EventIngest.draft`. It takes the whole core
+    /// because a class that owns one would have to copy the state to pass both parts.
+    package mutating func nextEvent(isDryRun: Bool = false, in core: inout GatewayCore) -> Next {
+        guard let event = next() else { return .end }
+        guard !event.isEmpty else { return .unfinished }
+        guard event.count <= GatewayLimits.bodyBytes else {
+            return .refused(
+                Refusal(
+                    .payloadTooLarge, "An event takes \(GatewayLimits.bodyBytes) bytes at most."))
+        }
+        do throws(Refusal) {
+            return try core.features.events.read(
+                event, of: self, isDryRun: isDryRun, &core.features.warnings, core.state)
+        } catch {
+            return .refused(error)
+        }
+    }
+
     /// Where the next event is; nil behind the last one. Empty when its end was not met within the bytes of a turn.
-    fileprivate mutating func next() -> Range<Int>? {
+    private mutating func next() -> Range<Int>? {
         guard var rest = elements else { return nextLine() }
         // It was read to its end before, so that nothing is thrown.
         let element = try? rest.next(bytes.span, byteCount: GatewayLimits.searchedBytes)
@@ -141,55 +164,5 @@ package struct BulkParsing: Sendable {
             carriageReturn = nil
         }
         return isBlank ? nil : lineStart..<end
-    }
-}
-
-extension GatewayCore {
-    /// Whether a bulk request's body is one array rather than lines.
-    package func isArray(_ head: HTTPHead, _ bytes: Span<UInt8>) -> Bool {
-        MediaType.isJSON(head.contentType, bytes)
-    }
-
-    /// Reads the next event of a bulk body and appends its draft to `draft`. A dry run leaves nothing for
-    /// the log, no doubts about settings either.
-    package mutating func nextEvent(
-        _ bulk: inout BulkParsing, isDryRun: Bool = false
-    ) -> BulkParsing.Next {
-        let known = doubts.count
-        defer { if isDryRun { doubts.removeLast(doubts.count - known) } }
-        guard let event = bulk.next() else { return .end }
-        guard !event.isEmpty else { return .unfinished }
-        guard event.count <= GatewayLimits.bodyBytes else {
-            return .refused(
-                Refusal(
-                    .payloadTooLarge, "An event takes \(GatewayLimits.bodyBytes) bytes at most."))
-        }
-        do throws(Refusal) {
-            try set.read(bulk.bytes.span, body: event, query: nil)
-        } catch {
-            return .refused(error)
-        }
-        return judgeElement(bulk, isDryRun: isDryRun)
-    }
-
-    private mutating func judgeElement(
-        _ bulk: BulkParsing, isDryRun: Bool
-    ) -> BulkParsing.Next {
-        let credential: Credential
-        let refusal: Refusal?
-        do throws(Refusal) {
-            credential = try judgeApplication(bulk.credential)
-            if credential.application != bulk.credential.application {
-                try authorize(credential.authority, ("audit_events_fmp", "create"))
-            }
-            refusal = try readEvent(credential, bulk.bytes.span, dateOrder: bulk.dateOrder)
-            if isDryRun, let refusal { throw refusal }
-        } catch {
-            return .refused(error)
-        }
-        encodeDraft(credential)
-        return .event(
-            uniqueID: Array(set.text[reading.parameters.uniqueID]), expected: reading.expected,
-            refusalOfNew: refusal)
     }
 }

@@ -6,8 +6,7 @@ import Records
 struct EventParsing {
     var parameters = EventParameters()
     var expected: Revision?
-    var applicationView = View.none
-    var sessionView = View.none
+    private(set) var views: RequestedViews = RequestedViews()
     var faults: [ParameterFault] = []
     /// A time needs the application's zone, and this gateway does not know it.
     private(set) var lacksZone = false
@@ -19,8 +18,6 @@ struct EventParsing {
     private var conventionFaults = 0
     /// It may have been recorded when the settings were others.
     var mayBeRepeated: Bool { faults.count == conventionFaults }
-
-    enum View: String, CaseIterable { case none, summary, full }
 
     /// Fills everything from `set`; `bytes` is what its document was parsed from.
     ///
@@ -38,7 +35,7 @@ struct EventParsing {
         readTimes(set, times)
         readNotes(&set, bytes)
         parameters.updatedIn = optional(.updatedIn, Limits.shortStringBytes, set)
-        readViews(set)
+        views = RequestedViews(set, &faults)
         readExpectedRevision(set, bytes)
     }
 
@@ -121,12 +118,6 @@ struct EventParsing {
         }
     }
 
-    /// Reads which views the request asks for; its faults are appended.
-    mutating func readViews(_ set: ParameterSet) {
-        applicationView = view(.applicationView, set)
-        sessionView = view(.sessionView, set)
-    }
-
     private mutating func readExpectedRevision(_ set: ParameterSet, _ bytes: Span<UInt8>) {
         expected = nil
         switch set[.expectedRevision] {
@@ -139,21 +130,6 @@ struct EventParsing {
             } else {
                 fault(.expectedRevision, .wrongType, "a whole number from 0")
             }
-        }
-    }
-
-    private mutating func view(_ name: ParameterName, _ set: ParameterSet) -> View {
-        switch set[name] {
-        case .absent: return .none
-        case .value:
-            fault(name, .wrongType, "a string: none, summary or full")
-            return .none
-        case .text(let range):
-            guard !range.isEmpty else { return .none }
-            let slug = String(decoding: set.text[range], as: UTF8.self)
-            if let view = View(rawValue: slug) { return view }
-            fault(name, .unrecognized, "none, summary or full")
-            return .none
         }
     }
 

@@ -45,14 +45,14 @@ package struct StrictBulkResponse: Sendable {
     }
 
     /// `headers` are those that a streamed response would have.
-    package func answer(headers: [(StaticString, String)], retryAfterSeconds: Int) -> Answer {
+    package func answer(headers: [(StaticString, String)], retryAfterSeconds: Int) -> Response {
         var counts: String =
             "total=\(total), listed=\(listed), refused=\(refused), retry=\(retryable)"
         if let firstFailed { counts += ", first-failed=\(firstFailed)" }
         var headers: [(StaticString, String)] = headers + [("Daybook-Events", counts)]
         if status == 503 { headers.append(("Retry-After", "\(retryAfterSeconds)")) }
         if status == 401 { headers.append(("WWW-Authenticate", "Bearer realm=\"daybook\"")) }
-        return Answer(
+        return Response(
             status: status, contentType: "application/x-ndjson", body: body, headers: headers)
     }
 }

@@ -1,14 +1,14 @@
 import Bytes
 import JSON
 import Ledger
-import Records
+package import Records
 
 // Invariants:
 // - a name is the one of now and is kept nowhere, so a deleted user's is gone with the user
 // - a row is otherwise as the node made it, whatever the node's release
 
 /// Puts `written_by_name` beside `written_by` into rows, for one reader.
-struct WriterNames {
+package struct WriterNames {
     private enum Key: Hashable {
         case token(TokenID)
         case user(UserID)
@@ -27,6 +27,28 @@ struct WriterNames {
     init(_ directory: Directory, addresses: DirectoryScope?) {
         self.directory = directory
         self.addresses = addresses
+    }
+
+    /// nil if the reader may know no names.
+    init?(for credential: Credential, now: Instant, _ state: GatewayState) {
+        // Without a leader, a user may have been deleted unnoticed.
+        guard let directory = state.directory, !state.isSilent(at: now),
+            let reader = directory.authority(
+                of: credential.id, application: credential.application),
+            reader.permits("audit_events_fmp", "history")
+        else { return nil }
+        let knowsUsers: Bool = reader.mayAdminister && reader.permits("users", "read")
+        self.init(
+            directory,
+            addresses: knowsUsers ? DirectoryScope(of: reader, "users", "read", state) : nil)
+    }
+
+    /// `rows` with the names of their writers, as far as the reader may know them.
+    package static func named(
+        _ rows: [UInt8], for reader: Credential, now: Instant, _ state: GatewayState
+    ) -> [UInt8] {
+        guard var names = WriterNames(for: reader, now: now, state) else { return rows }
+        return names.insert(into: rows)
     }
 
     /// `rows` with the names; each but the last ends with a line feed.
@@ -111,25 +133,5 @@ struct WriterNames {
             }
             return user.email
         }
-    }
-}
-
-extension GatewayCore {
-    /// The names that the reader may know now; nil where that is none.
-    func writerNames(for reader: Credential) -> WriterNames? {
-        // Without a leader nobody knows who was deleted meanwhile.
-        guard let directory, !isSilent,
-            let reader = directory.authority(of: reader.id, application: reader.application),
-            reader.permits("audit_events_fmp", "history")
-        else { return nil }
-        let knowsUsers = reader.mayAdminister && reader.permits("users", "read")
-        return WriterNames(
-            directory, addresses: knowsUsers ? scope(reader, "users", "read") : nil)
-    }
-
-    /// The rows of events with their writers' names, as far as the reader may know them.
-    package func named(_ rows: [UInt8], for reader: Credential) -> [UInt8] {
-        guard var names = writerNames(for: reader) else { return rows }
-        return names.insert(into: rows)
     }
 }

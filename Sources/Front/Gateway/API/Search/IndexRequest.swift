@@ -9,7 +9,7 @@ struct IndexRequest {
     static let largestSize = 1_000
     static let filterLimit = 16
 
-    var view = EventParsing.View.full
+    var view = ViewDetail.full
     /// Of events: whole rows, but for the notes.
     var isListing = false
     var term = ""
@@ -27,46 +27,49 @@ struct IndexRequest {
     var order: Order?
 
     var skipped: Int { (number - 1) * size }
-}
 
-extension GatewayCore {
-    /// Reads the parameters of an index; their faults are gathered. `sorts` and `attributes`: what
-    /// may be named.
-    mutating func indexRequest(
-        _ route: Route, _ bytes: Span<UInt8>, sorts: [String], attributes: [String]
+    /// The `detail` of an invalid `page.after`.
+    static let cursorDetail: String = "what `data.next` of an answer to the same search was"
+
+    /// Reads the parameters of an index and its views, and adds their errors to `parameters`. `sorts`
+    /// and `attributes` are the valid values of `sort.by` and `search.attributes`.
+    static func read(
+        _ parameters: inout ParameterReader, _ bytes: Span<UInt8>, sorts: [String],
+        attributes: [String]
     ) -> IndexRequest {
-        var request = IndexRequest()
-        if route.parameter(.view).kind == .rowView, case .text(let range) = set[.view],
-            set.text[range].elementsEqual("list".utf8)
+        var request: IndexRequest = IndexRequest()
+        if parameters.route.parameter(.view).kind == .rowView,
+            case .text(let range) = parameters.set[.view],
+            parameters.set.text[range].elementsEqual("list".utf8)
         {
             request.isListing = true
         } else {
-            request.view = choice(.view, EventParsing.View.full)
+            request.view = parameters.choice(.view, ViewDetail.full)
         }
-        request.term = text(.searchTerm, of: route) ?? ""
-        request.attributes = texts(.searchAttributes, bytes)
+        request.term = parameters.text(.searchTerm) ?? ""
+        request.attributes = parameters.texts(.searchAttributes, bytes)
         if let unknown = request.attributes?.first(where: { !attributes.contains($0) }) {
-            fault(
+            parameters.fault(
                 .searchAttributes, .unrecognized,
                 "\(unknown) is none of \(attributes.joined(separator: ", "))")
         }
-        request.filters = texts(.filters, bytes, limit: IndexRequest.filterLimit) ?? []
-        request.wantsCount = flag(.count) ?? false
-        let largest = Int64(IndexRequest.largestSize)
-        request.size = number(.pageSize, in: 1...largest, bytes).map(Int.init) ?? request.size
-        request.number = number(.pageNumber, in: 1...1_000_000, bytes).map(Int.init) ?? 1
-        if let text = text(.pageAfter, of: route) {
+        request.filters = parameters.texts(.filters, bytes, limit: filterLimit) ?? []
+        request.wantsCount = parameters.flag(.count) ?? false
+        let sizes: ClosedRange<Int64> = 1...Int64(largestSize)
+        request.size = parameters.number(.pageSize, in: sizes, bytes).map(Int.init) ?? standardSize
+        request.number = parameters.number(.pageNumber, in: 1...1_000_000, bytes).map(Int.init) ?? 1
+        if let text = parameters.text(.pageAfter) {
             request.after = Base64.decode(text)
-            if request.after == nil { fault(.pageAfter, .unrecognized, Self.cursorDetail) }
+            if request.after == nil { parameters.fault(.pageAfter, .unrecognized, cursorDetail) }
         }
-        request.sortBy = text(.sortBy, of: route)
+        request.sortBy = parameters.text(.sortBy)
         if let name = request.sortBy, !sorts.contains(name) {
-            fault(.sortBy, .unrecognized, sorts.joined(separator: ", "))
+            parameters.fault(.sortBy, .unrecognized, sorts.joined(separator: ", "))
         }
-        if set[.sortOrder] != .absent { request.order = choice(.sortOrder, IndexRequest.Order.asc) }
-        reading.readViews(set)
+        if parameters.set[.sortOrder] != .absent {
+            request.order = parameters.choice(.sortOrder, Order.asc)
+        }
+        parameters.readViews()
         return request
     }
-
-    static let cursorDetail = "what `data.next` of an answer to the same search was"
 }

@@ -6,7 +6,7 @@ import Testing
 @testable import Gateway
 
 /// What events tell of the time zone of their application.
-@Suite struct SettingDoubtTests {
+@Suite struct SettingWarningTests {
     private static let minute = 60 * 1_000_000
 
     private static func gateway() -> TestGateway {
@@ -34,11 +34,11 @@ import Testing
         }
         var receipt = Receipt(verdict: verdict, revision: Revision(revision))
         receipt.recordedAt = gateway.wall.advanced(byMicroseconds: 20_000)
-        gateway.core.note(receipt, of: event)
+        SettingWarnings.note(receipt, of: event, in: &gateway.core)
     }
 
     private static func doubts(_ gateway: inout TestGateway) -> [Int16] {
-        gateway.core.takeDoubts().compactMap { report in
+        gateway.core.features.warnings.takeReports().compactMap { report in
             if case .doubt(let doubt) = report { doubt.minutesAhead } else { nil }
         }
     }
@@ -69,7 +69,7 @@ import Testing
         try Self.post(&gateway, 0, host: "i")
         #expect(Self.doubts(&gateway) == [])
         try Self.post(&gateway, -5 * 3_600)
-        let reports = gateway.core.takeDoubts()
+        let reports = gateway.core.features.warnings.takeReports()
         #expect(reports.count == 1)
         // It is said again until it is known.
         try Self.post(&gateway, -5 * 3_600)
@@ -78,7 +78,7 @@ import Testing
         gateway.make(.mail(.reports(reports)), at: gateway.wall)
         try Self.post(&gateway, -5 * 3_600)
         #expect(Self.doubts(&gateway) == [])
-        #expect(gateway.core.directory?.doubts.map(\.doubt.host) == ["h"])
+        #expect(gateway.core.state.directory?.doubts.map(\.doubt.host) == ["h"])
     }
 
     @Test(
@@ -134,7 +134,7 @@ import Testing
     @Test func `doubts are told to the application, and to those who administer applications`() {
         var gateway = Self.gateway()
         for application in ["planox2", "planoorder"] {
-            let doubt = SettingDoubt(
+            let doubt = SettingWarning(
                 application: application, host: "h", setting: .dateOrder, times: TimeConventions())
             gateway.make(.mail(.reports([.doubt(doubt)])), at: gateway.wall)
         }

@@ -1,0 +1,118 @@
+import Bytes
+import Crypto
+import JSON
+import Ledger
+import Records
+
+/// Turns posted events into stored records. It runs for every event, so it reuses its buffers.
+package struct EventIngest {
+    /// The record of the last single event, or the records of the bulk events read since the server
+    /// emptied it.
+    package var draft: [UInt8] = []
+    private var parsing: EventParsing = EventParsing()
+    private var times: ApplicationTimes = ApplicationTimes()
+    /// The parameters of the current event of a bulk body.
+    private var bulkParameters: ParameterSet = ParameterSet()
+    /// Resolves the `application` that an event of a bulk body names.
+    private var authenticator: Authenticator = Authenticator()
+    private var authenticatorGeneration: UInt64 = 0
+
+    init() {}
+
+    /// Validates the event in the request's parameters, and replaces `draft` with its record.
+    mutating func plan(
+        _ request: inout Request, _ bytes: Span<UInt8>, _ warnings: inout SettingWarnings,
+        _ state: GatewayState
+    ) throws(Refusal) -> EventPlan {
+        let application: String = request.credential.application
+        parsing.read(&request.parameters.set, bytes, times: times.reading(of: application, state))
+        let refusal: Refusal? = try validate(for: application, state)
+        warnings.checkDateOrder(of: parsing, request.parameters.set, application, state)
+        draft.removeAll(keepingCapacity: true)
+        appendRecord(request.parameters.set.text, by: request.credential, state)
+        return EventPlan(
+            uniqueID: Array(request.parameters.set.text[parsing.parameters.uniqueID]),
+            expected: parsing.expected, refusalOfNew: refusal,
+            views: Views(parsing.views, of: request.credential, state),
+            hostMoment: warnings.hostMoment(
+                of: parsing, request.parameters.set, application, at: request.time.wall))
+    }
+
+    /// Validates the event in `range` of a bulk body, and appends its record to `draft`. A dry run
+    /// leaves nothing for the log, not even a warning.
+    mutating func read(
+        _ range: Range<Int>, of bulk: BulkParsing, isDryRun: Bool,
+        _ warnings: inout SettingWarnings, _ state: GatewayState
+    ) throws(Refusal) -> BulkParsing.Next {
+        try bulkParameters.read(bulk.bytes.span, body: range, query: nil)
+        let credential: Credential = try acting(bulk.credential, state)
+        var reading: TimeReading = times.reading(of: credential.application, state)
+        if let order = bulk.dateOrder {
+            reading = ApplicationTimes.reading(of: credential.application, in: order, state)
+        }
+        parsing.read(&bulkParameters, bulk.bytes.span, times: reading)
+        let refusal: Refusal? = try validate(for: credential.application, state)
+        if isDryRun, let refusal { throw refusal }
+        // A request with its own date order says nothing about the application's setting.
+        if !isDryRun, bulk.dateOrder == nil {
+            warnings.checkDateOrder(of: parsing, bulkParameters, credential.application, state)
+        }
+        appendRecord(bulkParameters.text, by: credential, state)
+        return .event(
+            uniqueID: Array(bulkParameters.text[parsing.parameters.uniqueID]),
+            expected: parsing.expected, refusalOfNew: refusal)
+    }
+
+    /// One line of a dry run: the event whose record begins at `start` of `draft`.
+    package func appendLine(ofDraftAt start: Int, to output: inout [UInt8]) {
+        guard let record = try? RecordView(decoding: draft.span, at: start, end: draft.count) else {
+            preconditionFailure("the draft has no record at \(start)")
+        }
+        Envelope.appendSuccess(message: "Not recorded.", requestID: nil, to: &output) {
+            EventRow.appendUnrecorded(record, in: draft.span, to: &$0)
+        }
+        output.append(0x0A)
+    }
+
+    /// The bulk request's credential as it acts for the current event's application.
+    private mutating func acting(
+        _ credential: Credential, _ state: GatewayState
+    ) throws(Refusal) -> Credential {
+        if authenticatorGeneration != state.directoryGeneration {
+            authenticatorGeneration = state.directoryGeneration
+            authenticator = Authenticator()
+        }
+        let acting: Credential = try authenticator.acting(credential, bulkParameters, state)
+        if acting.application != credential.application {
+            try Authorization.authorize(acting.authority, ("audit_events_fmp", "create"))
+        }
+        return acting
+    }
+
+    /// Refuses the parsed event if it is invalid.
+    ///
+    /// If only the application's present time settings make it so, it may repeat a post from before
+    /// they changed. Then the refusal is returned instead, and the event expects an impossible revision:
+    /// the leader accepts it as a duplicate or not at all.
+    private mutating func validate(
+        for application: String, _ state: GatewayState
+    ) throws(Refusal) -> Refusal? {
+        guard parsing.faults.isEmpty else {
+            let refusal: Refusal = Refusal.judging(parsing.faults)
+            guard parsing.mayBeRepeated else { throw refusal }
+            parsing.expected = .greatest
+            return refusal
+        }
+        if parsing.lacksZone { throw ApplicationTimes.unknownZone(of: application, state) }
+        return nil
+    }
+
+    /// `text` holds the values of the parsed event.
+    private mutating func appendRecord(
+        _ text: [UInt8], by credential: Credential, _ state: GatewayState
+    ) {
+        RecordEncoder.append(
+            parsing.parameters, values: text, application: credential.applicationBytes,
+            writtenBy: credential.writtenBy, hash: state.hash, to: &draft)
+    }
+}

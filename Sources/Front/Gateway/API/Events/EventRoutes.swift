@@ -1,0 +1,85 @@
+import Bytes
+import HTTPWire
+import Records
+
+/// Recording events, and reading one by its unique_id.
+package enum EventRoutes {
+    static let all: [Route] = [create, read, history, bulk, dryRun, nativeRead]
+
+    package static let create: Route = Route(
+        compatible: "audit_events_fmp", "create",
+        summary: "Record an event, or a new revision of one",
+        parameters: [
+            .required(.uniqueID, .name), .required(.scriptName, .text(1_024)),
+            .required(.hostName, .text(255)), .required(.fileName, .text(1_024)),
+            .required(.startTime, .time), .optional(.stopTime, .time), .optional(.notes, .values),
+            .optional(.updatedIn, .text(255)), .optional(.expectedRevision, .integer),
+        ], data: EventJSON.receipt
+    ) { request, bytes, state, features throws(Refusal) in
+        .append(try features.events.plan(&request, bytes, &features.warnings, state))
+    }
+
+    /// Any text may be asked for, also one that could not be posted.
+    private static let uniqueID: RouteParameter = .required(.uniqueID, .text(1_048_576))
+
+    static let read: Route = Route(
+        compatible: "audit_events_fmp", "read",
+        summary: "Read the newest revision of an event, or an older one",
+        parameters: [uniqueID, .optional(.revision, .integer)], data: EventJSON.schema
+    ) { request, bytes, state, _ throws(Refusal) in
+        .read(try ReadPlan.compatible(&request, bytes, history: false, state))
+    }
+
+    static let history: Route = Route(
+        compatible: "audit_events_fmp", "history", summary: "Read all revisions of an event",
+        parameters: [uniqueID], data: .object([.required("results", .array(EventJSON.schema))])
+    ) { request, bytes, state, _ throws(Refusal) in
+        .read(try ReadPlan.compatible(&request, bytes, history: true, state))
+    }
+
+    static let bulk: Route = Route(
+        [.post], "/v1/events", summary: "Record many events, with one response line for each",
+        permission: ("audit_events_fmp", "create"), query: [dateOrder], body: .events,
+        options: .streaming, response: .media("application/x-ndjson")
+    ) { request, _, _, _ throws(Refusal) in
+        .bulk(request.credential, dateOrder: try dateOrder(in: request.query))
+    }
+
+    /// It has its own path, so that a gateway that does not know dry runs records nothing.
+    static let dryRun: Route = Route(
+        [.post], "/v1/events/dry-run", summary: "Validate many events without recording them",
+        permission: ("audit_events_fmp", "create"), query: [dateOrder], body: .events,
+        options: .streaming, response: .media("application/x-ndjson")
+    ) { request, _, _, _ throws(Refusal) in
+        .dryRun(request.credential, dateOrder: try dateOrder(in: request.query))
+    }
+
+    static let nativeRead: Route = Route(
+        [.get, .head], "/v1/events/{unique_id}",
+        summary: "Read an event, or with `history` all its revisions",
+        permission: ("audit_events_fmp", "read"),
+        query: [
+            .uniqueID,
+            .query("revision", .number(UInt64(UInt32.max)), "this revision instead of the newest"),
+            .query("history", .flag, "all revisions, one per line"), .after, .stale,
+        ], options: .staleWithoutLeader,
+        response: .json(EventJSON.schema) + .media("application/x-ndjson")
+    ) { request, bytes, state, _ throws(Refusal) in
+        .read(try ReadPlan.native(request, bytes, state))
+    }
+
+    private static let dateOrder: NativeParameter = .query(
+        "date_order", .words(TimeConventions.DateOrder.allCases.map(\.slug)),
+        "how to read dates such as 02/11/2026 in this request; the application's order by default")
+
+    private static func dateOrder(
+        in query: NativeQuery
+    ) throws(Refusal) -> TimeConventions.DateOrder? {
+        guard let slug = query.word("date_order") else { return nil }
+        guard let order = TimeConventions.DateOrder.allCases.first(where: { $0.slug == slug })
+        else {
+            throw Refusal.judging([ParameterFault("date_order", .unrecognized, "mdy, dmy or ymd")])
+        }
+        return order
+    }
+}

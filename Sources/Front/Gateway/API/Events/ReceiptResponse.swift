@@ -1,0 +1,74 @@
+import Bytes
+package import PeerWire
+import Records
+
+/// What a client is told about a posted event: a whole response, or one line of a bulk response.
+package enum ReceiptResponse {
+    /// Throws if the event was not recorded. `isMailLate`: its alert mail could not be sent yet.
+    package static func response(
+        _ receipt: Receipt, _ event: EventPlan, isMailLate: Bool = false, proof: [UInt8]? = nil,
+        requestID: String
+    ) throws(Refusal) -> Response {
+        try validate(receipt, refusalOfNew: event.refusalOfNew)
+        var body: [UInt8] = []
+        body.reserveCapacity(512)
+        let status: Status = isMailLate ? .mandrillEmailFailed : .actionSuccessful
+        Envelope.appendSuccess(
+            status, message: message(receipt, status), views: event.views, requestID: requestID,
+            to: &body
+        ) { Envelope.appendReceipt(receipt, uniqueID: event.uniqueID, proof: proof, to: &$0) }
+        return Response(status: status.code, contentType: Envelope.contentType, body: body)
+    }
+
+    /// The line of an event that the leader decided. Returns the line's status.
+    @discardableResult
+    package static func appendLine(
+        _ receipt: Receipt, uniqueID: [UInt8], refusalOfNew: Refusal? = nil,
+        isMailLate: Bool = false, to output: inout [UInt8]
+    ) -> Status {
+        do throws(Refusal) {
+            try validate(receipt, refusalOfNew: refusalOfNew)
+        } catch {
+            appendLine(error, to: &output)
+            return error.status
+        }
+        let status: Status = isMailLate ? .mandrillEmailFailed : .actionSuccessful
+        Envelope.appendSuccess(
+            status, message: message(receipt, status), requestID: nil, to: &output
+        ) { Envelope.appendReceipt(receipt, uniqueID: uniqueID, to: &$0) }
+        output.append(0x0A)
+        return status
+    }
+
+    /// The line of a refused event.
+    package static func appendLine(_ refusal: Refusal, to output: inout [UInt8]) {
+        Envelope.appendRefusal(refusal, requestID: nil, to: &output)
+        output.append(0x0A)
+    }
+
+    private static func validate(_ receipt: Receipt, refusalOfNew: Refusal?) throws(Refusal) {
+        if let refusalOfNew, receipt.verdict == .conflict || receipt.verdict == .foreign {
+            throw refusalOfNew
+        }
+        switch receipt.verdict {
+        case .appended, .duplicate, .erased: return
+        case .tokenRefused: throw Refusal(.invalidToken)
+        case .foreign: throw Refusal(.permissionDenied, "The unique_id is taken.")
+        case .unjudged: throw Refusal(.notReady)
+        case .conflict:
+            let detail: String =
+                receipt.revision == .zero
+                ? "there is no revision yet" : "the current revision is \(receipt.revision)"
+            throw Refusal.judging([ParameterFault("expected_revision", .conflict, detail)])
+        }
+    }
+
+    private static func message(_ receipt: Receipt, _ status: Status) -> String {
+        if status == .mandrillEmailFailed { return status.message }
+        return switch receipt.verdict {
+        case .appended: "Recorded."
+        case .erased: "Not recorded: the event with this unique_id was erased."
+        default: "Already recorded."
+        }
+    }
+}

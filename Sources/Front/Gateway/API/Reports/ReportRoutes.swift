@@ -1,0 +1,88 @@
+import Bytes
+import HTTPWire
+import PeerWire
+import Records
+
+/// Sums over events.
+enum ReportRoutes {
+    static let all: [Route] = [counts, volume]
+
+    static let counts: Route = Route(
+        compatible: "audit_events_fmp", "counts",
+        summary: "Count events and sum their durations, by attribute or by time",
+        permittedBy: "index",
+        parameters: [
+            .optional(.searchTerm, .name), .optional(.searchAttributes, .texts),
+            .optional(.filters, .texts), .optional(.by, .texts), .optional(.every, .slug),
+            .optional(.timeZone, .slug), .optional(.sortBy, .slug), .optional(.pageSize, .integer),
+            .optional(.pageSeconds, .integer),
+        ], data: CountsResponse.schema
+    ) { request, bytes, state, _ throws(Refusal) in
+        .index(try countSearch(&request, bytes, state))
+    }
+
+    static let volume: Route = Route(
+        [.get, .head], "/v1/volume", summary: "Show how many events were recorded over time",
+        permission: ("events", "replay"), query: period + [buckets],
+        response: .json(VolumeResponse.schema)
+    ) { request, _, state, _ throws(Refusal) in
+        .index(try volumeSearch(request, state))
+    }
+
+    private static let period: [NativeParameter] =
+        EventCondition.all.filter { "\($0.name)".hasPrefix("recorded_") }.map(\.parameter)
+    private static let buckets: NativeParameter = .query(
+        "buckets", .number(VolumeSearch.largestCount),
+        "the number of intervals in the period; 60 by default")
+
+    private static func countSearch(
+        _ request: inout Request, _ bytes: Span<UInt8>, _ state: GatewayState
+    ) throws(Refusal) -> SearchRun {
+        let application: String = request.credential.application
+        var wanted: IndexRequest = IndexRequest()
+        wanted.term = request.parameters.text(.searchTerm) ?? ""
+        wanted.attributes = request.parameters.texts(.searchAttributes, bytes)
+        wanted.filters =
+            request.parameters.texts(.filters, bytes, limit: IndexRequest.filterLimit) ?? []
+        wanted.seconds = UInt64(request.parameters.number(.pageSeconds, in: 1...60, bytes) ?? 60)
+        var filter: EventFilter = EventSelection.searchFilter(
+            &request.parameters, wanted, state.times(of: application))
+        let grouping: CountRequest = CountRequest.read(
+            &request.parameters, bytes, for: application, state)
+        request.parameters.readViews()
+        let access: EventAccess = try EventAccess(request.credential, to: .index, state)
+        filter.reach = access.reach
+        try request.parameters.validateInDeclaredOrder()
+        return SearchRun(
+            .counts(CountSearch(), grouping), filter, wanted, access, surface: .compatible,
+            views: request.views(state), now: request.time.now)
+    }
+
+    /// The volume counts every application's events, so the reader must reach them all.
+    private static func volumeSearch(
+        _ request: Request, _ state: GatewayState
+    ) throws(Refusal) -> SearchRun {
+        var faults: [ParameterFault] = []
+        let filter: EventFilter = EventSelection.filter(
+            request.query, state.times(of: request.credential.application), &faults)
+        let count: UInt64 = request.query.sequence("buckets", &faults)?.value ?? 60
+        if !(1...VolumeSearch.largestCount).contains(count) {
+            let detail: String = "1 to \(VolumeSearch.largestCount)"
+            faults.append(ParameterFault("buckets", .notAllowed, detail))
+        }
+        let access: EventAccess = try EventAccess(
+            request.credential, to: .replay(.auditEvents), state)
+        if state.knowsOwners, access.reach.auditEvents != .all {
+            throw Refusal(
+                .permissionDenied, "This counts all events: events/replay must reach all of them.")
+        }
+        guard faults.isEmpty else { throw Refusal.judging(faults) }
+        let now: Timestamp = request.time.wall
+        let search: VolumeSearch = VolumeSearch(
+            count: Int(count), since: filter.recordedSince,
+            until: min(filter.recordedUntil ?? now, now))
+        return SearchRun(
+            .volume(search), filter, IndexRequest(), access, surface: .native, views: Views(),
+            now: request.time.now)
+    }
+}

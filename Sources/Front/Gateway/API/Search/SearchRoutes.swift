@@ -1,0 +1,77 @@
+import Bytes
+import Ledger
+import PeerWire
+import Records
+
+/// Searching the newest revisions of events.
+enum SearchRoutes {
+    static let all: [Route] = [index]
+
+    static let index: Route = Route(
+        compatible: "audit_events_fmp", "index", summary: "Search the newest revisions of events",
+        parameters: RouteParameter.index.map { $0.name == .view ? .optional(.view, .rowView) : $0 }
+            + [.optional(.pageSeconds, .integer)], data: SearchResponse.schema
+    ) { request, bytes, state, _ throws(Refusal) in
+        .index(try search(&request, bytes, state))
+    }
+
+    private static func search(
+        _ request: inout Request, _ bytes: Span<UInt8>, _ state: GatewayState
+    ) throws(Refusal) -> SearchRun {
+        var wanted: IndexRequest = IndexRequest.read(
+            &request.parameters, bytes, sorts: SearchOrder.allCases.map(\.rawValue),
+            attributes: TextCondition.Attributes.named.map(\.name))
+        wanted.seconds = request.parameters.number(.pageSeconds, in: 1...60, bytes).map(UInt64.init)
+        let times: TimeReading = state.times(of: request.credential.application)
+        var filter: EventFilter = EventSelection.searchFilter(&request.parameters, wanted, times)
+        let access: EventAccess = try EventAccess(request.credential, to: .index, state)
+        filter.reach = access.reach
+        var binding: SearchBinding = SearchBinding(
+            cluster: state.settings.clusterTag, search: CRC32C.checksum(filter.checksummed.span),
+            sort: wanted.sortBy.flatMap(SearchOrder.init) ?? .sequence,
+            isFalling: wanted.order == .desc)
+        binding.key = cursorKey(for: request.credential, state)
+        if let cursor = wanted.after { binding.validate(cursor) }
+        let position: SearchPosition? = wanted.after.flatMap(binding.position)
+        validatePaging(wanted, from: position, sort: binding.sort, &request.parameters)
+        try request.parameters.validateInDeclaredOrder()
+        return SearchRun(
+            filter, wanted, access, from: position, binding: binding, views: request.views(state),
+            now: request.time.now)
+    }
+
+    /// `position` is that of the request's cursor, if it has a valid one.
+    private static func validatePaging(
+        _ wanted: IndexRequest, from position: SearchPosition?, sort: SearchOrder,
+        _ parameters: inout ParameterReader
+    ) {
+        if wanted.after != nil, position == nil {
+            parameters.fault(.pageAfter, .unrecognized, IndexRequest.cursorDetail)
+        }
+        if let position, wanted.wantsCount, position.count == nil {
+            parameters.fault(
+                .count, .notAllowed,
+                "ask for it with the first page: its cursors go on with the count")
+        }
+        if sort == .start, wanted.after == nil, wanted.skipped + wanted.size > SearchRun.sortedRows
+        {
+            parameters.fault(
+                .pageNumber, .tooLong,
+                "\(SearchRun.sortedRows) rows of a sort by start_time; go on with page.after")
+        }
+    }
+
+    /// The key that signs cursors. nil if the reader may see the history of all that it finds, or if
+    /// gateways without signed cursors may still be serving.
+    ///
+    /// It is the hash of the secret of the cluster's first token: every gateway has it, also after that
+    /// token is revoked, and no route shows it.
+    private static func cursorKey(for credential: Credential, _ state: GatewayState) -> [UInt8]? {
+        let history: Reach? = credential.authority.reach("audit_events_fmp", "history")
+        guard state.logRules >= .v4, history != .all,
+            history != credential.authority.reach("audit_events_fmp", "index")
+        else { return nil }
+        return state.directory?.tokens
+            .min { ($0.createdAt, $0.id.value) < ($1.createdAt, $1.id.value) }?.secretDigest
+    }
+}
