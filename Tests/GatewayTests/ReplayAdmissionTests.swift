@@ -7,15 +7,15 @@ import Testing
 
 /// Who may go on reading an answer that comes in pieces.
 @Suite struct ReplayAdmissionTests {
-    private struct Unexpected: Error { let admission: Admission }
+    private struct Unexpected: Error { let admission: RequestPlan }
 
     private func refusal(
-        _ gateway: inout TestGateway, _ replay: ReplayAdmission
+        _ gateway: inout TestGateway, _ replay: ReplayPlan
     ) -> Status? {
         do throws(Refusal) {
-            _ = try gateway.core.renewedReach(
-                of: replay.access, isStale: replay.stale,
-                at: Moment(now: gateway.now, wall: gateway.wall))
+            _ = try replay.access.renewedReach(
+                isStale: replay.stale, at: Moment(now: gateway.now, wall: gateway.wall),
+                gateway.core.state)
             return nil
         } catch {
             return error.status
@@ -25,7 +25,7 @@ import Testing
     private func follow(
         _ gateway: inout TestGateway, as reader: String = TestGateway.application.text,
         _ more: String = ""
-    ) throws -> ReplayAdmission {
+    ) throws -> ReplayPlan {
         let (admission, _) = gateway.admit(.get("/v1/events?follow=true" + more, bearer: reader))
         guard case .replay(let replay) = admission else { throw Unexpected(admission: admission) }
         return replay
@@ -35,7 +35,7 @@ import Testing
         var gateway = TestGateway()
         let replay = try follow(&gateway)
         #expect(refusal(&gateway, replay) == nil)
-        let isRevoked = gateway.core.directory?.apply(
+        let isRevoked = gateway.core.state.directory?.apply(
             .revokeToken(TestGateway.application.row.id), at: gateway.wall)
         #expect(isRevoked == true)
         #expect(refusal(&gateway, replay) == .invalidToken)
@@ -58,7 +58,7 @@ import Testing
     @Test func `without a leader's word nothing goes on but what may be stale`() throws {
         var gateway = TestGateway()
         let (fresh, stale) = (try follow(&gateway), try follow(&gateway, "&stale=true"))
-        gateway.now = Instant(nanoseconds: GatewayCore.silenceNanoseconds + 1)
+        gateway.now = Instant(nanoseconds: GatewayState.silenceNanoseconds + 1)
         #expect(refusal(&gateway, fresh) == .notReady)
         #expect(refusal(&gateway, stale) == nil)
     }

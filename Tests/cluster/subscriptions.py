@@ -88,6 +88,9 @@ def read(suite: Suite, cluster: Cluster) -> None:
         append(cluster, "b-1", host_name="fms-02")
         thread.join(60)
         equal(found, [["b-1"]], "what came")
+    with suite.check("a wait without events ends with an empty page"):
+        # A node holds the read for 2 s, so the gateway's own timer ends this page.
+        equal(waiting.take("wait=1"), [], "the page")
 
 
 def share(suite: Suite, cluster: Cluster) -> None:

@@ -13,7 +13,7 @@ extension GatewayServer {
         _ credential: Credential, dateOrder: TimeConventions.DateOrder?, isDryRun: Bool,
         _ connection: ClientConnection, now: Instant
     ) {
-        let isArray = core.isArray(connection.http.head, connection.http.bytes.span)
+        let isArray = BulkParsing.isArray(connection.http.head, connection.http.bytes.span)
         do throws(Refusal) {
             let (bytes, body) = connection.http.takeBody()
             let reading = try BulkParsing(
@@ -23,9 +23,7 @@ extension GatewayServer {
                 window: cluster.bulkWindow)
             begin(.bulk(bulk), connection)
         } catch {
-            return respond(
-                core.refuse(error, on: .native, requestID: connection.requestID), on: connection,
-                now: now)
+            return refuse(error, on: .native, connection, now: now)
         }
         continueBulk(connection, now: now)
     }
@@ -48,7 +46,7 @@ extension GatewayServer {
             }
             bulk.beginWindow(cluster.bulkWindow)
             if bulk.isAtEnd { return endBulk(bulk, connection, now: now) }
-            guard judgeAgain(connection, now: now) else { return }
+            guard reauthorize(connection, now: now) else { return }
         }
         if cluster.hasRoom, connection.http.pendingOutput < GatewayLimits.replayOutputBytes {
             submitPiece(bulk, connection, now: now)
@@ -69,18 +67,15 @@ extension GatewayServer {
             if !isWhole { queue(connection) }
             return isWhole
         } catch {
-            respond(
-                core.refuse(error, on: .native, requestID: connection.requestID), on: connection,
-                now: now)
-            drive(connection, now: now)
+            refuse(error, on: .native, connection, now: now)
             return false
         }
     }
 
     private func headers(of bulk: BulkExchange) -> [(StaticString, String)] {
-        guard let order = bulk.reading.dateOrder else { return Answer.noStore }
+        guard let order = bulk.reading.dateOrder else { return Response.noStore }
         // Older gateways ignore the parameter, so clients look for this confirmation.
-        return Answer.noStore + [("Daybook-Date-Order", order.slug)]
+        return Response.noStore + [("Daybook-Date-Order", order.slug)]
     }
 
     /// Sends the lines of a decided window, or holds them back for a strict request.
@@ -99,7 +94,7 @@ extension GatewayServer {
 
     private func endBulk(_ bulk: BulkExchange, _ connection: ClientConnection, now: Instant) {
         if let held = bulk.held {
-            let answer: Answer = held.answer(
+            let answer: Response = held.answer(
                 headers: headers(of: bulk),
                 retryAfterSeconds: configuration.settings.retryAfterSeconds)
             respond(answer, on: connection, now: now)
@@ -107,39 +102,38 @@ extension GatewayServer {
             connection.exchange = .none
             endStream(connection, now: now)
             forgetHeld(connection)
-            queue(connection)
         }
-        drive(connection, now: now)
     }
 
     /// Reads and submits events of the window, as many as fit into the request's part of a turn.
     private func submitPiece(
         _ bulk: BulkExchange, _ connection: ClientConnection, now: Instant
     ) {
-        core.draft.removeAll(keepingCapacity: true)
+        core.features.events.draft.removeAll(keepingCapacity: true)
         let end = Self.now.advanced(byNanoseconds: GatewayLimits.bulkNanosecondsPerTurn)
         while !bulk.isFull, Self.now < end {
-            let start = core.draft.count
-            switch core.nextEvent(&bulk.reading, isDryRun: bulk.isDryRun) {
+            let start = core.features.events.draft.count
+            switch bulk.reading.nextEvent(isDryRun: bulk.isDryRun, in: &core) {
             case .end: bulk.isAtEnd = true
             case .unfinished: continue
             case .refused(let refusal): refuse(refusal, bulk)
             case .event where bulk.isDryRun:
                 var line: [UInt8] = []
-                core.appendLine(ofDraftAt: start, to: &line)
+                core.features.events.appendLine(ofDraftAt: start, to: &line)
                 bulk.add(line, .actionSuccessful)
             case .event(let uniqueID, let expected, let refusalOfNew):
                 if let reason = bulk.reasonToHoldBack(uniqueID) {
-                    core.draft.removeLast(core.draft.count - start)
+                    core.features.events.draft.removeLast(core.features.events.draft.count - start)
                     refuse(Refusal(.notReady, reason), bulk)
                     continue
                 }
+                let record: Range<Int> = start..<core.features.events.draft.count
                 cluster.append(
-                    core.draft, start..<core.draft.count, expected: expected,
+                    core.features.events.draft, record, expected: expected,
                     exchange: connection.exchangeID, item: bulk.lines.count, now: now)
                 bulk.add(
                     waiting: uniqueID, refusalOfNew: refusalOfNew,
-                    byteCount: core.draft.count - start, now: now)
+                    byteCount: record.count, now: now)
             }
         }
     }
@@ -147,7 +141,7 @@ extension GatewayServer {
     private func refuse(_ refusal: Refusal, _ bulk: BulkExchange) {
         if !bulk.isDryRun { metrics.refusedEvents += 1 }
         var line: [UInt8] = []
-        GatewayCore.appendLine(refusal, to: &line)
+        ReceiptResponse.appendLine(refusal, to: &line)
         bulk.add(line, refusal.status)
     }
 }

@@ -6,6 +6,13 @@ import Linux
 import PeerWire
 import Records
 
+/// Lets a value in an enum's payload be changed in place. Copied out, its buffers would be copied too.
+final class Box<Value> {
+    var value: Value
+
+    init(_ value: Value) { self.value = value }
+}
+
 /// One client's connection and the request on it that waits for the cluster.
 final class ClientConnection {
     /// What the current request waits for.
@@ -15,19 +22,19 @@ final class ClientConnection {
         case directory(isOversized: Bool)
         /// A password's hash.
         case thread
-        case event(EventAdmission)
-        case read(ReadAdmission)
-        case command(CommandAdmission)
+        case event(EventPlan)
+        case read(ReadPlan)
+        case command(CommandPlan)
         case cluster
         case index(SearchRun)
         case bulk(BulkExchange)
-        case replay(ReplayExchange)
+        case replay(Box<Replay>)
         /// What an export has to know before it begins.
-        case period(PeriodAdmission)
+        case period(PeriodPlan)
         /// The end of the log.
         case position(PositionCheck)
         case quotes(QuoteSearch)
-        case proof(ProofExchange)
+        case proof(Box<ProofWait>)
     }
 
     let socket: StreamSocket
@@ -39,9 +46,9 @@ final class ClientConnection {
     /// Names the current exchange; an answer to an earlier one is dropped.
     var exchangeNumber: UInt32 = 0
     /// Unpacks the body of the current request; nil once that is done, and where it came as it is.
-    var unpacking: BodyUnpacking?
+    var unpacking: BodyDecompression?
     /// Packs the answer that is under way; nil where that goes out as it is.
-    var packer: Deflation?
+    var compressor: Deflation?
     /// What of a whole answer is still to be packed.
     var unpacked: ArraySlice<UInt8> = []
     /// Of the request that is there, or comes next.
@@ -62,6 +69,8 @@ final class ClientConnection {
     /// Has shown a good token, so that it does not wait for those that have not.
     var isIdentified = false
     var isQueued = false
+    /// Its response is complete, and its next request was not looked for yet.
+    var hasResponded: Bool = false
     /// In the queue of long requests; nothing is read from it until its turn.
     var isWaiting = false
     var isClosed = false
@@ -89,12 +98,12 @@ final class ClientConnection {
     /// Bytes that are kept for this client.
     var memoryBytes: Int {
         let held =
-            http.heldBytes + (unpacking?.heldBytes ?? 0) + (packer?.heldBytes ?? 0)
+            http.heldBytes + (unpacking?.heldBytes ?? 0) + (compressor?.heldBytes ?? 0)
             + unpacked.endIndex
         switch exchange {
         case .index(let search): return held + search.heldBytes
         case .bulk(let bulk): return held + bulk.heldBytes
-        case .replay(let replay): return held + replay.heldBytes
+        case .replay(let replay): return held + replay.value.heldBytes
         case .period(let period): return held + period.heldBytes
         case .none, .directory, .thread, .event, .read, .command, .cluster, .position, .quotes,
             .proof:

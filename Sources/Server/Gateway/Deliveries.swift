@@ -39,7 +39,7 @@ extension GatewayServer {
             guard let connection = connection(exchange) else { return }
             deliverFailure(item: item, why, connection, now: now)
         case .rows(let exchange, let head, let rows):
-            guard let connection = connection(exchange), judgeAgain(connection, now: now) else {
+            guard let connection = connection(exchange), reauthorize(connection, now: now) else {
                 return
             }
             deliver(head, rows, connection, now: now)
@@ -64,30 +64,30 @@ extension GatewayServer {
             guard let connection = connection(exchange),
                 case .command(let command) = connection.exchange
             else { return }
-            if let version = core.directory?.version { loops.answered(by: version) }
+            if let version = core.state.directory?.version { loops.answered(by: version) }
             if awaitsMail(outcome, command, connection, now: now) { return }
-            if let admission = command.then, case .done = outcome {
-                core.noteRecorded(command, now: now)
-                carryOut(admission, connection, now: now)
-                return drive(connection, now: now)
+            if let next = command.then, case .done = outcome {
+                core.readAudit.noteRecorded(command, now: now)
+                return carryOut(next, connection, now: now)
             }
             respond(
-                core.answer(outcome, command, requestID: connection.requestID), on: connection,
+                CommandOutcomeResponse.response(
+                    outcome, to: command, requestID: connection.requestID, core.state),
+                on: connection,
                 now: now)
-            drive(connection, now: now)
         case .cluster(let exchange, let outcome, let wasSo):
             guard let connection = connection(exchange), case .cluster = connection.exchange else {
                 return
             }
             switch outcome {
-            case .holds, .estimate: if !judgeCredentialAgain(connection, now: now) { return }
+            case .holds, .estimate: if !revalidateCredential(connection, now: now) { return }
             // The outcome of a change is told in any case.
             default: break
             }
             respond(
-                core.answer(outcome, wasSo: wasSo, requestID: connection.requestID),
+                ClusterResponse.response(
+                    outcome, wasSo: wasSo, requestID: connection.requestID, core.state),
                 on: connection, now: now)
-            drive(connection, now: now)
         case .fetched(let exchange, let item, let found):
             deliver(found, of: item, to: exchange, now: now)
         }
@@ -100,7 +100,7 @@ extension GatewayServer {
             return take(proof: found, forWitness: place, now: now)
         }
         guard let connection = connection(exchange) else { return }
-        if item.endsWithNote, holdForCosignatures(found, of: item, to: exchange, now: now) {
+        if item.endsWithNote, holdForCosignatures(found, of: item, connection, now: now) {
             return
         }
         deliver(found, of: item, connection, now: now)
@@ -111,25 +111,25 @@ extension GatewayServer {
     ) {
         if case .period(let period) = connection.exchange, found?.outcome == .found {
             let bytes: [UInt8] = found?.bytes ?? []
-            return goOn(with: period, connection, now: now) { period throws(Refusal) in
+            return advance(period, connection, now: now) { period throws(Refusal) in
                 try period.take(bytes)
             }
         }
         // A new log, or one that has just got its key, is about to sign its first checkpoint.
         if case .period(let period) = connection.exchange, found?.outcome == .absent,
-            !period.hasWaited, cluster.nodes.contains(where: { $0.status?.signing?.keyID != nil }),
-            awaitsProof(of: period.awaited, for: .export(period), connection, now: now)
+            cluster.nodes.contains(where: { $0.status?.signing?.keyID != nil }),
+            awaitsSignature(of: period, connection, now: now)
         {
             return
         }
-        if case .proof(let waiting) = connection.exchange {
-            return take(found, for: waiting, connection, now: now)
+        if case .proof = connection.exchange {
+            return advanceProofWait(.fetched(found), connection, now: now)
         }
-        guard judgeCredentialAgain(connection, now: now) else { return }
+        guard revalidateCredential(connection, now: now) else { return }
         respond(
-            core.answer(found, to: item, requestID: connection.requestID), on: connection,
+            ClusterResponse.response(found, to: item, requestID: connection.requestID, core.state),
+            on: connection,
             now: now)
-        drive(connection, now: now)
     }
 
     private func count(_ receipt: Receipt) {
@@ -148,7 +148,7 @@ extension GatewayServer {
         if isMailLate == nil {
             if case .event(let event) = connection.exchange {
                 metrics.appended(after: now.nanoseconds(since: connection.admittedAt))
-                core.note(receipt, of: event)
+                SettingWarnings.note(receipt, of: event, in: &core)
             }
             if awaitsMail(receipt, item: item, connection, now: now) { return }
         }
@@ -163,11 +163,10 @@ extension GatewayServer {
                 return
             }
             respond(to: receipt, of: event, isMailLate: isMailLate, on: connection, now: now)
-            drive(connection, now: now)
         case .bulk(let bulk):
             guard case .waiting(let uniqueID, let refusalOfNew) = bulk.lines[item] else { return }
             var line: [UInt8] = []
-            let status: Status = GatewayCore.appendLine(
+            let status: Status = ReceiptResponse.appendLine(
                 receipt, uniqueID: uniqueID, refusalOfNew: refusalOfNew,
                 isMailLate: isMailLate ?? false, to: &line)
             if bulk.finish(item, line, status, isSettled: receipt.verdict != .unjudged) {
@@ -180,19 +179,17 @@ extension GatewayServer {
         }
     }
 
-    func respond(
-        to receipt: Receipt, of event: EventAdmission, isMailLate: Bool, proof: [UInt8]? = nil,
-        on connection: ClientConnection, now: Instant
+    private func respond(
+        to receipt: Receipt, of event: EventPlan, isMailLate: Bool, on connection: ClientConnection,
+        now: Instant
     ) {
-        let answer: Answer
         do throws(Refusal) {
-            answer = try GatewayCore.answer(
-                receipt, event, isMailLate: isMailLate, proof: proof,
-                requestID: connection.requestID)
+            let response: Response = try ReceiptResponse.response(
+                receipt, event, isMailLate: isMailLate, proof: nil, requestID: connection.requestID)
+            respond(response, on: connection, now: now)
         } catch {
-            answer = core.refuse(error, on: .compatible, requestID: connection.requestID)
+            refuse(error, on: .compatible, connection, now: now)
         }
-        respond(answer, on: connection, now: now)
     }
 
     private func deliverFailure(
@@ -201,13 +198,10 @@ extension GatewayServer {
         let refusal = Refusal(why)
         switch connection.exchange {
         case .event:
-            respond(
-                core.refuse(refusal, on: .compatible, requestID: connection.requestID),
-                on: connection, now: now)
-            drive(connection, now: now)
+            refuse(refusal, on: .compatible, connection, now: now)
         case .bulk(let bulk):
             var line: [UInt8] = []
-            GatewayCore.appendLine(refusal, to: &line)
+            ReceiptResponse.appendLine(refusal, to: &line)
             if bulk.finish(item, line, refusal.status, isSettled: false) {
                 continueBulk(connection, now: now)
             }
@@ -224,9 +218,9 @@ extension GatewayServer {
         switch connection.exchange {
         case .read(let read):
             respond(
-                core.answer(head, rows: rows, read, requestID: connection.requestID),
+                ReadResponse.response(
+                    head, rows: rows, read, requestID: connection.requestID, now: now, core.state),
                 on: connection, now: now)
-            drive(connection, now: now)
         case .index(let search): continueIndex(search, head, rows, connection, now: now)
         case .none, .directory, .thread, .event, .command, .cluster, .bulk, .replay, .period,
             .position, .quotes,
@@ -238,13 +232,16 @@ extension GatewayServer {
     private func deliver(_ slice: Slice, _ connection: ClientConnection, now: Instant) {
         switch connection.exchange {
         case .index(let search):
-            guard judgeAgain(connection, now: now) else { return }
+            guard reauthorize(connection, now: now) else { return }
             continueIndex(search, slice, connection, now: now)
-        case .replay: continueReplay(slice, connection, now: now)
+        case .replay:
+            advanceReplay(.slice(slice), connection, now: now)
+            // What it holds is counted, also if nothing was written.
+            queue(connection)
         case .position(let check): finish(check, slice.head, connection, now: now)
         case .quotes(let search): finish(search, slice, connection, now: now)
         case .period(let period):
-            goOn(with: period, connection, now: now) { period throws(Refusal) in
+            advance(period, connection, now: now) { period throws(Refusal) in
                 try period.take(slice)
             }
         case .none, .directory, .thread, .event, .read, .command, .cluster, .bulk, .proof:
@@ -258,22 +255,19 @@ extension GatewayServer {
             return sinks.desk.refuseRead(of: exchange, refusal.message, now: now)
         }
         guard let connection = connection(exchange) else { return }
-        guard case .replay(let replay) = connection.exchange else {
+        guard case .replay = connection.exchange else {
             return failRead(connection, refusal, now: now)
         }
-        breakOff(connection, refusal, hasBegun: replay.hasBegun, now: now)
+        advanceReplay(.sliceRefused(refusal), connection, now: now)
     }
 
     private func failRead(_ connection: ClientConnection, _ refusal: Refusal, now: Instant) {
         switch connection.exchange {
         case .read(let read):
-            respond(
-                core.refuse(refusal, on: read.surface, requestID: connection.requestID),
-                on: connection, now: now)
-            drive(connection, now: now)
+            refuse(refusal, on: read.surface, connection, now: now)
         case .index: failIndex(connection, refusal, now: now)
-        case .replay: failReplay(connection, refusal, now: now)
-        case .position, .quotes: failNativeRead(refusal, connection, now: now)
+        case .replay: advanceReplay(.sliceFailed, connection, now: now)
+        case .position, .quotes: refuse(refusal, on: .native, connection, now: now)
         case .period: breakOff(connection, refusal, hasBegun: false, now: now)
         case .none, .directory, .thread, .event, .command, .cluster, .bulk, .proof:
             log.write(.error, "a failed read for a request that is none")

@@ -7,7 +7,7 @@ import Linux
 import PeerWire
 import Records
 
-// From a request to its answer: admission, the way through the cluster, the response.
+// From a request to its answer: its plan, the way through the cluster, the response.
 
 extension GatewayServer {
     /// Handles what the connection has whole, until it needs bytes or an answer, or others have their
@@ -15,6 +15,8 @@ extension GatewayServer {
     func drive(_ connection: ClientConnection, now: Instant) {
         let end = Self.now.advanced(byNanoseconds: GatewayLimits.turnNanoseconds)
         connection.http.date = date.text
+        // This loop goes on to the next request itself, or queues the connection for a later turn.
+        defer { connection.hasResponded = false }
         while !connection.isClosed {
             if connection.http.requestID.isEmpty {
                 connection.http.requestID = core.nextRequestID()
@@ -37,7 +39,7 @@ extension GatewayServer {
     /// Lets the body be read, up to the route's limit; a bulk body only where there is room for one.
     private func admitBody(_ connection: ClientConnection, now: Instant) {
         let (head, bytes) = (connection.http.head, connection.http.bytes)
-        let limit = RouteTable.bodyLimit(head.method, path: head.path, in: bytes.span)
+        let limit = core.state.router.bodyLimit(head.method, path: head.path, in: bytes.span)
         if limit == GatewayLimits.bulkBodyBytes {
             var refusal = core.refusalBeforeBody(head, in: bytes.span, at: moment(now))
             if refusal == nil, bulkBytes >= configuration.memory.bulkBytes, !makeBulkRoom(now: now)
@@ -46,9 +48,7 @@ extension GatewayServer {
                     .notReady, "Too many bulk requests are being read. Send it again.")
             }
             if let refusal {
-                return respond(
-                    core.refuse(refusal, on: .native, requestID: connection.requestID),
-                    on: connection, now: now)
+                return refuse(refusal, on: .native, connection, now: now)
             }
             forgetHeld(connection)
             connection.bulkSince = now
@@ -64,37 +64,37 @@ extension GatewayServer {
     }
 
     func admit(_ connection: ClientConnection, isOversized: Bool, now: Instant) {
-        if loops.areSeveral, let version = core.directory?.version, loops.isAhead(of: version),
+        if loops.areSeveral, let version = core.state.directory?.version,
+            loops.isAhead(of: version),
             asksDirectory(connection)
         {
             return wait(connection, isOversized: isOversized)
         }
-        if awaitsNewStatus(now: now), core.knowsDirectory, asksDirectory(connection) {
+        if awaitsNewStatus(now: now), core.state.knowsDirectory, asksDirectory(connection) {
             judgedVersion = nil
             return wait(connection, isOversized: isOversized)
         }
-        let (admission, route) = core.admit(
-            connection.http.head, body: connection.http.body, isOversized: isOversized,
-            in: connection.http.bytes.span, requestID: connection.requestID,
-            from: connection.source,
-            at: moment(now),
-            entropy: { RandomBytes.make(count: Entropy.byteCount) })
+        let incoming: IncomingRequest = IncomingRequest(
+            head: connection.http.head, body: connection.http.body, isOversized: isOversized,
+            id: connection.requestID, source: connection.source, time: moment(now),
+            randomBytes: { RandomBytes.make(count: Entropy.byteCount) })
+        let (plan, route) = core.plan(incoming, in: connection.http.bytes.span)
         connection.access?.credential = core.credentialID
         connection.credentialID = core.credentialID
         connection.http.handling = core.handling
         if core.credentialID != nil { connection.isIdentified = true }
-        if !core.knowsDirectory, route.map(needsDirectory) ?? false {
+        if !core.state.knowsDirectory, route.map(needsDirectory) ?? false {
             wait(connection, isOversized: isOversized)
-        } else if case .awaitUse = admission {
+        } else if case .awaitUse = plan {
             wait(connection, isOversized: isOversized)
         } else {
-            carryOut(admission, connection, now: now)
+            carryOut(plan, connection, now: now)
         }
     }
 
     private func asksDirectory(_ connection: ClientConnection) -> Bool {
         let (head, bytes) = (connection.http.head, connection.http.bytes)
-        let match = RouteTable.match(head.method, path: head.path, in: bytes.span)
+        let match = core.state.router.match(head.method, path: head.path, in: bytes.span)
         if case .route(let route) = match { return needsDirectory(route) }
         return false
     }
@@ -119,23 +119,20 @@ extension GatewayServer {
         let requestID = connection.requestID
         let leader = cluster.leader
         let rules = cluster.nodes.first { $0.id == leader }?.status?.rules.version
-        let admission =
-            result.digest.map {
-                core.resume(
-                    result.work, digest: $0, otherDigest: result.otherDigest, rules: rules,
-                    at: moment(now), requestID: requestID)
-            } ?? .answer(core.refuse(.cannotHash, on: .compatible, requestID: requestID))
-        carryOut(admission, connection, now: now)
-        drive(connection, now: now)
+        guard let digest = result.digest else {
+            return refuse(.cannotHash, on: .compatible, connection, now: now)
+        }
+        let plan: RequestPlan = result.work.resume(
+            digest: digest, otherDigest: result.otherDigest, rules: rules, at: moment(now),
+            requestID: requestID, core.state, &core.features.rateLimits)
+        carryOut(plan, connection, now: now)
     }
 
     private func hash(_ work: PasswordWork, _ connection: ClientConnection, now: Instant) {
         guard passwordsAtWork < PasswordThreads.limit else {
-            return respond(
-                core.refuse(
-                    Refusal(.rateLimitExceeded, "Too many passwords are judged at the moment."),
-                    on: .compatible, requestID: connection.requestID),
-                on: connection, now: now)
+            return refuse(
+                Refusal(.rateLimitExceeded, "Too many passwords are judged at the moment."),
+                on: .compatible, connection, now: now)
         }
         passwordsAtWork += 1
         begin(.thread, connection)
@@ -146,7 +143,7 @@ extension GatewayServer {
     /// session's use, and gives up those that have waited too long for it.
     func resumeAwaitingDirectory(now: Instant) {
         guard !awaitingDirectory.isEmpty, !awaitsNewStatus(now: now) else { return }
-        let version = core.directory?.version
+        let version = core.state.directory?.version
         let hasNews = version != judgedVersion
         judgedVersion = version
         let waiting = awaitingDirectory
@@ -154,10 +151,9 @@ extension GatewayServer {
         for connection in waiting where !connection.isClosed {
             guard case .directory(let isOversized) = connection.exchange else { continue }
             let waited = now.nanoseconds(since: connection.admittedAt)
-            let isKnown = core.directory != nil
-            if isKnown ? hasNews : core.isDirectoryUnreadable {
+            let isKnown = core.state.directory != nil
+            if isKnown ? hasNews : core.state.isDirectoryUnreadable {
                 admit(connection, isOversized: isOversized, now: now)
-                drive(connection, now: now)
             } else if waited >= configuration.settings.requestDeadlineNanoseconds {
                 refuseAwaitingDirectory(connection, now: now)
             } else {
@@ -169,7 +165,7 @@ extension GatewayServer {
     private func refuseAwaitingDirectory(_ connection: ClientConnection, now: Instant) {
         let (head, bytes) = (connection.http.head, connection.http.bytes)
         var surface = Route.Surface.native
-        if case .route(let route) = RouteTable.match(
+        if case .route(let route) = core.state.router.match(
             head.method, path: head.path, in: bytes.span)
         {
             surface = route.surface
@@ -180,15 +176,12 @@ extension GatewayServer {
         let refusal = Refusal(
             .notReady,
             "No node that takes events has been heard yet." + (hasReachedNoNode ? advice : ""))
-        respond(
-            core.refuse(refusal, on: surface, requestID: connection.requestID), on: connection,
-            now: now)
-        drive(connection, now: now)
+        refuse(refusal, on: surface, connection, now: now)
     }
 
-    func carryOut(_ admission: Admission, _ connection: ClientConnection, now: Instant) {
-        switch admission {
-        case .answer(let answer): respond(answer, on: connection, now: now)
+    func carryOut(_ plan: RequestPlan, _ connection: ClientConnection, now: Instant) {
+        switch plan {
+        case .respond(let answer): respond(answer, on: connection, now: now)
         case .append(let event): append(event, connection, now: now)
         case .bulk(let credential, let order):
             beginBulk(credential, dateOrder: order, isDryRun: false, connection, now: now)
@@ -208,11 +201,12 @@ extension GatewayServer {
                 command.command, record: command.record, exchange: connection.exchangeID, now: now)
         case .index(let search): beginIndex(search, connection, now: now)
         case .hash(let work): hash(work, connection, now: now)
-        case .settings: respond(core.settingsAnswer, on: connection, now: now)
+        case .settings: respond(ClusterSettingsJSON.response(core.state), on: connection, now: now)
         case .subscription(let name, let application):
             respond(
-                core.answer(
-                    aboutSubscription: name, of: application, requestID: connection.requestID),
+                SubscriptionResponse.current(
+                    name, of: application, at: Self.wall, requestID: connection.requestID,
+                    core.state),
                 on: connection, now: now)
         case .trySink(let row): test(row, connection)
         case .checkPosition(let check): begin(check, connection, now: now)
@@ -230,8 +224,8 @@ extension GatewayServer {
             }
             begin(.cluster, connection)
             cluster.fetch(item, from: node, exchange: connection.exchangeID, now: now)
-        case .clusterStatus(let showsAddresses, let tellsAccess, let doubts):
-            respond(clusterAnswer(showsAddresses, tellsAccess, doubts), on: connection, now: now)
+        case .clusterStatus(let showsAddresses, let tellsAccess, let warnings):
+            respond(clusterAnswer(showsAddresses, tellsAccess, warnings), on: connection, now: now)
         case .live: respond(health(200, "live", []), on: connection, now: now)
         case .ready(let verbose): respond(readiness(verbose), on: connection, now: now)
         case .metrics: respond(metricsAnswer(), on: connection, now: now)
@@ -244,41 +238,19 @@ extension GatewayServer {
         connection.exchange = exchange
     }
 
-    func respond(_ answer: Answer, on connection: ClientConnection, now: Instant) {
-        connection.exchange = .none
-        forgetHeld(connection)
-        if answer.status == 503, askEventSourceToRetry(connection, now: now) { return }
-        metrics.answered(status: answer.status)
-        connection.access?.status = answer.status
-        connection.http.date = date.text
-        var headers = answer.headersWithCaching
-        if answer.isPackable, answer.body.count >= GatewayLimits.packedAnswerBytes {
-            connection.packer = packer(for: connection)
-            headers += codingHeaders(connection.packer)
-        }
-        if respondPacked(answer, headers, on: connection, now: now) { return }
-        connection.http.respond(
-            status: answer.status, contentType: answer.contentType, extraHeaders: headers,
-            body: answer.body.span, now: now.nanoseconds)
-        connection.access?.answerBytes = answer.body.count
-        writeAccess(connection, isWhole: true, now: now)
-        queue(connection)
-    }
-
     // MARK: One event
 
-    private func append(_ event: EventAdmission, _ connection: ClientConnection, now: Instant) {
+    private func append(_ event: EventPlan, _ connection: ClientConnection, now: Instant) {
         guard cluster.hasRoom else {
             metrics.refusedEvents += 1
-            return respond(
-                core.refuse(
-                    Refusal(.notReady, "Too many events wait at the moment. Send it again."),
-                    on: .compatible, requestID: connection.requestID),
-                on: connection, now: now)
+            return refuse(
+                Refusal(.notReady, "Too many events wait at the moment. Send it again."),
+                on: .compatible, connection, now: now)
         }
         begin(.event(event), connection)
         cluster.append(
-            core.draft, 0..<core.draft.count, expected: event.expected,
+            core.features.events.draft, 0..<core.features.events.draft.count,
+            expected: event.expected,
             exchange: connection.exchangeID, item: 0, now: now)
     }
 }

@@ -188,6 +188,6 @@ extension GatewayServer {
         GatewayCounters(
             gateway: metrics, mail: mail.metrics,
             isDeliveringMail: mail.desk.isDelivering(at: Self.now), sinks: sinks.metrics,
-            limited: core.rateRefusals, resent: cluster.resentCount)
+            limited: core.features.rateLimits.refused, resent: cluster.resentCount)
     }
 }

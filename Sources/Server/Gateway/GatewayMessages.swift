@@ -30,7 +30,7 @@ extension GatewayServer {
                 sinks.desk.close()
                 stopsBy =
                     stopsBy ?? now.advanced(byNanoseconds: MailScheduler.endingNanoseconds)
-                for case let connection? in slots { advanceProof(connection, now: now) }
+                for case let connection? in slots { tickProofWait(connection, now: now) }
             }
         }
     }

@@ -79,6 +79,8 @@ package final class GatewayServer {
     var freeSlots: [Int] = []
     var slotOfToken: [UInt64: Int] = [:]
     var queued: [ClientConnection] = []
+    /// Connections whose responses were completed, until `startNextRequests`.
+    var responded: [ClientConnection] = []
     var waiting = WaitingClients()
     var nextLinkToken = GatewayServer.firstLinkToken
     var nextClientToken = GatewayServer.firstClientToken
@@ -89,6 +91,9 @@ package final class GatewayServer {
     let clusterName: Identifier
     /// Empty: its room is used again.
     var spareDeliveries: [ClusterResult] = []
+    var spareActions: [ExchangeAction] = []
+    /// Responses that wait for cosignatures.
+    var heldProofs: [HeldProof] = []
     /// Requests that came before the directory was known.
     var awaitingDirectory: [ClientConnection] = []
     /// Of the directory that they were judged by last.
@@ -153,7 +158,8 @@ package final class GatewayServer {
         settings.logName = "\(name)"
         settings.version = configuration.version
         core = GatewayCore(
-            settings: settings, zones: ZoneDatabase.read(configuration.zones, log),
+            router: .standard, settings: settings,
+            zones: ZoneDatabase.read(configuration.zones, log),
             seed: RandomBytes.makeSeed())
         core.console = Console(
             files: ConsoleFiles.all,
@@ -169,7 +175,7 @@ package final class GatewayServer {
         links = configuration.members.map {
             OutboundLink(peer: $0.id, address: $0.address, security: configuration.security)
         }
-        core.shareLogins { change in loops.logins.withLock(change) }
+        core.features.rateLimits.sharedLogins = { change in loops.logins.withLock(change) }
         cluster.waitingLimitBytes = configuration.memory.waitingBytes
         cluster.presence = GatewayPresence(
             gateway: loops.id, loop: UInt16(place), loopCount: UInt16(loops.places.count))
@@ -239,9 +245,10 @@ package final class GatewayServer {
             advanceMail(now: now)
             advanceChat(now: now)
             advanceSinks(now: now)
+            startNextRequests(now: now)
             cluster.leaseGrants.removeAll(keepingCapacity: true)
             reportUses(now: now)
-            cluster.report(core.takeDoubts())
+            cluster.report(core.features.warnings.takeReports())
             cluster.endTurn(now: now)
             sendFrames(now: now)
             if flushQueued(now: now) {
@@ -261,13 +268,21 @@ package final class GatewayServer {
     }
 
     private func reportUses(now: Instant) {
-        cluster.report(core.takeUses(now: now))
-        cluster.report(core.takeSubscriptionUses(at: moment(now)))
+        // Through one access to `core`, so that its state is not copied in every turn.
+        func take(_ core: inout GatewayCore, at time: Moment) -> ([SessionUse], [LeaseRequest]) {
+            (
+                core.sessionUses.take(now: time.now, core.state),
+                core.features.subscriptionUses.take(at: time, core.state)
+            )
+        }
+        let (sessions, subscriptions) = take(&core, at: moment(now))
+        cluster.report(sessions)
+        cluster.report(subscriptions)
     }
 
     /// Writes a line for each doubt about a setting that the directory has and this log has not.
     private func logDoubts() {
-        guard place == 0, let doubts = core.directory?.doubts,
+        guard place == 0, let doubts = core.state.directory?.doubts,
             let newest = doubts.last?.notification, newest > loggedDoubt
         else { return }
         for told in doubts where told.notification > loggedDoubt {
@@ -297,7 +312,7 @@ package final class GatewayServer {
     }
 
     private func timeout() -> UInt64 {
-        guard waiting.isEmpty else { return 0 }
+        guard waiting.isEmpty, responded.isEmpty else { return 0 }
         let now = Self.now
         var deadline = nextSweep
         if let waiting = cluster.nextDeadline() { deadline = min(deadline, waiting) }
@@ -347,7 +362,7 @@ package final class GatewayServer {
         nextClientToken += 1
         let connection = try ClientConnection(
             socket: socket, slot: slot, token: token, poller: unidentified, now: now)
-        connection.http.logName = core.settings.logName
+        connection.http.logName = core.state.settings.logName
         if freeSlots.popLast() == nil { slots.append(nil) }
         slots[slot] = connection
         slotOfToken[token] = slot
@@ -391,7 +406,7 @@ package final class GatewayServer {
                 case .closed:
                     // Who follows without end and has closed is gone; others may be waiting for
                     // the answer to what they sent.
-                    if case .replay(let replay) = connection.exchange, replay.follow {
+                    if case .replay(let replay) = connection.exchange, replay.value.follows {
                         close(connection, now: now)
                         return false
                     }
@@ -430,7 +445,7 @@ package final class GatewayServer {
             }
             countHeld(connection, now: now)
             guard !connection.isClosed else { continue }
-            if afterFlush(connection, now: now) { hasAsked = true }
+            if offerRoom(connection, now: now) { hasAsked = true }
             if canGoOn(connection) { waitForTurn(connection) }
         }
         queued.removeAll(keepingCapacity: true)
@@ -468,10 +483,10 @@ package final class GatewayServer {
         tellUnknownZones()
         advanceWitnesses(now: now)
         for case let connection? in slots {
-            guard judgeAgain(connection, now: now) else { continue }
+            advanceReplay(.tick, connection, now: now)
+            guard reauthorize(connection, now: now) else { continue }
             if connection.probeEnd(now: now) { queue(connection) }
-            keepAlive(connection, now: now)
-            advanceProof(connection, now: now)
+            tickProofWait(connection, now: now)
             if connection.isOverdue(now: now) || canGoOn(connection) { waitForTurn(connection) }
         }
         flushQueued(now: now)

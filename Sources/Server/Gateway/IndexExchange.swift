@@ -21,7 +21,9 @@ extension GatewayServer {
                 exchange: connection.exchangeID, now: now)
         }
         metrics.indexPages += UInt64(search.sliceCount)
-        respond(core.answer(search, requestID: connection.requestID), on: connection, now: now)
+        respond(
+            SearchResponse.response(search, requestID: connection.requestID, now: now, core.state),
+            on: connection, now: now)
     }
 
     func continueIndex(
@@ -38,11 +40,9 @@ extension GatewayServer {
         var search = search
         if head.outcome != .found {
             let text = String(decoding: rows, as: UTF8.self)
-            respond(
-                core.refuse(
-                    Refusal(.applicationCrash, "What is stored there is damaged: \(text)"),
-                    on: search.surface, requestID: connection.requestID),
-                on: connection, now: now)
+            refuse(
+                Refusal(.applicationCrash, "What is stored there is damaged: \(text)"),
+                on: search.surface, connection, now: now)
         } else if take(&search) {
             search.end(by: now)
             connection.exchange = .index(search)
@@ -53,12 +53,11 @@ extension GatewayServer {
                 return
             }
             goOn(search, connection, now: now)
-            guard search.isOver else { return }
         } else {
             respond(
-                core.refuseCursor(requestID: connection.requestID), on: connection, now: now)
+                SearchResponse.foreignCursor(requestID: connection.requestID, core.state),
+                on: connection, now: now)
         }
-        drive(connection, now: now)
     }
 
     func failIndex(
@@ -66,9 +65,6 @@ extension GatewayServer {
     ) {
         var surface = Route.Surface.compatible
         if case .index(let search) = connection.exchange { surface = search.surface }
-        respond(
-            core.refuse(refusal, on: surface, requestID: connection.requestID),
-            on: connection, now: now)
-        drive(connection, now: now)
+        refuse(refusal, on: surface, connection, now: now)
     }
 }

@@ -129,7 +129,10 @@ extension GatewayServer {
             let leader = cluster.leader
             cluster.heard(status)
             note(status, now: now)
-            if cluster.leader != leader { core.reportUsesAgain() }
+            if cluster.leader != leader {
+                core.sessionUses.reportAgain()
+                core.features.subscriptionUses.reportAgain()
+            }
             if status.serves { adoptDirectory(of: link) }
             // The link that is being read stays: `takeLink` changes the links afterwards.
             if !link.isAdopted, known.heard(status) { areLinksOutdated = true }
@@ -140,11 +143,11 @@ extension GatewayServer {
             do throws(ByteDefect) {
                 link.directory = try Directory(whole: directory.span)
             } catch {
-                core.isDirectoryUnreadable = true
+                core.state.isDirectoryUnreadable = true
                 throw error
             }
-            core.isDirectoryUnreadable = false
-            if core.directory != nil { adoptDirectory(of: link) }
+            core.state.isDirectoryUnreadable = false
+            if core.state.directory != nil { adoptDirectory(of: link) }
         case .directoryChange:
             return follow(try AppliedChange(payload, bytes.span), of: link)
         case .receipts: try cluster.receipts(payload, bytes.span, from: link.peer)
@@ -164,14 +167,14 @@ extension GatewayServer {
     /// The node sends the changes of the directory before the status, so this copy is as recent as
     /// the node's was then.
     private func note(_ status: NodeStatus, now: Instant) {
-        core.logEnd = max(core.logEnd, status.nextSequence)
-        core.logRules = max(core.logRules, status.rules.version)
+        core.state.logEnd = max(core.state.logEnd, status.nextSequence)
+        core.state.logRules = max(core.state.logRules, status.rules.version)
         cluster.erasedThrough = loops.newestErasure(knowing: cluster.erasedThrough)
-        core.erasedThrough = cluster.erasedThrough
+        core.state.erasedThrough = cluster.erasedThrough
         // A node in this process stands still with it.
         let isOwn: Bool = links.first?.isAdopted ?? false
         if let time = status.currentAt(madeAt: isOwn ? now : standstill.earliestArrival(now: now)) {
-            core.heardAt = max(core.heardAt, time)
+            core.state.heardAt = max(core.state.heardAt, time)
         }
     }
 
@@ -180,8 +183,8 @@ extension GatewayServer {
     private func adoptDirectory(of link: OutboundLink) {
         guard let directory = link.directory else { return }
         link.directory = nil
-        if core.directory.map({ $0.version < directory.version }) ?? true {
-            core.directory = directory
+        if core.state.directory.map({ $0.version < directory.version }) ?? true {
+            core.state.directory = directory
         }
     }
 
@@ -211,8 +214,8 @@ extension GatewayServer {
     /// Carries out a change that a node has applied, unless another node told of it before. False
     /// when there is a gap: then all of the directory is asked for by a new connection.
     private func follow(_ applied: AppliedChange, of link: OutboundLink) -> Bool {
-        guard core.directory != nil else { return Self.follow(applied, in: &link.directory) }
-        return Self.follow(applied, in: &core.directory)
+        guard core.state.directory != nil else { return Self.follow(applied, in: &link.directory) }
+        return Self.follow(applied, in: &core.state.directory)
     }
 
     private static func follow(_ applied: AppliedChange, in directory: inout Directory?) -> Bool {

@@ -15,11 +15,9 @@ extension GatewayServer {
         case .index(var search):
             guard search.fallBack() else { return failIndex(connection, refusal, now: now) }
             beginIndex(search, connection, now: now)
-        case .replay(let replay):
-            if fallBackExport(connection, now: now) { return }
-            breakOff(connection, refusal, hasBegun: replay.hasBegun, now: now)
+        case .replay: advanceReplay(.sliceUnsupported(refusal), connection, now: now)
         case .period: breakOff(connection, refusal, hasBegun: false, now: now)
-        case .quotes: failNativeRead(refusal, connection, now: now)
+        case .quotes: refuse(refusal, on: .native, connection, now: now)
         case .none, .directory, .thread, .event, .read, .command, .cluster, .bulk, .position,
             .proof:
             log.write(.error, "an older node for a request that reads no slice")

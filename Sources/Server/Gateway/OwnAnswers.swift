@@ -9,22 +9,22 @@ import Records
 
 extension GatewayServer {
     func clusterAnswer(
-        _ showsAddresses: Bool, _ tellsAccess: Bool, _ doubts: [ToldDoubt]
-    ) -> Answer {
+        _ showsAddresses: Bool, _ tellsAccess: Bool, _ warnings: [ReportedWarning]
+    ) -> Response {
         var body: [UInt8] = []
         var addresses: [NodeID: String] = [:]
         for link in links { addresses[link.peer] = link.address }
         ClusterStatus.append(
             cluster.nodes, addresses: showsAddresses ? addresses : nil,
             clusterID: configuration.clusterID,
-            version: configuration.version, mail: core.directory?.mail,
-            access: tellsAccess ? core.directory : nil, doubts: doubts,
+            version: configuration.version, mail: core.state.directory?.mail,
+            access: tellsAccess ? core.state.directory : nil, warnings: warnings,
             certificates: certificates, sendsMail: configuration.mail != nil,
             libraryProblem: showsAddresses ? libraryProblem : nil,
             witnesses: loops.cosignatures.withLock { $0.witnesses }, at: Self.wall, to: &body)
-        return Answer(
+        return Response(
             status: 200, contentType: "application/json; charset=utf-8", body: body,
-            isPackable: true)
+            isCompressible: true)
     }
 
     /// Its own, and those of nodes. A link knows the one that it began with, the node's status a renewed one.
@@ -38,11 +38,11 @@ extension GatewayServer {
             }
     }
 
-    func readiness(_ verbose: Bool) -> Answer {
+    func readiness(_ verbose: Bool) -> Response {
         var reasons: [String] = []
-        if core.directory == nil { reasons.append("no node has told the directory yet") }
-        let silence = Self.now.nanoseconds(since: core.heardAt)
-        if core.directory != nil, silence > GatewayCore.silenceNanoseconds {
+        if core.state.directory == nil { reasons.append("no node has told the directory yet") }
+        let silence = Self.now.nanoseconds(since: core.state.heardAt)
+        if core.state.directory != nil, silence > GatewayState.silenceNanoseconds {
             reasons.append("no leader was heard for more than 10 seconds")
         }
         if cluster.leader == nil {
@@ -60,13 +60,13 @@ extension GatewayServer {
             verbose || !reasons.isEmpty ? reasons : [])
     }
 
-    func health(_ status: Int, _ word: String, _ reasons: [String]) -> Answer {
+    func health(_ status: Int, _ word: String, _ reasons: [String]) -> Response {
         let headers: [(StaticString, String)] =
             status == 503 ? [("Retry-After", "\(configuration.settings.retryAfterSeconds)")] : []
-        return Answer(status, word, reasons, headers: headers)
+        return Response(status, word, reasons, headers: headers)
     }
 
-    func metricsAnswer() -> Answer {
+    func metricsAnswer() -> Response {
         var body: [UInt8] = []
         let counters = loops.sum(with: counters, of: place)
         counters.gateway.append(
@@ -77,9 +77,10 @@ extension GatewayServer {
             to: &body)
         WitnessEncoder.appendMetrics(loops.cosignatures.withLock { $0.witnesses }, to: &body)
         counters.mail.append(
-            core.directory?.mail, isDelivering: counters.isDeliveringMail, to: &body)
-        counters.sinks.append(core.directory?.sinks ?? [], logEnd: core.logEnd, to: &body)
+            core.state.directory?.mail, isDelivering: counters.isDeliveringMail, to: &body)
+        counters.sinks.append(
+            core.state.directory?.sinks ?? [], logEnd: core.state.logEnd, to: &body)
         certificates.appendMetric(to: &body)
-        return Answer(metrics: body)
+        return Response(metrics: body)
     }
 }

@@ -9,7 +9,7 @@ import Records
 extension GatewayServer {
     /// Admits a whole request, once its body is unpacked.
     func takeBody(_ connection: ClientConnection, now: Instant) {
-        connection.unpacking = core.unpacking(
+        connection.unpacking = core.decompression(
             connection.http, isIdentified: connection.isIdentified, at: moment(now))
         guard connection.unpacking == nil else { return unpack(connection, now: now) }
         admit(connection, isOversized: false, now: now)
@@ -19,7 +19,7 @@ extension GatewayServer {
     func unpack(_ connection: ClientConnection, now: Instant) {
         guard let unpacking = connection.unpacking else { return }
         let end = Self.now.advanced(byNanoseconds: GatewayLimits.turnNanoseconds)
-        var progress = BodyUnpacking.Progress.unfinished
+        var progress = BodyDecompression.Progress.unfinished
         while progress == .unfinished {
             progress = unpacking.advance(connection.http.bytes.span, connection.http.body)
             if progress == .unfinished, Self.now >= end { return queue(connection) }
@@ -31,15 +31,13 @@ extension GatewayServer {
             admit(connection, isOversized: false, now: now)
         case .tooLarge: admit(connection, isOversized: true, now: now)
         case .malformed, .unfinished:
-            respond(
-                core.refuseMalformed(unpacking, requestID: connection.requestID), on: connection,
-                now: now)
+            refuse(BodyDecompression.malformed, on: unpacking.surface, connection, now: now)
         }
     }
 
     /// What packs the answer to the request that is there; nil where it goes out as it is: the client does not ask for
     /// more or has shown no good token, or many answers are packed already.
-    func packer(for connection: ClientConnection) -> Deflation? {
+    func compressor(for connection: ClientConnection) -> Deflation? {
         let (head, bytes) = (connection.http.head, connection.http.bytes)
         guard connection.isIdentified, head.minorVersion == 1, connection.http.canStream,
             heldBytes < configuration.memory.packingBytes,
@@ -53,29 +51,29 @@ extension GatewayServer {
     func pack(
         _ piece: ArraySlice<UInt8>, _ connection: ClientConnection, flush: Deflation.Flush = .all
     ) -> [UInt8] {
-        guard let packer = connection.packer else { return Array(piece) }
+        guard let compressor = connection.compressor else { return Array(piece) }
         var packed: [UInt8] = []
-        packer.pack(piece.span, flush: flush, to: &packed)
+        compressor.pack(piece.span, flush: flush, to: &packed)
         return packed
     }
 
     /// What ends a packed answer.
     func endPacking(_ connection: ClientConnection) -> [UInt8] {
-        defer { connection.packer = nil }
+        defer { connection.compressor = nil }
         return pack([], connection, flush: .end)
     }
 
     /// What tells how an answer is packed that another client may get in another way.
-    func codingHeaders(_ packer: Deflation?) -> [(StaticString, String)] {
-        [("Vary", "Accept-Encoding")] + (packer == nil ? [] : [("Content-Encoding", "gzip")])
+    func codingHeaders(_ compressor: Deflation?) -> [(StaticString, String)] {
+        [("Vary", "Accept-Encoding")] + (compressor == nil ? [] : [("Content-Encoding", "gzip")])
     }
 
     /// Begins to send a whole answer; false where it goes out as it is.
     func respondPacked(
-        _ answer: Answer, _ headers: [(StaticString, String)], on connection: ClientConnection,
+        _ answer: Response, _ headers: [(StaticString, String)], on connection: ClientConnection,
         now: Instant
     ) -> Bool {
-        guard connection.packer != nil else { return false }
+        guard connection.compressor != nil else { return false }
         if connection.http.head.method != .head { connection.unpacked = answer.body[...] }
         connection.http.beginStream(
             status: answer.status, contentType: answer.contentType, extraHeaders: headers,

@@ -18,20 +18,12 @@ extension GatewayServer {
         _ check: PositionCheck, _ head: RowsHead, _ connection: ClientConnection, now: Instant
     ) {
         guard head.outcome == .found else {
-            return failNativeRead(Refusal(.notReady), connection, now: now)
+            return refuse(Refusal(.notReady), on: .native, connection, now: now)
         }
-        core.logEnd = max(core.logEnd, head.end)
-        if let refusal = check.refusal(logEnd: core.logEnd) {
-            return failNativeRead(refusal, connection, now: now)
+        core.state.logEnd = max(core.state.logEnd, head.end)
+        if let refusal = check.refusal(logEnd: core.state.logEnd) {
+            return refuse(refusal, on: .native, connection, now: now)
         }
         admit(connection, isOversized: false, now: now)
-        drive(connection, now: now)
-    }
-
-    func failNativeRead(_ refusal: Refusal, _ connection: ClientConnection, now: Instant) {
-        respond(
-            core.refuse(refusal, on: .native, requestID: connection.requestID), on: connection,
-            now: now)
-        drive(connection, now: now)
     }
 }

@@ -16,14 +16,13 @@ extension GatewayServer {
     func finish(
         _ search: QuoteSearch, _ slice: Slice, _ connection: ClientConnection, now: Instant
     ) {
-        guard judgeAgain(connection, now: now) else { return }
+        guard reauthorize(connection, now: now) else { return }
         guard slice.head.outcome == .found else {
             let damage: String = String(decoding: slice.rows, as: UTF8.self)
             let refusal: Refusal = Refusal(
                 .applicationCrash, "What is stored there is damaged: \(damage)")
-            return failNativeRead(refusal, connection, now: now)
+            return refuse(refusal, on: .native, connection, now: now)
         }
-        carryOut(core.finish(search, with: slice), connection, now: now)
-        drive(connection, now: now)
+        carryOut(search.plan(after: slice, core.state), connection, now: now)
     }
 }

@@ -26,7 +26,7 @@ extension GatewayServer {
         let origin = CrossOrigin.allowed(
             head, bytes.span, by: configuration.settings.allowedOrigins)
         connection.http.allowedOrigin = origin
-        let preflight = origin.flatMap { _ in CrossOrigin.preflight(head, bytes.span) }
+        let preflight = origin.flatMap { _ in CrossOrigin.preflight(head, bytes.span, .standard) }
         let answer =
             refusal ?? preflight
             ?? core.refusalOfOtherLog(head, in: bytes.span, requestID: connection.requestID)

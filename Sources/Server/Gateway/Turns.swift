@@ -72,18 +72,24 @@ extension GatewayServer {
         connection.isWaiting = false
         if connection.isOverdue(now: now) {
             expire(connection, now: now)
-        } else if connection.unpacking != nil {
-            unpack(connection, now: now)
-            drive(connection, now: now)
-        } else if !connection.unpacked.isEmpty {
-            continuePacked(connection, now: now)
-            drive(connection, now: now)
-        } else if case .bulk = connection.exchange {
-            continueBulk(connection, now: now)
-        } else if read(connection, limit: GatewayLimits.readBytesPerTurn, now: now) {
+        } else if advancePiece(connection, now: now) {
             drive(connection, now: now)
         }
         queue(connection)
+    }
+
+    /// False when the connection is gone.
+    private func advancePiece(_ connection: ClientConnection, now: Instant) -> Bool {
+        if connection.unpacking != nil {
+            unpack(connection, now: now)
+        } else if !connection.unpacked.isEmpty {
+            continuePacked(connection, now: now)
+        } else if case .bulk = connection.exchange {
+            continueBulk(connection, now: now)
+        } else {
+            return read(connection, limit: GatewayLimits.readBytesPerTurn, now: now)
+        }
+        return true
     }
 
     private func expire(_ connection: ClientConnection, now: Instant) {

@@ -65,9 +65,9 @@ package enum ZoneDatabase {
 extension GatewayServer {
     /// Names the applications whose time zone this machine does not know, each once.
     func tellUnknownZones() {
-        guard core.directory?.version != zonesToldOf else { return }
-        zonesToldOf = core.directory?.version
-        for (application, zone) in core.applicationsWithoutZone
+        guard core.state.directory?.version != zonesToldOf else { return }
+        zonesToldOf = core.state.directory?.version
+        for (application, zone) in ApplicationTimes.withoutZone(core.state)
         where toldZones.insert("\(application) \(zone)").inserted {
             log.write(
                 .warning,

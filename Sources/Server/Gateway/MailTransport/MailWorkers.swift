@@ -32,7 +32,7 @@ struct MailWorkers {
 
     /// Begins the attempts that were decided on.
     mutating func perform(_ core: GatewayCore) {
-        guard let threads, let directory = core.directory else { return }
+        guard let threads, let directory = core.state.directory else { return }
         for attempt in desk.attempts {
             guard let thread = idle.popLast() else {
                 preconditionFailure("more than \(MailScheduler.attemptLimit) attempts at once")
@@ -43,7 +43,7 @@ struct MailWorkers {
             let letter = MailLetter(
                 name: Mandrill.name(of: attempt.mail.id, cluster: cluster),
                 recipient: order.recipient,
-                text: MailText(order, user: user, console: core.settings.consoleURL),
+                text: MailText(order, user: user, console: core.state.settings.consoleURL),
                 rules: directory.mail.rules)
             threads.perform(.init(attempt: attempt, letter: letter, thread: thread))
         }
@@ -60,8 +60,8 @@ struct MailWorkers {
 extension GatewayServer {
     /// Does what is due about mail, and gives the answers that waited for it.
     func advanceMail(now: Instant) {
-        guard let book = core.directory?.mail else { return }
-        mail.desk.rules = core.logRules
+        guard let book = core.state.directory?.mail else { return }
+        mail.desk.rules = core.state.logRules
         for grant in cluster.leaseGrants { mail.desk.receive(grant) }
         mail.desk.advance(book, now: now, wall: Self.wall)
         mail.perform(core)
@@ -82,9 +82,9 @@ extension GatewayServer {
                 guard case .command(var command) = connection.exchange else { continue }
                 command.isMailLate = isLate
                 respond(
-                    core.answer(outcome, command, requestID: connection.requestID),
+                    CommandOutcomeResponse.response(
+                        outcome, to: command, requestID: connection.requestID, core.state),
                     on: connection, now: now)
-                drive(connection, now: now)
             }
         }
     }
@@ -106,7 +106,7 @@ extension GatewayServer {
         _ receipt: Receipt, item: Int, _ connection: ClientConnection, now: Instant
     ) -> Bool {
         guard receipt.verdict == .appended else { return false }
-        let owed = MailScheduler.owed(for: receipt.sequence, in: core.directory?.mail)
+        let owed = MailScheduler.owed(for: receipt.sequence, in: core.state.directory?.mail)
         guard !owed.isEmpty else { return false }
         mail.desk.wait(
             for: owed, .receipt(receipt), exchange: connection.exchangeID, item: item, now: now)
@@ -115,11 +115,11 @@ extension GatewayServer {
 
     /// Whether the answer to a command waits, for it owes mail.
     func awaitsMail(
-        _ outcome: CommandReply.Outcome, _ command: CommandAdmission,
+        _ outcome: CommandReply.Outcome, _ command: CommandPlan,
         _ connection: ClientConnection, now: Instant
     ) -> Bool {
         guard command.owesMail, case .done(.user(let user)) = outcome else { return false }
-        let owed = MailScheduler.owed(for: user, in: core.directory?.mail)
+        let owed = MailScheduler.owed(for: user, in: core.state.directory?.mail)
         guard !owed.isEmpty else { return false }
         mail.desk.wait(
             for: owed, .command(outcome), exchange: connection.exchangeID, item: 0, now: now)

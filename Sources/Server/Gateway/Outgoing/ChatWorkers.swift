@@ -105,7 +105,7 @@ struct ChatWorkers {
 extension GatewayServer {
     /// Does what is due about alerts to chat targets.
     func advanceChat(now: Instant) {
-        guard let directory = core.directory else { return }
+        guard let directory = core.state.directory else { return }
         for grant in cluster.leaseGrants { chat.scheduler.receive(grant) }
         chat.scheduler.advance(directory.mail, version: directory.version, at: moment(now))
         // A changed listing makes the scheduler look again.
@@ -115,7 +115,7 @@ extension GatewayServer {
         if !chat.scheduler.attempts.isEmpty, let delivery = configuration.sinks {
             let context: ChatWorkers.Context = ChatWorkers.Context(
                 delivery: delivery, cluster: clusterName, version: configuration.version,
-                console: core.settings.consoleURL)
+                console: core.state.settings.consoleURL)
             let inbox: Mailbox<Message> = inbox
             for attempt in chat.scheduler.attempts {
                 chat.start(attempt, context) { inbox.put(.alerted($0)) }

@@ -15,7 +15,7 @@ extension GatewayServer {
     }
 
     private var hasOnlySyslogSinks: Bool {
-        guard let sinks = core.directory?.sinks, !sinks.isEmpty else { return false }
+        guard let sinks = core.state.directory?.sinks, !sinks.isEmpty else { return false }
         return sinks.allSatisfy { $0.sink?.kind == .syslog }
     }
 }

@@ -128,18 +128,20 @@ struct SinkWorkers {
 extension GatewayServer {
     /// Does what is due about sinks.
     func advanceSinks(now: Instant) {
-        guard sinks.isOn, let directory = core.directory else { return }
+        guard sinks.isOn, let directory = core.state.directory else { return }
         sinks.keep(directory.sinkIDs)
-        sinks.note(erasedThrough: cluster.erasedThrough, heardAt: core.heardAt)
+        sinks.note(erasedThrough: cluster.erasedThrough, heardAt: core.state.heardAt)
         guard !directory.sinkIDs.isEmpty else { return }
         sinks.findSecrets(now: now)
-        sinks.desk.rules = core.logRules
+        sinks.desk.rules = core.state.logRules
         for grant in cluster.leaseGrants { sinks.desk.receive(grant) }
         sinks.desk.advance(directory, at: moment(now))
         sinks.perform(now: now)
         for question in sinks.desk.questions {
             cluster.query(
-                .after(question.known), .slice(core.slice(for: question)),
+                .after(question.known),
+                .slice(
+                    question.slice(filter: SubscriptionFilter.filter(of: question.row, core.state))),
                 exchange: question.exchange, now: now)
         }
         sinks.desk.questions.removeAll(keepingCapacity: true)
@@ -172,8 +174,8 @@ extension GatewayServer {
             return
         }
         respond(
-            core.answer(outcome, isAcknowledged: kind != .syslog, requestID: connection.requestID),
+            SinkTestResponse.response(
+                outcome, isAcknowledged: kind != .syslog, requestID: connection.requestID),
             on: connection, now: now)
-        drive(connection, now: now)
     }
 }

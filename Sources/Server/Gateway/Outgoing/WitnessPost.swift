@@ -32,8 +32,6 @@ struct WitnessPost {
     private static let mark = UInt32.max - 1
 
     var trackers: [WitnessTracker]
-    /// Responses of this loop that wait for cosignatures.
-    var held: [HeldProof] = []
     private let witnesses: [Witness]
     private let version: String
     /// Called on a thread.
@@ -120,14 +118,14 @@ struct WitnessPost {
 }
 
 extension GatewayServer {
-    private var leaderStatus: NodeStatus? {
+    var leaderStatus: NodeStatus? {
         let leader: NodeID? = cluster.leader
         return cluster.nodes.first { $0.id == leader }?.status
     }
 
     /// Begins the requests to witnesses that are due, and reports conflicts to the log.
     func advanceWitnesses(now: Instant) {
-        releaseHeldProofs(now: now)
+        tickHeldProofs(now: now)
         guard !witnesses.trackers.isEmpty, let leader = leaderStatus else { return }
         for place in witnesses.trackers.indices {
             if witnesses.trackers[place].begin(logSize: leader.checkpointSize, now: now) {
@@ -139,7 +137,9 @@ extension GatewayServer {
             guard let size = status.conflictSize, leader.rules.version >= .v4 else { continue }
             let report: MailReport = .witnessConflict(
                 witness: status.name.cut(toBytes: MailReport.reasonBytes), size: size)
-            if core.directory?.isNews(report, at: Self.wall) ?? false { cluster.report([report]) }
+            if core.state.directory?.isNews(report, at: Self.wall) ?? false {
+                cluster.report([report])
+            }
         }
     }
 

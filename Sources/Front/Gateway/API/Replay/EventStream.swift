@@ -1,5 +1,5 @@
 package import HTTPWire
-package import Records
+import Records
 
 /// What a client of Server-Sent Events needs to reconnect.
 ///
@@ -8,10 +8,10 @@ package import Records
 package enum EventStream {
     /// The body that replaces a 503. It has no empty line, which would make a client that follows the
     /// standard to the letter forget its last id.
-    package static let retry: [UInt8] = Array(": not-ready\nretry: 1000\n".utf8)
+    private static let retry: [UInt8] = Array(": not-ready\nretry: 1000\n".utf8)
 
     /// A block without data: it sets the client's last id, and is no event.
-    package static func id(_ sequence: Sequence) -> [UInt8] {
+    static func id(_ sequence: Sequence) -> [UInt8] {
         Array("id: \(sequence.value)\n\n".utf8)
     }
 
@@ -22,12 +22,22 @@ package enum EventStream {
         return accepted?.hasPrefix("text") ?? false
     }
 
+    /// Replaces a 503, at which an EventSource would give up, by a stream that is aborted at once, so
+    /// that no other client takes it for complete. nil if the request gets the 503.
+    package static func retryActions(
+        _ head: HTTPHead, _ bytes: Span<UInt8>, _ router: Router
+    ) -> [ExchangeAction]? {
+        guard canRetry(head, bytes, router) else { return nil }
+        let stream: StreamHead = StreamHead(uncompressed: "text/event-stream")
+        return [.begin(stream), .write(retry), .cancelReads, .abort]
+    }
+
     /// Whether the request is for such a stream, and misses no event if it is repeated later. One with
     /// `newest` and without an id would, so its client has to learn that the stream has not begun.
-    package static func canRetry(_ head: HTTPHead, _ bytes: Span<UInt8>) -> Bool {
+    private static func canRetry(_ head: HTTPHead, _ bytes: Span<UInt8>, _ router: Router) -> Bool {
         guard head.method == .get, isAccepted(head, bytes),
-            case .route(let route) = RouteTable.match(head.method, path: head.path, in: bytes),
-            route.action == .replayEvents
+            case .route(let route) = router.match(head.method, path: head.path, in: bytes),
+            route === ReplayRoutes.replay
         else { return false }
         if let id = head.value("last-event-id", in: bytes), !id.isEmpty { return true }
         guard let query = try? NativeQuery(head.query, bytes, of: route) else { return false }

@@ -1,0 +1,271 @@
+package import PeerWire
+package import Records
+
+// Invariants:
+// - at most one slice is requested at a time, and only a failed one again without room for output
+// - no row is written unless the reader's access was checked after its slice arrived
+// - a failure before `begin` is a refusal, and after it an abort; only a complete response has `end`
+// - after the action that finishes the request, no input has any effect
+
+/// A response that is read from the log slice by slice: a replay, a page of a subscription, an export.
+package struct Replay: Sendable {
+    enum Phase: Equatable {
+        /// Reading backwards, for `newest`.
+        case seekingStart
+        /// The response has not begun, so an error can still have its status.
+        case awaitingFirstRows
+        case streaming
+        case finished
+    }
+
+    package enum Input: Sendable {
+        /// The first input. For `HEAD` nothing is read.
+        case start(isHead: Bool)
+        case slice(Slice)
+        /// No node answered in time.
+        case sliceFailed
+        /// The read must not be sent again.
+        case sliceRefused(Refusal)
+        /// The leader runs an older release, which does not understand the read.
+        case sliceUnsupported(Refusal)
+        /// The connection has room for another slice.
+        case outputDrained
+        /// Comes several times a second.
+        case tick
+    }
+
+    /// What the server knows at the time of an input.
+    package struct Context: Sendable {
+        let time: Moment
+        /// The process has just stood still, so a silent leader is not known to be lost.
+        let wasPaused: Bool
+        /// The end of the log by the leader's last status; nil without a leader.
+        let leaderEnd: Sequence?
+
+        package init(time: Moment, wasPaused: Bool, leaderEnd: Sequence?) {
+            self.time = time
+            self.wasPaused = wasPaused
+            self.leaderEnd = leaderEnd
+        }
+    }
+
+    /// For so long, slices without rows do not begin the response: the next one may meet damage.
+    static let holdBackNanoseconds: UInt64 = 1_000_000_000
+    /// How long a followed stream retries after its first failure. A little less than the default
+    /// request deadline, so that the second timeout ends it.
+    static let stallNanoseconds: UInt64 = 4_500_000_000
+
+    private(set) var phase: Phase
+    private var access: EventAccess
+    private var cursor: ReplayCursor
+    private var output: ReplayOutput
+    /// Whether it waits for new events. Its client is gone once it has closed its side.
+    package let follows: Bool
+    private let isStale: Bool
+    /// The first slice must hold what is recorded through here.
+    private let after: Sequence?
+    /// The sequence in `Last-Event-ID`.
+    private let lastEvent: Sequence?
+    /// Whether the same request would start elsewhere later.
+    private let startsAtEnd: Bool
+    private let holdsBackUntil: Instant
+    private var isAsking: Bool = false
+    /// When a slice first failed to come; nil while the stream advances or has nothing to send.
+    private var stalledSince: Instant?
+
+    /// `cluster`: its public name.
+    package init(_ plan: ReplayPlan, cluster: Identifier, now: Instant) {
+        phase = plan.newest == nil ? .awaitingFirstRows : .seekingStart
+        access = plan.access
+        cursor = ReplayCursor(plan)
+        output = ReplayOutput(plan.form, cluster: cluster, now: now)
+        follows = plan.follow
+        isStale = plan.stale
+        after = plan.after
+        lastEvent = plan.lastEvent
+        startsAtEnd = plan.newest != nil
+        holdsBackUntil = now.advanced(byNanoseconds: Self.holdBackNanoseconds)
+    }
+
+    package var heldBytes: Int { output.form.heldBytes + cursor.heldBytes }
+
+    /// Whether the first slice shows the true end of the log, and not that of a node that lags.
+    private var seesEnd: Bool { !isStale && after == nil }
+
+    package mutating func step(
+        _ input: Input, _ context: Context, _ state: GatewayState,
+        into actions: inout [ExchangeAction]
+    ) {
+        guard phase != .finished else { return }
+        switch input {
+        case .start(isHead: true):
+            // The length is unknown, so the head is that of a stream (RFC 9110 section 8.6).
+            actions.append(.begin(StreamHead(uncompressed: output.form.contentType)))
+            finish(with: .end, &actions)
+        case .start(isHead: false), .outputDrained:
+            if !isAsking { ask(&actions) }
+        case .slice(let slice):
+            if reauthorize(context, state, &actions) { take(slice, context, state, &actions) }
+        case .sliceFailed: retry(or: Refusal(.notReady), context, &actions)
+        case .sliceRefused(let refusal): fail(refusal, &actions)
+        case .sliceUnsupported(let refusal):
+            if cursor.fallBack() { ask(&actions) } else { fail(refusal, &actions) }
+        case .tick:
+            if reauthorize(context, state, &actions) { keepAlive(context.time.now, &actions) }
+        }
+    }
+
+    // MARK: Reading
+
+    private mutating func ask(_ actions: inout [ExchangeAction]) {
+        isAsking = true
+        let hasBegun: Bool = phase == .streaming
+        let consistency: Query.Consistency =
+            hasBegun && !isStale ? .after(cursor.logEnd) : .of(stale: isStale, after: after)
+        let request: SliceRequest = cursor.request(reach: access.reach)
+        actions.append(.query(consistency, request, anywhere: !hasBegun && after != nil))
+    }
+
+    /// Checks the reader's access against the present directory. False if it has ended or changed.
+    private mutating func reauthorize(
+        _ context: Context, _ state: GatewayState, _ actions: inout [ExchangeAction]
+    ) -> Bool {
+        do throws(Refusal) {
+            let reach: EventReach = try access.renewedReach(
+                isStale: isStale || context.wasPaused, at: context.time, state)
+            guard reach != access.reach else { return true }
+            // The slice under way was selected by the old reach, so it is requested again.
+            (access.reach, isAsking) = (reach, false)
+            cursor.restrict(to: reach)
+            actions.append(.cancelReads)
+        } catch {
+            fail(error, &actions)
+        }
+        return false
+    }
+
+    private mutating func take(
+        _ slice: Slice, _ context: Context, _ state: GatewayState, _ actions: inout [ExchangeAction]
+    ) {
+        (isAsking, stalledSince) = (false, nil)
+        guard slice.head.outcome == .found else {
+            let location: String = String(decoding: slice.rows, as: UTF8.self)
+            actions.append(.log(.damage(location: location)))
+            let detail: String = "What is stored there is damaged: \(location)"
+            return retry(or: Refusal(.applicationCrash, detail), context, &actions)
+        }
+        if phase != .streaming, let refusal = refusalOfPosition(slice.head) {
+            return fail(refusal, &actions)
+        }
+        // So that the acknowledgement of this page needs no `PositionCheck`.
+        actions.append(.noteLogEnd(slice.head.end))
+        switch cursor.take(slice, hasBegun: phase == .streaming) {
+        case .malformed:
+            actions.append(.log(.malformedSlice))
+            fail(Refusal(.applicationCrash), &actions)
+        case .preparing:
+            if phase == .seekingStart, !cursor.isSeekingStart { phase = .awaitingFirstRows }
+        case .rows(let rows):
+            output.note(rows, last: slice.places.last?.sequence)
+            write(rows, slice.head, context.time.now, state, &actions)
+        }
+    }
+
+    /// Refuses an `after` or `Last-Event-ID` that is beyond the end of the log.
+    private func refusalOfPosition(_ head: RowsHead) -> Refusal? {
+        ReadResponse.refusal(of: after, head)
+            ?? LogValidation.refusal(ofLastEvent: seesEnd ? lastEvent : nil, head)
+    }
+
+    /// A followed stream asks again until it has stalled for too long; other replays end at once. It
+    /// does not move to a follower, which may not have applied an erasure yet.
+    private mutating func retry(
+        or refusal: Refusal, _ context: Context, _ actions: inout [ExchangeAction]
+    ) {
+        let now: Instant = context.time.now
+        // A node holds a waiting read for longer than a short request deadline. That is no stall if
+        // the leader confirms that there is nothing to send.
+        let isIdle: Bool =
+            cursor.range.waits && (context.leaderEnd.map { $0 <= cursor.range.from } ?? false)
+        stalledSince = isIdle ? nil : stalledSince ?? now
+        let stalled: UInt64 = now.nanoseconds(since: stalledSince ?? now)
+        if phase == .streaming, follows, stalled < Self.stallNanoseconds {
+            ask(&actions)
+        } else {
+            fail(refusal, &actions)
+        }
+    }
+
+    // MARK: Writing
+
+    private mutating func write(
+        _ rows: [UInt8], _ head: RowsHead, _ now: Instant, _ state: GatewayState,
+        _ actions: inout [ExchangeAction]
+    ) {
+        if phase != .streaming {
+            if rows.isEmpty, cursor.isFinished, output.form.isEventStream, lastEvent != nil {
+                // Only this status keeps an EventSource from asking again for ever.
+                let empty: Response = Response(status: 204, contentType: nil, body: [])
+                return finish(with: .respond(empty), &actions)
+            }
+            guard !rows.isEmpty || follows || cursor.isFinished || now >= holdsBackUntil else {
+                return
+            }
+            begin(head, now, &actions)
+            if startsAtEnd, rows.isEmpty { output.announce(cursor, now: now, &actions) }
+        }
+        let named: [UInt8] =
+            output.form.omitsNames
+            ? rows : WriterNames.named(rows, for: access.credential, now: now, state)
+        actions.append(.countReplayed(bytes: named.count))
+        if let unproven = output.write(named, now: now, &actions) {
+            actions.append(.log(.unprovenRemoval(unproven)))
+            return fail(Refusal(.notReady), &actions)
+        }
+        if cursor.isFinished || output.form.isOver(isAtEnd: head.next >= head.end, now: now) {
+            complete(now, &actions)
+        }
+    }
+
+    private mutating func begin(_ head: RowsHead, _ now: Instant, _ actions: inout [ExchangeAction])
+    {
+        phase = .streaming
+        output.sentAt = now
+        let stale: [(StaticString, String)] = ReadResponse.staleHeaders(head, isStale: isStale)
+        var headers: [(StaticString, String)] =
+            stale + output.form.headers(until: cursor.range.until)
+        if seesEnd { headers += LogValidation.endHeaders(from: cursor.range.from, head) }
+        let stream: StreamHead = StreamHead(
+            contentType: output.form.contentType, headers: headers, codingIndex: stale.count)
+        actions.append(.begin(stream))
+    }
+
+    /// Ends a page whose time to wait is over, and shows other readers that the stream is alive.
+    private mutating func keepAlive(_ now: Instant, _ actions: inout [ExchangeAction]) {
+        guard phase == .streaming else { return }
+        if follows, output.form.isOver(isAtEnd: cursor.range.waits, now: now) {
+            complete(now, &actions)
+        } else {
+            output.keepAlive(cursor, now: now, &actions)
+        }
+    }
+
+    // MARK: Ending
+
+    private mutating func complete(_ now: Instant, _ actions: inout [ExchangeAction]) {
+        // The node may be waiting for events.
+        if isAsking { actions.append(.cancelReads) }
+        output.writeEnding(cursor, now: now, &actions)
+        finish(with: .end, &actions)
+    }
+
+    private mutating func fail(_ refusal: Refusal, _ actions: inout [ExchangeAction]) {
+        actions.append(.cancelReads)
+        finish(with: phase == .streaming ? .abort : .refuse(refusal), &actions)
+    }
+
+    private mutating func finish(with last: ExchangeAction, _ actions: inout [ExchangeAction]) {
+        phase = .finished
+        actions.append(last)
+    }
+}

@@ -1,0 +1,73 @@
+import PeerWire
+import Records
+
+/// Where a replay is in the log, and which slice it needs next.
+struct ReplayCursor: Sendable {
+    enum Progress {
+        /// It does not know yet where it starts or ends.
+        case preparing
+        case rows([UInt8])
+        case malformed
+    }
+
+    /// What is still to be read. The first reply fixes `until`, unless the stream follows.
+    private(set) var range: SliceRequest
+    /// Chooses the slices instead, for an export without a proof.
+    private var export: ExportRun?
+    /// nil once the start is known.
+    private var search: StartSearch?
+    private let follows: Bool
+    /// The furthest end of the log that a node has shown. The next node must have applied as much.
+    private(set) var logEnd: Sequence = .zero
+
+    init(_ plan: ReplayPlan) {
+        range = plan.slice
+        export = plan.export
+        search = plan.newest.map(StartSearch.init)
+        follows = plan.follow
+    }
+
+    var isSeekingStart: Bool { search != nil }
+
+    /// Whether every row has been read.
+    var isFinished: Bool { export?.isOver ?? range.until.map { $0 <= range.from } ?? false }
+
+    var heldBytes: Int { export?.heldBytes ?? 0 }
+
+    /// What an export has skipped; nil for other replays, and if the nodes could not count.
+    var leftOut: LeftOut? { export?.leftOut }
+
+    /// The next slice, for a reader who has this reach now.
+    func request(reach: EventReach) -> SliceRequest {
+        export?.request(reach: reach) ?? search?.request(in: range) ?? range
+    }
+
+    mutating func restrict(to reach: EventReach) { range.filter.reach = reach }
+
+    /// Takes the reply to `request`. Once the response has begun, its end does not move.
+    mutating func take(_ slice: Slice, hasBegun: Bool) -> Progress {
+        let head: RowsHead = slice.head
+        logEnd = max(logEnd, head.end)
+        if export != nil {
+            guard let rows = export?.take(slice) else { return .malformed }
+            range.until = export?.until
+            return range.until == nil ? .preparing : .rows(rows)
+        }
+        if !follows, !hasBegun { range.until = min(range.until ?? head.end, head.end) }
+        if search != nil {
+            if let start = search?.take(slice, from: range.from, logEnd: logEnd) {
+                (range.from, search) = (start, nil)
+            }
+            return .preparing
+        }
+        guard let rows = range.form == .export ? ExportSlice(slice)?.rows : slice.rows else {
+            return .malformed
+        }
+        range.from = head.next
+        range.waits = follows && head.next >= head.end
+        return .rows(rows)
+    }
+
+    /// The leader runs an older release. True if an export can continue with plain rows.
+    mutating func fallBack() -> Bool { export?.fallBack() ?? false }
+}

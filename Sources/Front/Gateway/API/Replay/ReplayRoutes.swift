@@ -1,0 +1,94 @@
+import Bytes
+import HTTPWire
+import Ledger
+import PeerWire
+import Records
+
+/// Reading the log in sequence order.
+enum ReplayRoutes {
+    static let all: [Route] = [replay]
+
+    static let replay: Route = Route(
+        [.get, .head], "/v1/events", summary: "Stream events in sequence order",
+        permission: ("events", "replay"),
+        query: EventSelection.parameters + [
+            .query(
+                "newest", .number(UInt64(UInt32.max)), "start with this many of the last events"),
+            .query(
+                "purpose", .words(["erasure"]),
+                "return only unique_ids and do not record the filter; needs permission to erase"),
+            .query("follow", .flag, "keep the stream open and send new events"),
+            .query("keep_alive", .flag, "send an empty line after 15 seconds of silence"),
+            .query("format", .words(["ndjson", "cloudevents"]), "the format of the rows"),
+            .after, .stale,
+        ], options: [.streaming, .staleWithoutLeader],
+        response: .media("application/x-ndjson") + .media("text/event-stream"), extraStatuses: [204]
+    ) { request, bytes, state, _ throws(Refusal) in
+        .replay(try plan(request, bytes, state))
+    }
+
+    private static func plan(
+        _ request: Request, _ bytes: Span<UInt8>, _ state: GatewayState
+    ) throws(Refusal) -> ReplayPlan {
+        let query: NativeQuery = request.query
+        let credential: Credential = request.credential
+        var faults: [ParameterFault] = []
+        var form: StreamForm = form(request, bytes, &faults)
+        let lastEvent: Sequence? = lastEventID(request.head, bytes, &faults)
+        let from: Sequence = lastEvent?.advanced(by: 1) ?? query.sequence("from", &faults) ?? .zero
+        let until: Sequence? = query.sequence("until", &faults)
+        var filter: EventFilter = EventSelection.filter(
+            query, state.times(of: credential.application), &faults)
+        filter.resources = EventSelection.resources(query, &faults)
+        let newest: UInt32? = query.sequence("newest", &faults).map { UInt32(clamping: $0.value) }
+        let follow: Bool = query.flag("follow", &faults)
+        let stale: Bool = query.flag("stale", &faults)
+        let after: Sequence? = query.after(isStale: stale, &faults)
+        switch query.word("purpose") {
+        case nil: break
+        case "erasure" where filter.resources == .auditEvents:
+            // For anybody else it is an ordinary replay, which is recorded with its conditions.
+            let erase: Route.Permission = ("audit_events_fmp", "erase")
+            form.isErasureListing =
+                (try? Authorization.authorize(credential.authority, erase)) != nil
+        default: faults.append(ParameterFault("purpose", .unrecognized, "erasure, of audit events"))
+        }
+        let access: EventAccess = try EventAccess(credential, to: .replay(filter.resources), state)
+        filter.reach = access.reach
+        let includesRemoved: Bool = query.flag("include_removed", &faults)
+        guard faults.isEmpty else { throw Refusal.judging(faults) }
+        var slice: SliceRequest = SliceRequest(
+            from: from, until: until, form: includesRemoved ? .export : .rows,
+            byteLimit: GatewayLimits.pageBytes, filter: filter)
+        slice.export.includesRemoved = includesRemoved
+        return ReplayPlan(
+            access: access, slice: slice, newest: lastEvent == nil ? newest : nil, form: form,
+            follow: follow, stale: stale, after: after, lastEvent: lastEvent)
+    }
+
+    private static func form(
+        _ request: Request, _ bytes: Span<UInt8>, _ faults: inout [ParameterFault]
+    ) -> StreamForm {
+        let format: String? = request.query.word("format")
+        if let format, !["ndjson", "cloudevents"].contains(format) {
+            faults.append(ParameterFault("format", .unrecognized, "ndjson or cloudevents"))
+        }
+        return StreamForm(
+            isEventStream: EventStream.isAccepted(request.head, bytes),
+            isCloudEvents: format == "cloudevents",
+            keepsAlive: request.query.flag("keep_alive", &faults))
+    }
+
+    /// The last event that a reconnecting EventSource saw. It overrides `from` and `newest`.
+    private static func lastEventID(
+        _ head: HTTPHead, _ bytes: Span<UInt8>, _ faults: inout [ParameterFault]
+    ) -> Sequence? {
+        guard let value = head.value("last-event-id", in: bytes), !value.isEmpty else { return nil }
+        let last: UInt64? = UInt64(String(decoding: bytes.copy(value), as: UTF8.self))
+        guard let last, last < Sequence.greatest.value else {
+            faults.append(ParameterFault("Last-Event-ID", .wrongType, "the id of an event"))
+            return nil
+        }
+        return Sequence(last)
+    }
+}

@@ -1,0 +1,86 @@
+import ClusterClient
+import Gateway
+import HTTPWire
+import Linux
+import PeerWire
+import Records
+
+// Carries out what `Replay`, `ProofWait` and `CosignatureWait` decide.
+
+extension GatewayServer {
+    /// Lets `step` decide, then performs its actions.
+    func perform(
+        on connection: ClientConnection, now: Instant, step: (inout [ExchangeAction]) -> Void
+    ) {
+        // An action may lead to another step, which must not find these in the buffer.
+        var actions: [ExchangeAction] = []
+        swap(&actions, &spareActions)
+        step(&actions)
+        for action in actions { perform(action, on: connection, now: now) }
+        actions.removeAll(keepingCapacity: true)
+        spareActions = actions
+    }
+
+    func perform(_ action: ExchangeAction, on connection: ClientConnection, now: Instant) {
+        switch action {
+        case .query(let consistency, let request, let anywhere):
+            cluster.query(
+                consistency, .slice(request), anywhere: anywhere, exchange: connection.exchangeID,
+                now: now)
+        case .fetch(let item):
+            cluster.fetch(item, from: nil, exchange: connection.exchangeID, now: now)
+        case .cancelReads:
+            cluster.abandon(connection.exchangeID)
+            begin(connection.exchange, connection)
+        case .respond(let response):
+            begin(.none, connection)
+            respond(response, on: connection, now: now)
+        case .refuse(let refusal):
+            begin(.none, connection)
+            refuse(refusal, on: .native, connection, now: now)
+        case .begin(let head): beginStream(head, connection, now: now)
+        case .write(let bytes):
+            let chunk: [UInt8] = connection.compressor == nil ? bytes : pack(bytes[...], connection)
+            writeChunk(chunk, connection, now: now)
+            queue(connection)
+        case .end:
+            begin(.none, connection)
+            endStream(connection, now: now)
+        case .abort:
+            begin(.none, connection)
+            abortStream(connection, now: now)
+        case .forward(let item):
+            begin(.cluster, connection)
+            cluster.fetch(item, from: nil, exchange: connection.exchangeID, now: now)
+        case .resumeExport(let period): ask(for: period, connection, now: now)
+        case .releaseHeldProof: advanceHeldProof(.release, of: connection, now: now)
+        case .deliverProof(let proof, let item):
+            // Under a new id, so that the reply to a repeated fetch does not find it.
+            begin(connection.exchange, connection)
+            deliver(Fetched(id: 0, outcome: .found, bytes: proof), of: item, connection, now: now)
+        case .noteLogEnd(let end): core.state.logEnd = max(core.state.logEnd, end)
+        case .countReplayed(let bytes): metrics.replayedBytes += UInt64(bytes)
+        case .log(let incident): write(incident)
+        }
+    }
+
+    private func beginStream(_ head: StreamHead, _ connection: ClientConnection, now: Instant) {
+        var headers: [(StaticString, String)] = head.headers
+        if let index = head.codingIndex {
+            connection.compressor = compressor(for: connection)
+            headers.insert(contentsOf: codingHeaders(connection.compressor), at: index)
+        }
+        beginStream(connection, as: head.contentType, headers, now: now)
+    }
+
+    private func write(_ incident: ReplayIncident) {
+        switch incident {
+        case .damage(let location): log.write(.error, "a replay met damage", [("where", location)])
+        case .malformedSlice: log.write(.error, "a node sent a malformed slice of an export")
+        case .unprovenRemoval(let sequence):
+            log.write(
+                .warning, "broke off a complete export: an event was removed while it ran",
+                [("sequence", "\(sequence)")])
+        }
+    }
+}

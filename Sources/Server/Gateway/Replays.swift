@@ -1,0 +1,43 @@
+import ClusterClient
+import Gateway
+import HTTPWire
+import Linux
+import PeerWire
+import Records
+
+// Hands a connection's `Replay` its inputs.
+
+extension GatewayServer {
+    func beginReplay(_ plan: ReplayPlan, _ connection: ClientConnection, now: Instant) {
+        begin(.replay(Box(Replay(plan, cluster: clusterName, now: now))), connection)
+        step(.start(isHead: connection.http.head.method == .head), connection, now: now)
+    }
+
+    /// Does nothing for other requests.
+    func advanceReplay(_ input: Replay.Input, _ connection: ClientConnection, now: Instant) {
+        step(input, connection, now: now)
+        offerRoom(connection, now: now)
+    }
+
+    /// Tells a replay if its connection has room for another slice. True if it has asked for one.
+    @discardableResult
+    func offerRoom(_ connection: ClientConnection, now: Instant) -> Bool {
+        connection.http.pendingOutput < GatewayLimits.replayOutputBytes
+            && step(.outputDrained, connection, now: now)
+    }
+
+    /// True if the input led to an action.
+    @discardableResult
+    private func step(_ input: Replay.Input, _ connection: ClientConnection, now: Instant) -> Bool {
+        guard case .replay(let replay) = connection.exchange else { return false }
+        let context: Replay.Context = Replay.Context(
+            time: moment(now), wasPaused: standstill.isRecent(now: now),
+            leaderEnd: leaderStatus?.nextSequence)
+        var hasActed: Bool = false
+        perform(on: connection, now: now) { actions in
+            replay.value.step(input, context, core.state, into: &actions)
+            hasActed = !actions.isEmpty
+        }
+        return hasActed
+    }
+}
