@@ -1,3 +1,5 @@
+import HTTPWire
+
 /// Where a service listens, from a URL such as `http://127.0.0.1:7400`.
 struct Endpoint: Equatable, Sendable {
     static let standard = "http://127.0.0.1:7400"
@@ -7,12 +9,8 @@ struct Endpoint: Equatable, Sendable {
     let authority: String
     /// Whether TLS is spoken.
     let isSecure: Bool
-
-    /// Whom the certificate of HTTPS must name: the host, without brackets.
-    var host: String {
-        let end = authority.lastIndex(of: ":") ?? authority.endIndex
-        return String(authority[..<end].drop { $0 == "[" }.prefix { $0 != "]" })
-    }
+    /// The name that an HTTPS certificate must have: the host, without brackets.
+    let host: String
 
     /// Most gateways that a command tries in turn.
     static let limit = 16
@@ -35,23 +33,26 @@ struct Endpoint: Equatable, Sendable {
     var url: String { (isSecure ? "https://" : "http://") + authority }
 
     init(_ text: String) throws(UsageError) {
-        guard let colon = text.firstRange(of: "://") else {
-            throw UsageError("\"\(text)\" is no URL: write http://HOST:PORT")
+        guard let parts = URLParts(text) else {
+            throw UsageError("\"\(text)\" is not a URL: expected http://HOST:PORT")
         }
-        switch text[..<colon.lowerBound].lowercased() {
+        switch parts.scheme.lowercased() {
         case "http": isSecure = false
         case "https": isSecure = true
         default:
             throw UsageError(
-                "\"\(text)\" begins with no scheme that is known: use http:// or https://")
+                "\"\(text)\" has an unsupported scheme: use http:// or https://")
         }
-        var rest = text[colon.upperBound...]
-        if rest.hasSuffix("/") { rest = rest.dropLast() }
-        guard !rest.isEmpty, rest.utf8.allSatisfy(Self.isPlain) else {
-            throw UsageError("\"\(text)\" is no URL of a gateway: write http://HOST:PORT alone")
+        guard !parts.authority.isEmpty, parts.authority.utf8.allSatisfy(Self.isPlain),
+            parts.target.isEmpty || parts.target == "/"
+        else {
+            throw UsageError(
+                "\"\(text)\" is not a gateway URL: expected http://HOST:PORT, without a user, path "
+                    + "or query"
+            )
         }
-        let isBare = rest.hasPrefix("[") ? rest.hasSuffix("]") : !rest.contains(":")
-        authority = isBare ? "\(rest):\(Self.standardPort)" : String(rest)
+        authority = parts.hostAndPort(defaultPort: Self.standardPort)
+        host = parts.host
     }
 
     /// What may stand in host and port; a path, a query or user information may not.

@@ -6,22 +6,23 @@ enum AbuseFlags {
     static let all: [Flag] = [
         .value(
             "requests-per-second-per-address", "N|off",
-            "requests that an address may make, of IPv6 a /64; beyond it 429", standard: "2000"),
+            "rate limit for each client address (IPv6: each /64); excess requests get 429",
+            standard: "2000"),
         .value(
             "requests-per-second-per-token", "N|off",
-            "requests that a token or session may make", standard: "5000"),
+            "rate limit for each token or session", standard: "5000"),
         .repeated(
             "trusted-proxy", "ADDRESS[/BITS]",
-            "a proxy whose X-Forwarded-For is believed; any number of times"),
+            "trust X-Forwarded-For from this proxy; may be repeated"),
         .repeated(
             "allowed-origin", "ORIGIN",
-            "whose pages may read answers, as https://orders.example.com; any number of times"),
+            "allow CORS from this origin, such as https://orders.example.com; may be repeated"),
         .toggle(
             "tlog-public",
-            "no token for /tlog/, which tells everybody when each event was recorded"),
+            "serve /tlog/ without a token; reveals when each event was recorded"),
         .value(
             "access-log", "FILE|-",
-            "a line of JSON for each request, - on standard output; SIGHUP opens it anew"),
+            "log each request as a line of JSON (- for standard output); reopened on SIGHUP"),
     ]
 
     static func read(
@@ -39,7 +40,7 @@ enum AbuseFlags {
             text throws(UsageError) in
             guard let block = AddressBlock(text) else {
                 throw UsageError(
-                    "--trusted-proxy takes an address or a block of them, as 10.0.0.7 or "
+                    "--trusted-proxy takes an IP address or CIDR block, such as 10.0.0.7 or "
                         + "10.0.0.0/24, not \"\(text)\"")
             }
             return block
@@ -49,16 +50,19 @@ enum AbuseFlags {
     }
 
     /// As a browser writes it: scheme, host and a port that is not the scheme's own.
-    private static func origin(_ text: String) throws(UsageError) -> String {
-        let parts = text.split(separator: "://", maxSplits: 1)
-        guard parts.count == 2, parts[0] == "https" || parts[0] == "http",
-            parts[1].utf8.allSatisfy({ byte in
+    static func origin(_ text: String) throws(UsageError) -> String {
+        // A stray `://` in front matches no origin, but does not keep a gateway from starting.
+        var rest: Substring = text[...]
+        while rest.hasPrefix("://") { rest = rest.dropFirst(3) }
+        guard let url = URLParts(String(rest)), url.scheme == "https" || url.scheme == "http",
+            !url.authority.isEmpty, url.target.isEmpty,
+            url.authority.utf8.allSatisfy({ byte in
                 (0x61...0x7A).contains(byte) || (0x30...0x39).contains(byte)
                     || ".-:[]".utf8.contains(byte)
             })
         else {
             throw UsageError(
-                "--allowed-origin takes an origin in lower case without a path, as "
+                "--allowed-origin takes an origin in lower case without a path, such as "
                     + "https://orders.example.com, not \"\(text)\"")
         }
         return text

@@ -1,3 +1,4 @@
+import HTTPWire
 package import Records
 
 /// Where a service outside the cluster takes requests or messages: a URL without a user.
@@ -44,30 +45,28 @@ package struct ServiceAddress: Equatable, Sendable, CustomStringConvertible {
     package init(_ text: String, _ schemes: [Scheme] = [.https, .http]) throws(Defect) {
         // What stands before an @ may be a password.
         let shown: String = text.utf8.contains(UInt8(ascii: "@")) ? "the address" : "\"\(text)\""
-        guard let scheme = schemes.first(where: { text.hasPrefix("\($0)://") }) else {
+        guard let url = URLParts(text),
+            let scheme = schemes.first(where: { $0.rawValue == url.scheme })
+        else {
             let forms = schemes.map { "\($0)://HOST" }.joined(separator: " or ")
             throw Defect(description: "\(shown) is no URL: write \(forms)")
         }
-        let rest = text.dropFirst(scheme.rawValue.count + 3)
-        let isPlain = rest.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7F && !"#@\"\\".utf8.contains($0) }
-        let end = rest.firstIndex { $0 == "/" || $0 == "?" } ?? rest.endIndex
-        let named = String(rest[..<end])
-        let isBare = named.hasPrefix("[") ? named.hasSuffix("]") : !named.contains(":")
-        let authority = isBare ? "\(named):\(scheme.port)" : named
-        let colon = authority.lastIndex(of: ":") ?? authority.endIndex
-        let host = authority[..<colon].drop { $0 == "[" }.prefix { $0 != "]" }
-        guard isPlain, !host.isEmpty, UInt16(authority[colon...].dropFirst()) ?? 0 > 0 else {
+        let isPlain: Bool = text.utf8.allSatisfy {
+            $0 > 0x20 && $0 < 0x7F && !"#@\"\\".utf8.contains($0)
+        }
+        let hasValidPort: Bool = url.port.map { UInt16($0) ?? 0 > 0 } ?? true
+        guard isPlain, !url.host.isEmpty, hasValidPort else {
             throw Defect(description: "\(shown) is no URL of a service: no user and no fragment")
         }
         let takesPath = scheme == .http || scheme == .https
-        guard takesPath || end == rest.endIndex else {
+        guard takesPath || url.target.isEmpty else {
             throw Defect(description: "\(shown) has a path: write \(scheme)://HOST:PORT")
         }
         self.scheme = scheme
-        self.host = String(host)
-        self.authority = authority
-        self.named = named
-        target = (rest[end...].first == "?" ? "/" : "") + rest[end...]
+        host = url.host
+        authority = url.hostAndPort(defaultPort: scheme.port)
+        named = url.authority
+        target = (url.target.hasPrefix("?") ? "/" : "") + url.target
         description = text
     }
 }
