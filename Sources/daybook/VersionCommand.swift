@@ -4,6 +4,12 @@ import Records
 
 /// `daybook version`: the release, and what it is told apart by (docs/reference/versions.md).
 enum VersionCommand {
+    static let commands: [Command] = [
+        Command(
+            words: ["version"], summary: "print the version", flags: [.json],
+            examples: ["daybook version", "daybook version --json"], run: run)
+    ]
+
     static func run(_ arguments: Arguments) throws -> ExitCode {
         let (spoken, rules) = (PeerVersion.newest.rawValue, LogRules.newest.rawValue)
         guard arguments.isSet("json") else {

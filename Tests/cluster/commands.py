@@ -47,7 +47,7 @@ def gateways(suite: Suite, cluster: Cluster, place: Path) -> None:
         _, said = daybook("status", "--to", f"{DEAD},{ALSO_DEAD}", expected=3, environment=environment)
         holds(str(BASE + 9) in said and str(BASE + 7) in said, said)
         _, said = daybook("status", "--to", f"{first},gateway", expected=2, environment=environment)
-        holds("is no URL" in said, said)
+        holds("is not a URL" in said, said)
     with suite.check("an append goes on at the next gateway, and each event is recorded once"):
         gateway = other()
         with subprocess.Popen(
@@ -98,7 +98,7 @@ def connections(suite: Suite, cluster: Cluster, place: Path) -> None:
         wrong.write_text("dbk_admin_0011223344556677_wrong\n")
         daybook("login", "bad", "--to", to, "--token-file", str(wrong), expected=1, environment=environment)
         _, said = daybook("status", "--as", "bad", expected=2, environment=environment)
-        holds("there are here" in said, said)
+        holds("choose one of here" in said, said)
         path.chmod(0o644)
         _, said = daybook("status", "--as", "here", expected=4, environment=environment)
         holds("chmod 600" in said, said)

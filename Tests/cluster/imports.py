@@ -127,7 +127,7 @@ def check_open_orders(suite, importer):
 
     with suite.check("a date against its application's order gets a warning beside other applications"):
         path = importer.file("02/11/2026", {"start_time": "24/11/2026", "application": "us"})
-        box.run("append", path).expect(0, "“24/11/2026” in line 2 is day first, against")
+        box.run("append", path).expect(0, "“24/11/2026” in line 2 is day first, which contradicts")
 
     with suite.check("a pipe gets a warning, and --date-order decides"):
         said = importer.pipe(importer.file(*DAY_FIRST))
@@ -175,7 +175,7 @@ def check_older_gateway(suite, importer):
         try:
             with suite.check("a gateway that ignores the order gets a warning, or nothing if it was stated"):
                 path = importer.file(*DAY_FIRST)
-                importer.append(path, *to, "--date-order", "dmy").expect(1, "older than --date-order")
+                importer.append(path, *to, "--date-order", "dmy").expect(1, "too old for --date-order")
                 equal(importer.days(path), [], "what is recorded")
                 importer.append(path, *to).expect(0, "ignores the order dmy")
 
@@ -243,8 +243,8 @@ def check_applications(suite, importer):
 
     with suite.check("--application says that it does not move recorded events"):
         path = importer.file({})
-        box.run("append", path).expect(0, "does not move recorded events")
-        box.run("append", path, "--application", "at").expect(0, "they do not move to at")
+        box.run("append", path).expect(0, "does not move events that are already recorded")
+        box.run("append", path, "--application", "at").expect(0, "do not move to at")
         equal([row["application"] for row in importer.rows(f"{path.name}.")], [""], "the application")
 
     with suite.check("the variables of other commands' flags do not change an import"):

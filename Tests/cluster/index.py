@@ -371,7 +371,7 @@ def command(suite, index):
     with suite.check("daybook search: faults are told"):
         holds("not_host_name" in daybook(index, "search", "--filter", "open", code=1), "a filter")
         holds("not_host_name" in daybook(index, "replay", "--filter", "open", code=2), "a filter")
-        holds("--order is asc" in daybook(index, "search", "--order", "up", code=2), "an order")
+        holds("--order must be asc" in daybook(index, "search", "--order", "up", code=2), "an order")
 
 
 def as_people_read(suite, index):

@@ -206,8 +206,8 @@ def validate(suite: Suite, scene: Scene) -> None:
             (("update", "hook", "--filter", "colour:red"), "filters", 1),
             (("update", "none", "--no-search"), "none of this name", 1),
             (("resend", "hook", "--from", "5", "--until", "4"), "not before from", 1),
-            (("update", "hook"), "name a setting", 2),
-            (("update", "hook", "--enable", "speed"), "an option is one of", 2),
+            (("update", "hook"), "nothing to update", 2),
+            (("update", "hook", "--enable", "speed"), "OPTION must be one of", 2),
             (("update", "hook", "--search", "a", "--no-search"), "exclude each other", 2),
         ):
             said = scene.run("sink", *words, expected=code)

@@ -53,7 +53,7 @@ def refusals(suite, cluster):
     with suite.check("no member, no administrator, no number, no gateway: 1, 1, 2, 3"):
         for arguments, code, text in [
                 ((9,), 1, "not a member with a vote"), ((1, "token"), 1, "permission-denied"),
-                (("x",), 2, "number of a node"), ((1, "admin-token", BASE + 9), 3, "")]:
+                (("x",), 2, "must be a node number"), ((1, "admin-token", BASE + 9), 3, "")]:
             done = transfer(cluster, *arguments)
             equal(done.returncode, code, f"the exit code of {arguments}")
             holds(text in done.stderr, f"{arguments}: {done.stderr}")

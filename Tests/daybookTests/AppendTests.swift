@@ -200,9 +200,9 @@ struct AppendTellingTests {
         _ = try file.next()
         #expect(
             file.takeUnknownNames().map(\.warning) == [
-                "line 1: “stopTime” is no parameter and is left out; did you mean stop_time?",
-                "line 1: “Notes” is no parameter and is left out; did you mean notes?",
-                "line 1: “zzzzzz” is no parameter and is left out",
+                "line 1: “stopTime” is not a parameter and is ignored; did you mean stop_time?",
+                "line 1: “Notes” is not a parameter and is ignored; did you mean notes?",
+                "line 1: “zzzzzz” is not a parameter and is ignored",
             ])
     }
 

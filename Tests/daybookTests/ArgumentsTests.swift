@@ -40,7 +40,7 @@ struct ArgumentsTests {
         let arguments = try read(["--json", "a"])
         #expect(arguments.isSet("json") && arguments.positional == ["a"])
         #expect(try !read(["--json", "--json=false"]).isSet("json"))
-        #expect(throws: UsageError("--json is true or false, not \"maybe\"")) {
+        #expect(throws: UsageError("--json must be true or false, not \"maybe\"")) {
             try read(["--json=maybe"])
         }
     }
@@ -52,10 +52,10 @@ struct ArgumentsTests {
     }
 
     @Test(arguments: [
-        ("--jsn", "there is no flag --jsn here; did you mean --json?"),
-        ("--tokenfile=x", "there is no flag --tokenfile here; did you mean --token-file?"),
-        ("--zzzzzzz", "there is no flag --zzzzzzz here"),
-        ("-j", "there is no flag -j here"),
+        ("--jsn", "unknown flag --jsn; did you mean --json?"),
+        ("--tokenfile=x", "unknown flag --tokenfile; did you mean --token-file?"),
+        ("--zzzzzzz", "unknown flag --zzzzzzz"),
+        ("-j", "unknown flag -j"),
         ("--wait", "--wait needs a value: --wait SECONDS"),
     ]) func `a word that is no flag is refused with what may be meant`(
         _ word: String, _ text: String
@@ -79,7 +79,7 @@ struct ArgumentsTests {
         #expect(arguments.isSet("json"))
         #expect(arguments.all("permission") == ["a", "b"])
         #expect(arguments.value("wait") == nil)
-        #expect(throws: UsageError("DAYBOOK_JSON is true or false, not \"x\"")) {
+        #expect(throws: UsageError("DAYBOOK_JSON must be true or false, not \"x\"")) {
             try read([], ["DAYBOOK_JSON": "x"])
         }
     }

@@ -61,7 +61,9 @@ struct BackupTests {
         ]
         let bytes = SavedConnections.encoded(connections)
         #expect(try SavedConnections.read(bytes, "f") == connections)
-        #expect(throws: CommandFailure(.local, "line 3 of f is no connection: remove it")) {
+        #expect(
+            throws: CommandFailure(.local, "line 3 of f is not a valid login: remove that line")
+        ) {
             try SavedConnections.read(bytes + Array("{}\n".utf8), "f")
         }
     }

@@ -104,7 +104,7 @@ struct CompactTests {
 
     @Test func `a schedule is minutes, hours or days`() throws {
         func schedule(_ words: String...) throws -> UInt64? {
-            let flags = CommandTable.serverCommands[1].flags
+            let flags = ServerCommandTable.commands[1].flags
             let arguments = try Arguments(
                 ["--data", "d"] + words, flags: flags, environment: { _ in nil })
             return try ServerCommands.schedule(arguments)?.periodMicroseconds

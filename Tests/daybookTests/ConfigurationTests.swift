@@ -48,7 +48,7 @@ struct ConfigurationTests {
     }
 
     @Test func `an example sets nothing and names every flag`() throws {
-        for server in CommandTable.serverCommands where server.words.count == 1 {
+        for server in ServerCommandTable.commands where server.words.count == 1 {
             let text = ConfigCommand.example(of: server)
             let file = ConfigurationFile(text: text, of: "f", flags: server.flags)
             #expect(file == ConfigurationFile(text: "", of: "f", flags: server.flags))

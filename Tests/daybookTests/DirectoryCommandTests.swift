@@ -20,7 +20,7 @@ struct DirectoryCommandTests {
             try make(["--application", "planox2", "--reach", "all"])
                 == "{\"kind\":\"app\",\"application\":\"planox2\",\"reach\":\"all\"}")
         #expect(try make(["--kind", "admin"]) == "{\"kind\":\"admin\"}")
-        #expect(throws: UsageError("--reach is own or all, not \"mine\"")) {
+        #expect(throws: UsageError("--reach must be own or all, not \"mine\"")) {
             try make(["--application", "planox2", "--reach", "mine"])
         }
     }

@@ -1,8 +1,60 @@
 import JSON
 import Linux
 
-/// `daybook application create | index | update | delete`.
+/// `daybook application create | list | update | delete`.
 enum ApplicationCommand {
+    static let commands: [Command] = [
+        Command(
+            words: ["application", "create"], operands: "SLUG", operandCount: 1,
+            summary: "create an application and its initial roles",
+            details: """
+                The roles reach only the application's own events, and get no permission that you
+                lack.
+                """,
+            flags: Flag.connection + [
+                name,
+                .value(
+                    "roles", "ROLE,…",
+                    "any of administrator, application, client, employee and liaison, or none "
+                        + "(default: all)"
+                ), timeZone, dateOrder, .json,
+            ],
+            examples: [
+                "daybook application create planoblue --name PlanoBlue --time-zone Europe/Vienna",
+                "daybook application create imports --roles application,administrator",
+            ], run: create),
+        Command(
+            words: ["application", "list"], aliases: ["index"],
+            summary: "list applications with their time zones and date orders",
+            flags: Flag.connection + [.json],
+            examples: ["daybook application list", "daybook application list --json"],
+            run: list),
+        Command(
+            words: ["application", "update"], operands: "SLUG", operandCount: 1,
+            summary: "update an application",
+            details: "Only the given settings change. Recorded events keep their times.",
+            flags: Flag.connection + [name, timeZone, dateOrder, .json],
+            examples: [
+                "daybook application update planox2 --time-zone Europe/Vienna --date-order dmy",
+                "daybook application update planoblue --name Blue --json",
+            ], isDestructive: { _ in true }, run: update),
+        Command(
+            words: ["application", "delete"], operands: "SLUG", operandCount: 1,
+            summary: "delete an application that no token or user's role refers to",
+            flags: Flag.connection + [.json],
+            examples: [
+                "daybook application delete planoblue",
+                "daybook application delete planoblue --token-file admin-token",
+            ], isDestructive: { _ in true }, run: delete),
+    ]
+
+    private static let name: Flag = .value("name", "NAME", "display name")
+    private static let timeZone: Flag = .value(
+        "time-zone", "ZONE",
+        "zone of times that have no offset, such as Europe/Vienna (initially UTC)")
+    private static let dateOrder: Flag = .value(
+        "date-order", "ORDER", "order of numeric dates: mdy, dmy or ymd (initially mdy)")
+
     static func create(_ arguments: Arguments) throws -> ExitCode {
         try change("create", arguments)
     }
@@ -15,7 +67,7 @@ enum ApplicationCommand {
         try change("delete", arguments)
     }
 
-    static func index(_ arguments: Arguments) throws -> ExitCode {
+    static func list(_ arguments: Arguments) throws -> ExitCode {
         try DirectoryCall.list(
             "applications", arguments,
             [
@@ -50,54 +102,4 @@ enum ApplicationCommand {
         object.close(to: &body)
         return body
     }
-}
-
-extension CommandTable {
-    static let applicationCommands: [Command] = [
-        Command(
-            words: ["application", "create"], operands: "SLUG", operandCount: 1,
-            summary: "make an application with its first roles",
-            details:
-                "The roles reach the application's own events, and hold no more than you do.",
-            flags: Flag.connection + [
-                name,
-                .value(
-                    "roles", "ROLE,…",
-                    "which of administrator, application, client, employee and liaison (none: no "
-                        + "role); all by default"), timeZone, dateOrder, .json,
-            ],
-            examples: [
-                "daybook application create planoblue --name PlanoBlue --time-zone Europe/Vienna",
-                "daybook application create imports --roles application,administrator",
-            ], run: ApplicationCommand.create),
-        Command(
-            words: ["application", "index"],
-            summary: "list the applications, and how their times are read",
-            flags: Flag.connection + [.json],
-            examples: ["daybook application index", "daybook application index --json"],
-            run: ApplicationCommand.index),
-        Command(
-            words: ["application", "update"], operands: "SLUG", operandCount: 1,
-            summary: "change an application; what is not named stays",
-            details: "Events that are recorded keep their times.",
-            flags: Flag.connection + [name, timeZone, dateOrder, .json],
-            examples: [
-                "daybook application update planox2 --time-zone Europe/Vienna --date-order dmy",
-                "daybook application update planoblue --name Blue --json",
-            ], run: ApplicationCommand.update),
-        Command(
-            words: ["application", "delete"], operands: "SLUG", operandCount: 1,
-            summary: "delete an application that no token and no user's role belongs to",
-            flags: Flag.connection + [.json],
-            examples: [
-                "daybook application delete planoblue",
-                "daybook application delete planoblue --token-file admin-token",
-            ], run: ApplicationCommand.delete),
-    ]
-
-    private static let name = Flag.value("name", "NAME", "what people call it")
-    private static let timeZone = Flag.value(
-        "time-zone", "ZONE", "of times without one, such as Europe/Vienna; UTC at first")
-    private static let dateOrder = Flag.value(
-        "date-order", "ORDER", "of dates in numbers: mdy (at first), dmy or ymd")
 }

@@ -3,6 +3,29 @@ import Linux
 
 /// `daybook can`: what a token, a user or a role may do.
 enum CanCommand {
+    static let commands: [Command] = [
+        Command(
+            words: ["can"], operands: "WHO [ROUTE]", operandCount: 2, isLastOptional: true,
+            summary: "show what a token, a user or a role may do",
+            details: """
+                WHO is a token id, a user id, an e-mail address or APP/ROLE. ROUTE is
+                RESOURCE/ACTION or a path from /openapi.json. With ROUTE, exits with 1 if it is
+                not allowed.
+
+                REACH shows whose data a permission covers: self (the caller's), own (the
+                application's) or all.
+                """,
+            flags: Flag.connection + [
+                .value("application", "SLUG", "check a user's roles in this application only"),
+                .json,
+            ],
+            examples: [
+                "daybook can ada@example.com",
+                "daybook can planox2/employee audit_events_fmp/revise",
+                "daybook can 0123456789abcdef '/v1/events/{unique_id}' --json",
+            ], run: run)
+    ]
+
     static func run(_ arguments: Arguments) throws -> ExitCode {
         let route = arguments.positional.count > 1 ? arguments.positional[1] : nil
         let target = target(
@@ -77,23 +100,4 @@ enum CanCommand {
         }
         return Printable.text(title) + "\n" + table.text()
     }
-}
-
-extension CommandTable {
-    static let can = Command(
-        words: ["can"], operands: "WHO [ROUTE]", operandCount: 2, isLastOptional: true,
-        summary: "show what a token, a user or a role may do",
-        details:
-            "WHO is the id of a token or user, an e-mail address, or APP/ROLE. ROUTE is "
-            + "RESOURCE/ACTION or a\npath of /openapi.json; then it ends with 1 where the answer is "
-            + "no. REACH says whose: self (one's\nown), own (the application's), all.",
-        flags: Flag.connection + [
-            .value("application", "SLUG", "in which a user's roles count; by default in each"),
-            .json,
-        ],
-        examples: [
-            "daybook can ada@example.com",
-            "daybook can planox2/employee audit_events_fmp/revise",
-            "daybook can 0123456789abcdef '/v1/events/{unique_id}' --json",
-        ], run: CanCommand.run)
 }

@@ -6,7 +6,7 @@ extension Flag {
     static func reach(_ arguments: Arguments) throws(UsageError) -> String? {
         guard let reach = arguments.value("reach") else { return nil }
         guard reach == "own" || reach == "all" else {
-            throw UsageError("--reach is own or all, not \"\(reach)\"")
+            throw UsageError("--reach must be own or all, not \"\(reach)\"")
         }
         return reach
     }

@@ -1,30 +1,72 @@
 import JSON
 import Linux
 
-/// `daybook token create | index | revoke`.
+/// `daybook token create | list | delete`.
 enum TokenCommand {
+    static let commands: [Command] = [
+        Command(
+            words: ["token", "create"], summary: "create a token and show its secret once",
+            flags: Flag.connection + [
+                .value("application", "SLUG", "application that owns the token"),
+                .value("name", "NAME", "display name"),
+                .repeated("permission", "P", "RESOURCE/ACTION, RESOURCE/* or *; may be repeated"),
+                .value("kind", "KIND", "app (default) or admin"),
+                .reach(
+                    "events it can access: own (its application's) or all (default: as the role "
+                        + "`application`)"),
+                .value(
+                    "out", "FILE",
+                    "write the secret to a new file with mode 0600 instead of printing it"), .json,
+            ],
+            examples: [
+                "daybook token create --application planoorder --name imports --out imports.token",
+                "daybook token create --application planox2 --permission audit_events_fmp/create",
+                "daybook token create --application planox2 --name reports --reach all",
+                "daybook token create --kind admin --name second --out second.token",
+            ], run: create),
+        Command(
+            words: ["token", "list"], aliases: ["index"],
+            summary: "list tokens, without their secrets",
+            flags: Flag.connection + [.json],
+            examples: ["daybook token list", "daybook token list --json"],
+            run: list),
+        Command(
+            words: ["token", "delete"], aliases: ["revoke"], operands: "ID", operandCount: 1,
+            summary: "revoke a token permanently",
+            details: "The token stays in `daybook token list`, marked as revoked.",
+            flags: Flag.connection,
+            examples: [
+                "daybook token delete 0123456789abcdef",
+                "daybook token delete 0123456789abcdef --token-file admin-token",
+            ], isDestructive: { _ in true }, run: delete),
+    ]
+
     static func create(_ arguments: Arguments) throws -> ExitCode {
         let body = try parameters(arguments)
         let path = arguments.value("out")
         if let path, SmallFile.exists(path) {
-            throw CommandFailure(.local, "\(path) exists already; a token gets a file of its own")
+            throw CommandFailure(.local, "\(path) exists already: choose a new file for --out")
         }
         let answer = try DirectoryCall.call("tokens", "create", body, arguments)
         let data = try DirectoryCall.data(answer)
         let id = answer.text("id", data)
         guard let secret = answer.member("token", data).map({ answer.raw($0) }) else {
             throw CommandFailure(
-                .refused, "token \(id) was made, but its secret did not come: revoke it")
+                .refused,
+                "token \(id) was created, but the response lacks its secret: revoke it with "
+                    + "`daybook token delete \(id)`"
+            )
         }
         try hand(over: String(secret.dropFirst().dropLast()), id: id, path, arguments)
         if arguments.value("kind") == "admin", arguments.all("permission").isEmpty {
             StandardStream.error.write(
-                "token \(id) holds `*` and administers the cluster; --permission gives less\n")
+                "token \(id) has all permissions (`*`) and administers the cluster; use "
+                    + "--permission to grant fewer\n")
         }
         return .done
     }
 
-    static func index(_ arguments: Arguments) throws -> ExitCode {
+    static func list(_ arguments: Arguments) throws -> ExitCode {
         try DirectoryCall.list(
             "tokens", arguments,
             [
@@ -34,7 +76,7 @@ enum TokenCommand {
             ])
     }
 
-    static func revoke(_ arguments: Arguments) throws -> ExitCode {
+    static func delete(_ arguments: Arguments) throws -> ExitCode {
         var body: [UInt8] = []
         var object = JSONObjectWriter(to: &body)
         object.member("id", arguments.positional[0], to: &body)
@@ -48,11 +90,11 @@ enum TokenCommand {
     static func parameters(_ arguments: Arguments) throws(UsageError) -> [UInt8] {
         let kind = arguments.value("kind") ?? "app"
         guard kind == "app" || kind == "admin" else {
-            throw UsageError("--kind is app or admin, not \"\(kind)\"")
+            throw UsageError("--kind must be app or admin, not \"\(kind)\"")
         }
         let application = arguments.value("application")
         guard application != nil || kind == "admin" else {
-            throw UsageError("--application is missing: an application's token belongs to one")
+            throw UsageError("--application is missing: it is required unless --kind is admin")
         }
         var body: [UInt8] = []
         var object = JSONObjectWriter(to: &body)
@@ -76,7 +118,10 @@ enum TokenCommand {
                 try SmallFile.writeDurably(path, Array((secret + "\n").utf8), mode: 0o600)
             } catch {
                 throw CommandFailure(
-                    .local, "\(error); token \(id) was made and its secret is lost: revoke it")
+                    .local,
+                    "\(error); token \(id) was created, but its secret is lost: revoke it with "
+                        + "`daybook token delete \(id)`"
+                )
             }
         }
         if arguments.isSet("json") {

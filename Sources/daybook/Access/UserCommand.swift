@@ -1,8 +1,69 @@
 import JSON
 import Linux
 
-/// `daybook user create | index | update | delete`.
+/// `daybook user create | list | update | delete`.
 enum UserCommand {
+    static let commands: [Command] = [
+        Command(
+            words: ["user", "create"], operands: "EMAIL", operandCount: 1,
+            summary: "create a user",
+            details: """
+                A user needs a --record to have any role. The records client, employee and liaison
+                grant the roles of the same names. To create the first administrator of a new
+                cluster, use the cluster's first token (admin-token).
+                """,
+            flags: Flag.connection + userFlags,
+            examples: [
+                "daybook user create ada@example.com --record employee "
+                    + "--role planox2/administrator --password-file password "
+                    + "--token-file admin-token",
+                "daybook user create bob@example.com --record client --first-name Bob",
+            ], run: create),
+        Command(
+            words: ["user", "list"], aliases: ["index"], summary: "list users",
+            flags: Flag.connection + [
+                .value("search", "TERM", "only users whose name or e-mail address contains TERM"),
+                .json,
+            ],
+            examples: ["daybook user list", "daybook user list --search example.com --json"],
+            run: list),
+        Command(
+            words: ["user", "update"], operands: "ID|EMAIL", operandCount: 1,
+            summary: "update a user",
+            details: "Only the given fields change. A new password ends the user's sessions.",
+            flags: Flag.connection + [.value("email", "ADDRESS", "new e-mail address")] + userFlags,
+            examples: [
+                "daybook user update ada@example.com --password-file new-password",
+                "daybook user update 0123456789abcdef --record employee --role none",
+                "daybook user update 0123456789abcdef --cluster-administrator=false",
+            ], isDestructive: { _ in true }, run: update),
+        Command(
+            words: ["user", "delete"], operands: "ID|EMAIL", operandCount: 1,
+            summary: "delete a user and end their sessions",
+            details: """
+                The e-mail address, names, phone number, company and password are removed from the
+                files of all nodes soon after.
+                """,
+            flags: Flag.connection + [.waitForNodes],
+            examples: [
+                "daybook user delete ada@example.com",
+                "daybook user delete 0123456789abcdef --wait --token-file admin-token",
+            ], isDestructive: { _ in true }, run: delete),
+    ]
+
+    private static let userFlags: [Flag] = [
+        .value("password-file", "FILE", "a file whose first line is the password"),
+        .value("first-name", "NAME", "first name"), .value("last-name", "NAME", "last name"),
+        .value("phone", "NUMBER", "telephone number"), .value("company", "NAME", "company"),
+        .repeated(
+            "record", "KIND", "client, employee, liaison, or none to remove all; may be repeated"),
+        .repeated("role", "APP/ROLE", "additional role, or none to remove all; may be repeated"),
+        .toggle("remember-me", "the user's sessions do not expire"),
+        .toggle(
+            "cluster-administrator",
+            "grant all permissions in all applications; =false revokes this"), .json,
+    ]
+
     /// Bytes of a file with a password.
     private static let passwordBytes = 4 * 1_024
 
@@ -34,7 +95,7 @@ enum UserCommand {
         return .done
     }
 
-    static func index(_ arguments: Arguments) throws -> ExitCode {
+    static func list(_ arguments: Arguments) throws -> ExitCode {
         try DirectoryCall.list(
             "users", arguments, term: arguments.value("search"),
             [
@@ -99,59 +160,8 @@ enum UserCommand {
         let text = try TextFile.read(path, limit: passwordBytes)
         let line = text.unicodeScalars.prefix { $0 != "\n" && $0 != "\r" }
         guard !line.isEmpty else {
-            throw CommandFailure(.local, "\(path) holds no password in its first line")
+            throw CommandFailure(.local, "\(path) has no password: its first line is empty")
         }
         return String(line)
-    }
-}
-
-/// `daybook role create | index | update | delete`.
-enum RoleCommand {
-    static func create(_ arguments: Arguments) throws -> ExitCode {
-        try change("create", arguments)
-    }
-
-    static func update(_ arguments: Arguments) throws -> ExitCode {
-        try change("update", arguments)
-    }
-
-    static func delete(_ arguments: Arguments) throws -> ExitCode {
-        try change("delete", arguments)
-    }
-
-    static func index(_ arguments: Arguments) throws -> ExitCode {
-        try DirectoryCall.list(
-            "roles", arguments,
-            [
-                ("APPLICATION", "application"), ("ROLE", "slug"), ("NAME", "name"),
-                ("REACH", "reach"), ("PERMISSIONS", "permissions"),
-            ])
-    }
-
-    private static func change(_ action: String, _ arguments: Arguments) throws -> ExitCode {
-        let name = arguments.positional[0]
-        let parts = name.split(separator: "/", omittingEmptySubsequences: false)
-        guard parts.count == 2 else {
-            throw UsageError(
-                "a role is APPLICATION/ROLE, such as planox2/employee, not \"\(name)\"")
-        }
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        object.member("application", String(parts[0]), to: &body)
-        object.member("slug", String(parts[1]), to: &body)
-        if let name = arguments.value("name") { object.member("name", name, to: &body) }
-        if let reach = try Flag.reach(arguments) { object.member("reach", reach, to: &body) }
-        let permissions = arguments.all("permission")
-        if !permissions.isEmpty {
-            object.member("permissions", permissions, to: &body)
-        }
-        object.close(to: &body)
-        let answer = try DirectoryCall.call("roles", action, body, arguments)
-        if arguments.isSet("json") {
-            StandardStream.output.write(answer.raw(try DirectoryCall.data(answer)) + "\n")
-        } else {
-            StandardStream.output.write("\(action)d \(name)\n")
-        }
-        return .done
     }
 }

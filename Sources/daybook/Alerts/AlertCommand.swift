@@ -6,6 +6,43 @@ import Records
 
 /// `daybook alert check | set | show`.
 enum AlertCommand {
+    static let commands: [Command] = [
+        Command(
+            words: ["alert", "check"], operands: "FILE", operandCount: 1,
+            summary: "validate a file of mail rules, without contacting the cluster",
+            details: """
+                A rule is a line such as
+                  alert = notes contains "error" -> devs@example.com
+                Errors give the line and column. See docs/guides/alerts.md for the grammar.
+                """,
+            flags: [
+                .value(
+                    "events", "FILE",
+                    "show which rules match each event in FILE (one JSON object per line)"), .json,
+            ],
+            examples: [
+                "daybook alert check rules.conf",
+                "daybook alert check rules.conf --events sample.ndjson",
+            ], run: check),
+        Command(
+            words: ["alert", "set"], operands: "FILE", operandCount: 1,
+            summary: "replace the cluster's mail rules with those in a file",
+            details: """
+                The rules are stored in the log, so all gateways use the same ones. An empty file
+                turns mail off. Requires an administrator token.
+                """,
+            flags: Flag.connection + [.json],
+            examples: [
+                "daybook alert set rules.conf --token-file admin-token",
+                "daybook alert set /dev/null",
+            ], isDestructive: { _ in true }, run: set),
+        Command(
+            words: ["alert", "show"], aliases: ["list"], summary: "show the cluster's mail rules",
+            flags: Flag.connection + [.json],
+            examples: ["daybook alert show > rules.conf", "daybook alert show --json"],
+            run: show),
+    ]
+
     static func check(_ arguments: Arguments) throws -> ExitCode {
         let path = arguments.positional[0]
         let rules = try read(path)
@@ -137,41 +174,5 @@ enum AlertCommand {
             JSONWriter.append(rule.text, to: &output)
         }
         array.close(to: &output)
-    }
-}
-
-/// `daybook notification list | read`.
-enum NotificationCommand {
-    static func list(_ arguments: Arguments) throws -> ExitCode {
-        let filters = arguments.isSet("unread") ? ["read:false"] : []
-        return try DirectoryCall.list(
-            "notifications", arguments, filters: filters,
-            [
-                ("ID", "id"), ("STATE", "state"), ("CREATED", "created_at"),
-                ("RECIPIENT", "recipient"), ("ATTEMPTS", "attempts"), ("READ", "read_at"),
-                ("REASON", "reason"), ("SINK", "sink"), ("SUBSCRIPTION", "subscription"),
-            ])
-    }
-
-    static func read(_ arguments: Arguments) throws -> ExitCode {
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        object.member("id", arguments.positional[0], to: &body)
-        object.close(to: &body)
-        let answer = try DirectoryCall.call("notifications", "read", body, arguments)
-        let data = try DirectoryCall.data(answer)
-        if arguments.isSet("json") {
-            StandardStream.output.write(answer.raw(data) + "\n")
-            return .done
-        }
-        var text = Printable.text(answer.text("message", data)) + "\n"
-        for name: StaticString in [
-            "state", "recipient", "user_id", "alert", "sink", "subscription", "witness", "sequence",
-            "attempts", "reason", "created_at", "updated_at", "read_at",
-        ] where answer.member(name, data) != nil {
-            text += "  \(name): \(Printable.text(answer.text(name, data)))\n"
-        }
-        StandardStream.output.write(text)
-        return .done
     }
 }

@@ -2,6 +2,34 @@ import Linux
 
 /// `daybook backup DIR`: the cluster's sealed segments, those that DIR has not yet.
 enum BackupCommand {
+    static let commands: [Command] = [
+        Command(
+            words: ["backup"], operands: "DIR", operandCount: 1,
+            summary: "copy the log of a running cluster into a directory",
+            details:
+                "The backup has every event that was acknowledged before the command started. DIR "
+                + "is created\n"
+                + "or updated: only missing segments are copied. Requires an administrator "
+                + "token.",
+            flags: Flag.connection + [
+                Flag.wait,
+                .value(
+                    "keep", "N|Nd",
+                    "add a dated backup to DIR; keep the newest N, or the last N days"),
+                .toggle("verify", "verify the whole backup afterwards (implied by --keep)"),
+                .value("pipe", "COMMAND", "pipe the verified backup to COMMAND as a tar archive"),
+                .value(
+                    "metrics", "FILE", "write Prometheus metrics about the backup to FILE"),
+                .json,
+            ],
+            examples: [
+                "daybook backup /backup/daybook --token-file admin-token",
+                "daybook backup /backup/nightly --keep 14 \\\n"
+                    + "    --metrics /var/lib/prometheus/node-exporter/daybook.prom",
+                "daybook backup /backup/daybook --to http://gateway:7400 --json",
+            ], run: run)
+    ]
+
     static func run(_ arguments: Arguments) throws -> ExitCode {
         let path = arguments.positional[0]
         let start = Clock.monotonicNanoseconds()

@@ -8,6 +8,38 @@ import SegmentLog
 /// `daybook restore DIR --data NEW`: a new cluster on the events of a backup, or of a node whose cluster is
 /// lost.
 enum RestoreCommand {
+    static let commands: [Command] = [
+        Command(
+            words: ["restore"], operands: "DIR", operandCount: 1,
+            summary: "create a new cluster from a backup or a surviving node",
+            details:
+                "The new cluster gets a new administrator token. Events keep their sequences and "
+                + "times.\n"
+                + "By default it has one member: start it with `daybook serve --data NEW`.\n"
+                + "DIR is a backup. If a majority of the nodes is lost for good, DIR can be "
+                + "the data directory\n"
+                + "of a surviving node, which must be stopped. DIR is not changed.",
+            flags: [
+                .value(
+                    "data", "NEW", "data directory to create; must be absent or empty",
+                    isRequired: true),
+                .value("until", "SEQ", "leave out the events from this sequence on"),
+                .toggle("keep-tokens", "keep the old cluster's tokens valid"),
+                .value("genesis", "FILE", "genesis file of the new cluster, from `init cluster`"),
+                .value("node", "ID", "id of the member to restore (default: 1)"),
+                .value("members", "ID=HOST:PORT,…", "without --genesis: the new cluster's nodes"),
+                .value(
+                    "admin-token-file", "FILE", "without --genesis: where to write the new token"),
+                .json,
+            ],
+            examples: [
+                "daybook restore /backup/daybook --data ./restored",
+                "daybook restore /backup/daybook --data ./part --until 46120",
+                "daybook restore /backup/daybook --data /var/lib/daybook/2 --genesis genesis "
+                    + "--node 2",
+            ], run: run)
+    ]
+
     static func run(_ arguments: Arguments) throws -> ExitCode {
         guard let data = arguments.value("data") else { throw UsageError("--data is missing") }
         let node = NodeID(UInt32(try arguments.number("node", in: 1...UInt64(UInt32.max)) ?? 1))

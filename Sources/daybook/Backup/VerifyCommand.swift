@@ -7,6 +7,32 @@ import Transparency
 
 /// `daybook verify PATH`: whether a backup, a node's directory or a proof is as it was written.
 enum VerifyCommand {
+    static let commands: [Command] = [
+        Command(
+            words: ["verify"], operands: "PATH", operandCount: 1,
+            summary: "verify a backup, a data directory, an export or a proof",
+            details:
+                "Works offline and changes nothing. Exits with 1 if verification fails.\n"
+                + "A proof is a gateway's response to /tlog/proof?sequence=N. With --key, the "
+                + "events in a\n"
+                + "directory are compared with a signed checkpoint, and those that differ are "
+                + "listed.",
+            flags: [
+                .json, .value("key", "KEY", "the log's public key, from /tlog/vkey"),
+                .value(
+                    "checkpoint", "FILE",
+                    "signed checkpoint to verify against (default: the backup's)"),
+                .value("tree", "DIR", "backup that has the signed Merkle tree (default: PATH)"),
+            ] + VerifyFlags.all,
+            examples: [
+                "daybook verify /backup/daybook", "daybook verify /var/lib/daybook/1",
+                "daybook verify /var/lib/daybook/1 --tree /backup/daybook --key \"$(cat log.vkey)\"",
+                "daybook verify event.tlog-proof --key \"$(cat log.vkey)\"",
+                "daybook verify november.tar --key \"$(cat log.vkey)\" --strict",
+            ],
+            run: run)
+    ]
+
     static func run(_ arguments: Arguments) throws -> ExitCode {
         let path = arguments.positional[0]
         if let code = try FileVerification.run(path, arguments) { return code }

@@ -4,28 +4,11 @@ import Synchronization
 
 /// The line on standard error that names the cluster before a command destroys something in it.
 final class ClusterNotice: Sendable {
-    /// Commands that remove or overwrite events, access, members or settings.
-    private static let destructiveCommands: Set<String> = [
-        "erase", "compact", "hold remove", "token revoke", "user update", "user delete",
-        "role update", "role delete", "application update", "application delete", "alert set",
-        "sink pause", "sink delete", "member add", "member move", "member promote", "member remove",
-        "upgrade finish", "sink update", "sink dismiss",
-    ]
-
     private let isDestructive: Bool
     /// A command may make several clients.
     private let isPrinted = Atomic<Bool>(false)
 
     init(isDestructive: Bool = false) { self.isDestructive = isDestructive }
-
-    convenience init(_ command: Command, _ arguments: Arguments) {
-        let changesSettings = command.name == "settings" && !arguments.positional.isEmpty
-        let movesSink: Bool = command.name == "sink resume" && arguments.value("from") != nil
-        self.init(
-            isDestructive: !arguments.isSet("dry-run")
-                && (changesSettings || movesSink || Self.destructiveCommands.contains(command.name))
-        )
-    }
 
     /// Throws if a destructive command's cluster is ambiguous or cannot be reached.
     func printOnce(for client: HTTPClient, _ gateways: Gateways) throws {

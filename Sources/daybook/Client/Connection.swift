@@ -10,19 +10,19 @@ extension Flag {
         gateway + [
             .value(
                 "as", "NAME",
-                "a connection that `login` keeps, for those of these three that are not given")
+                "use a saved login for --to, --token-file and --ca")
         ]
     static let gateway: [Flag] = [
         .value(
             "to", "URL,…",
-            "the gateway, or several to try in turn; \(Endpoint.standard) by default"),
-        .value("token-file", "FILE", "file with the token; else the variable DAYBOOK_TOKEN"),
-        .value("ca", "FILE", "who certifies an https gateway; else those that the system knows"),
+            "gateway URL, or several to try in turn (default: \(Endpoint.standard))"),
+        .value("token-file", "FILE", "file with the token (default: the token in DAYBOOK_TOKEN)"),
+        .value("ca", "FILE", "CA certificate of an HTTPS gateway (default: the system's CAs)"),
     ]
-    static let json = Flag.toggle("json", "print JSON for machines")
+    static let json = Flag.toggle("json", "print JSON")
     static let wait = Flag.value(
         "wait", "SECONDS",
-        "how long to try again without progress; \(Patience.standardSeconds) by default")
+        "give up after this long without progress (default: \(Patience.standardSeconds))")
 }
 
 /// The secret that a gateway knows its client by. Never a flag: those are seen by everybody.
@@ -43,7 +43,7 @@ enum TokenSource {
         }
         let token = text.split(whereSeparator: \.isWhitespace)
         guard token.count == 1, token[0].utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F }) else {
-            throw UsageError("\(origin) holds no token")
+            throw UsageError("\(origin) does not contain a token: expected one word of ASCII text")
         }
         return String(token[0])
     }

@@ -21,7 +21,7 @@ enum DirectoryCall {
     /// The `data` of an answer.
     static func data(_ answer: JSONAnswer) throws(CommandFailure) -> Int {
         guard let data = answer.member("data", answer.document.root) else {
-            throw CommandFailure(.notReady, "the answer holds no data")
+            throw CommandFailure(.notReady, "the response has no \"data\" member")
         }
         return data
     }

@@ -24,7 +24,8 @@ struct Gateways {
             do {
                 token = try TokenSource.read(arguments)
             } catch let error as UsageError where arguments.value("as") != nil {
-                throw UsageError("\(error). The login in DAYBOOK_AS is not for this --to")
+                throw UsageError(
+                    "\(error). The login in DAYBOOK_AS is for a different gateway than --to")
             }
             return
         }
@@ -52,7 +53,8 @@ struct Gateways {
         guard let login = try SavedConnections.chosen(arguments) else { return nil }
         guard try login.covers(named) else {
             throw UsageError(
-                "--as \(login.name) is \(login.to), and --to names another gateway: give one of them"
+                "--as \(login.name) is for \(login.to), but --to names another gateway: use only "
+                    + "one of the two flags"
             )
         }
         return login

@@ -35,8 +35,9 @@ enum HTTPFailure: Error, Equatable, CustomStringConvertible {
     var description: String {
         switch self {
         case .unreachable(let reason), .lost(let reason): reason
-        case .malformed(let defect): "the answer is no HTTP response (\(defect))"
-        case .tooLong(let limit): "the answer has more than \(limit) bytes"
+        case .malformed(let defect):
+            "the server sent no HTTP response that can be parsed (\(defect))"
+        case .tooLong(let limit): "the response is larger than \(limit) bytes"
         }
     }
 }
@@ -379,7 +380,7 @@ final class HTTPClient {
         let seconds: UInt64 = nanoseconds / 1_000_000_000
         throw isInHandshake
             ? .unreachable("\(connection.endpoint.authority): no answer in \(seconds) s")
-            : .lost("nothing came for \(seconds) s")
+            : .lost("timed out after \(seconds) s without data")
     }
 
     private func noteHung(_ endpoint: Endpoint) {

@@ -11,7 +11,7 @@ struct JSONAnswer {
         do throws(JSONDefect) {
             try document.parse(bytes.span)
         } catch {
-            throw CommandFailure(.notReady, "the answer is no JSON: is this a daybook gateway?")
+            throw CommandFailure(.notReady, "the response is not JSON: is this a daybook gateway?")
         }
     }
 

@@ -13,7 +13,7 @@ struct PageWatch {
         guard repeats > Self.repeatLimit else { return }
         throw CommandFailure(
             .notReady,
-            "the gateway keeps sending the same page, so the result is incomplete: check for a proxy "
-                + "that caches its responses, and try again")
+            "the gateway keeps sending the same page, so the result is incomplete: check for a "
+                + "proxy that caches its responses, and try again")
     }
 }

@@ -21,7 +21,8 @@ enum SavedConnections {
         }
         guard let home = Environment.value("HOME"), !home.isEmpty else {
             throw CommandFailure(
-                .local, "neither XDG_CONFIG_HOME nor HOME says where connections are kept")
+                .local,
+                "cannot locate the saved logins: set HOME, or XDG_CONFIG_HOME to an absolute path")
         }
         return home + "/.config/daybook/connections"
     }
@@ -32,7 +33,8 @@ enum SavedConnections {
         guard try SmallFile.mode(of: path) & 0o077 == 0 else {
             throw CommandFailure(
                 .local,
-                "\(path) holds tokens, and others may read it: chmod 600 \(ShellWord.quoted(path))")
+                "\(path) contains tokens and is accessible to other users: run chmod 600 "
+                    + "\(ShellWord.quoted(path))")
         }
         return try read(try SmallFile.read(path, limit: limit), path)
     }
@@ -45,7 +47,8 @@ enum SavedConnections {
                 answer.member("token", root) != nil
             else {
                 throw CommandFailure(
-                    .local, "line \(found.count + 1) of \(path) is no connection: remove it")
+                    .local,
+                    "line \(found.count + 1) of \(path) is not a valid login: remove that line")
             }
             let authority = answer.member("ca", root) == nil ? nil : answer.text("ca", root)
             found.append(
@@ -83,75 +86,10 @@ enum SavedConnections {
         guard let connection = known.first(where: { $0.name == name }) else {
             let names = known.map(\.name).joined(separator: ", ")
             throw UsageError(
-                "there is no connection \(name): "
+                "there is no saved login \(name): "
                     + (names.isEmpty
-                        ? "make it with `daybook login \(name)`" : "there are \(names)"))
+                        ? "create it with `daybook login \(name)`" : "choose one of \(names)"))
         }
         return connection
     }
-}
-
-/// `daybook login [NAME]` and `logout NAME`.
-enum LoginCommand {
-    static func login(_ arguments: Arguments) throws -> ExitCode {
-        guard let name = arguments.positional.first else {
-            var table = Table([("NAME", .left), ("GATEWAY", .left)])
-            for connection in try SavedConnections.all() {
-                table.append([connection.name, connection.to])
-            }
-            StandardStream.output.write(table.text())
-            return .done
-        }
-        guard !name.isEmpty, name.utf8.count <= 64, !name.hasPrefix("-") else {
-            throw UsageError("NAME has 1 to 64 bytes and begins with no dash")
-        }
-        let to = arguments.value("to") ?? Endpoint.standard
-        // The login is used from other directories too.
-        let authority = try arguments.value("ca").map { path throws(SystemError) in
-            try Paths.absolute(path)
-        }
-        let connection = SavedConnection(
-            name: name, to: to, token: try TokenSource.read(arguments),
-            authority: authority)
-        // A token that nobody takes is not kept.
-        _ = try HTTPClient(arguments).answer(to: HTTPRequest(target: "/v1/permissions"))
-        try SavedConnections.save(
-            try SavedConnections.all().filter { $0.name != name } + [connection])
-        StandardStream.output.write(
-            Printable.text("\(name) is \(to): use it by --as \(name)") + "\n")
-        return .done
-    }
-
-    static func logout(_ arguments: Arguments) throws -> ExitCode {
-        let name = arguments.positional[0]
-        let known = try SavedConnections.all()
-        guard known.contains(where: { $0.name == name }) else {
-            throw CommandFailure(.refused, "there is no connection \(name)")
-        }
-        try SavedConnections.save(known.filter { $0.name != name })
-        StandardStream.output.write(
-            Printable.text("\(name) is forgotten here; its token stays valid") + "\n")
-        return .done
-    }
-}
-
-extension CommandTable {
-    static let loginCommands: [Command] = [
-        Command(
-            words: ["login"], operands: "[NAME]", operandCount: 1, isLastOptional: true,
-            summary: "keep a gateway and its token under a name, for --as NAME",
-            details:
-                "They are kept in $XDG_CONFIG_HOME/daybook/connections, which only you can read. Without "
-                + "NAME\nit lists what is kept.",
-            flags: Flag.gateway,
-            examples: [
-                "daybook login prod --to https://gateway.example.com --token-file admin-token",
-                "daybook status --as prod", "daybook login",
-            ], run: LoginCommand.login),
-        Command(
-            words: ["logout"], operands: "NAME", operandCount: 1,
-            summary: "forget what `login` keeps under a name", flags: [],
-            examples: ["daybook logout prod", "daybook logout -- -odd-name"],
-            run: LoginCommand.logout),
-    ]
 }

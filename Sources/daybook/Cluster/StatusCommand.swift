@@ -4,6 +4,17 @@ import Linux
 
 /// `daybook status`: what the cluster is and whether it takes events.
 enum StatusCommand {
+    static let commands: [Command] = [
+        Command(
+            words: ["status"], summary: "show the nodes and whether the cluster accepts events",
+            details: "Exits with 3 if the cluster accepts no events.",
+            flags: Flag.connection + [.json],
+            examples: [
+                "daybook status --token-file admin-token",
+                "daybook status --to http://gateway:7400 --json",
+            ], run: run)
+    ]
+
     static func run(_ arguments: Arguments) throws -> ExitCode {
         let survey = try ClusterSurvey(arguments, until: \.serves)
         for report in survey.reports where report.endpoint.url != survey.best.endpoint.url {

@@ -2,9 +2,25 @@ import JSON
 
 /// `daybook transfer NODE`: another node is to lead.
 enum TransferCommand {
+    static let commands: [Command] = [
+        Command(
+            words: ["transfer"], operands: "NODE", operandCount: 1,
+            summary: "make another node the leader",
+            details: """
+                Returns when NODE is the leader and accepts events. Meanwhile events wait at the
+                gateway, usually for less than an election timeout. Requires an administrator
+                token.
+                """,
+            flags: Flag.connection + [.json],
+            examples: [
+                "daybook transfer 2 --token-file admin-token",
+                "daybook transfer 2 --to http://gateway:7400 --json",
+            ], run: run)
+    ]
+
     static func run(_ arguments: Arguments) throws -> ExitCode {
         guard let node = UInt32(arguments.positional[0]), node > 0 else {
-            throw UsageError("NODE is the number of a node, not \"\(arguments.positional[0])\"")
+            throw UsageError("NODE must be a node number, not \"\(arguments.positional[0])\"")
         }
         var body: [UInt8] = []
         var object = JSONObjectWriter(to: &body)

@@ -3,6 +3,34 @@ import Linux
 
 /// `daybook upgrade status | finish`: releases side by side, and the end of that.
 enum UpgradeCommand {
+    static let commands: [Command] = [
+        Command(
+            words: ["upgrade", "status"],
+            summary: "show each node's protocol, and whether an upgrade can be finished",
+            details: """
+                Until the upgrade is finished, nodes and gateways of two releases can run side by
+                side.
+                """,
+            flags: Flag.connection + [.json],
+            examples: [
+                "daybook upgrade status --token-file admin-token",
+                "daybook upgrade status --to http://gateway:7400 --json",
+            ], run: status),
+        Command(
+            words: ["upgrade", "finish"],
+            summary: "activate the new release's log rules, once all nodes run it",
+            details: """
+                Afterwards no node can be downgraded, and the cluster refuses the older release.
+                The command fails while a node runs the older release or is unreachable. Requires
+                an administrator token.
+                """,
+            flags: Flag.connection + [.json],
+            examples: [
+                "daybook upgrade finish --token-file admin-token",
+                "daybook upgrade finish --to http://gateway:7400 --json",
+            ], isDestructive: { _ in true }, run: finish),
+    ]
+
     static let olderGateway = CommandFailure(
         .refused, "the gateway runs an older release: upgrade it")
 
@@ -64,15 +92,16 @@ enum UpgradeCommand {
         }
         let next =
             if answer.text("leader", root) == "-" {
-                ["No node leads, so nobody knows more."]
+                ["There is no leader, so the state of the upgrade is unknown."]
             } else if rules == newest {
                 obstacles.isEmpty
-                    ? ["This release knows no newer ones: nothing is to be done."]
-                    : ["The others refuse who does not know them:"] + obstacles.map { "- " + $0 }
+                    ? ["These are the newest rules of this release: nothing is to be done."]
+                    : ["The cluster refuses nodes that do not support these rules:"]
+                        + obstacles.map { "- " + $0 }
             } else if obstacles.isEmpty {
                 [
-                    "`daybook upgrade finish` gives it rules \(newest). Until then every node can go "
-                        + "back to the older release."
+                    "`daybook upgrade finish` gives it rules \(newest). Until then every node can "
+                        + "go back to the older release."
                 ]
             } else {
                 ["For rules \(newest) it waits:"] + obstacles.map { "- " + $0 }

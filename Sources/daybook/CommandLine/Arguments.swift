@@ -35,7 +35,7 @@ struct Flag: Sendable {
     ) -> Flag {
         Flag(
             name: name, form: .value(placeholder),
-            summary: summary + (standard.map { "; \($0) by default" } ?? ""),
+            summary: summary + (standard.map { " (default: \($0))" } ?? ""),
             isRequired: isRequired, ownVariable: variable, standard: standard)
     }
 
@@ -148,13 +148,6 @@ struct Arguments: Sendable {
         return number
     }
 
-    /// The same arguments with `word` in front of the positional ones.
-    func prepending(_ word: String) -> Arguments {
-        var copy = self
-        copy.positional.insert(word, at: 0)
-        return copy
-    }
-
     // MARK: Reading
 
     private mutating func take(
@@ -257,13 +250,13 @@ struct Arguments: Sendable {
         switch text.lowercased() {
         case "true", "1", "yes", "on": return "true"
         case "false", "0", "no", "off": return "false"
-        default: throw UsageError("\(name) is true or false, not \"\(text)\"")
+        default: throw UsageError("\(name) must be true or false, not \"\(text)\"")
         }
     }
 
     private static func unknown(_ word: String, _ flags: [Flag]) -> UsageError {
         let names = flags.map { "--" + $0.name } + ["--help"]
         let hint = Spelling.nearest(to: word, among: names).map { "; did you mean \($0)?" } ?? ""
-        return UsageError("there is no flag \(word) here\(hint)")
+        return UsageError("unknown flag \(word)\(hint)")
     }
 }

@@ -105,9 +105,13 @@ enum ConfigCommand {
     }
 }
 
-extension CommandTable {
+extension ConfigCommand {
+    private static let servers: [Command] = ServerCommandTable.commands.filter {
+        $0.words.count == 1
+    }
+
     /// `config` for each server, with the server's flags.
-    static let configCommands: [Command] = serverCommands.filter { $0.words.count == 1 }.map {
+    static let commands: [Command] = servers.map {
         server in
         var flags = server.flags.map { flag in
             var flag = flag

@@ -32,8 +32,8 @@ enum DoctorCommand {
     }
 }
 
-extension CommandTable {
-    static let doctorCommands: [Command] = [
+extension DoctorCommand {
+    static let commands: [Command] = [
         Command(
             words: ["doctor"], operands: "[DIR]", operandCount: 1, isLastOptional: true,
             summary: "diagnose a cluster, a data directory or a backup, and suggest fixes",

@@ -3,6 +3,20 @@ import Linux
 
 /// `daybook history`: all revisions of one event.
 enum HistoryCommand {
+    static let commands: [Command] = [
+        Command(
+            words: ["history"], operands: "UNIQUE_ID", operandCount: 1,
+            summary: "show all revisions of one event",
+            flags: Flag.connection + [
+                .json,
+                .toggle("stale", "read from one node without a majority; may miss recent events"),
+            ],
+            examples: [
+                "daybook history nightly-import-17", "daybook history --json nightly-import-17",
+                "daybook history --json -- --an-id-with-dashes",
+            ], run: run)
+    ]
+
     static func run(_ arguments: Arguments) throws -> ExitCode {
         let client = try HTTPClient(arguments)
         let id = PercentEncoding.encode(arguments.positional[0])

@@ -3,6 +3,52 @@ import Linux
 
 /// `daybook export`: events in files for spreadsheets and other programs.
 enum ExportCommand {
+    static let commands: [Command] = [
+        Command(
+            words: ["export"], summary: "export events to a file for a spreadsheet or a program",
+            details: """
+                The file is named FILE.part until it is complete. Its last line summarizes the
+                contents. A table with too many rows for a spreadsheet continues in FILE-2. Each
+                export is recorded in the log.
+
+                --revisions all exports every matching revision. newest and history select events
+                by their newest revision, as search does; history adds their earlier revisions.
+                The last line says INCOMPLETE if compacted or erased revisions have no row.
+
+                A tar proves that its events are unchanged. With --complete it also proves that
+                none is missing, and --wait defaults to 300.
+                """,
+            flags: Flag.connection + [
+                .value("recorded-since", "TIME", "recorded at or after this time"),
+                .value("recorded-until", "TIME", "recorded before this time"),
+                .value("from", "SEQ", "begin at this sequence"),
+                .value("until", "SEQ", "end before this sequence"),
+                .toggle(
+                    "complete", "export a whole period as a tar, with proof that nothing is missing"
+                ),
+                .filter,
+                .value("search", "TERM", "only events that contain this text"),
+                .value("attribute", "NAME", "apply --search to this attribute only"),
+                .value("revisions", "WHICH", "all (default), newest or history"),
+                .toggle(
+                    "include-removed", "add rows for compacted and erased revisions that may match"),
+                .value("resource", "NAME", "audit_events_fmp (default), administration or all"),
+                .value(
+                    "format", "FORM",
+                    "csv, ndjson, json, or tar with a proof (default: FILE's extension, else csv)"
+                ),
+                .value("out", "FILE", "new output file, also -o (default: standard output)"),
+                Flag.wait,
+            ],
+            examples: [
+                "daybook export --recorded-since 2026-11-01 --recorded-until 2026-12-01 -o november.csv",
+                "daybook export --complete --recorded-since 2026-11-01 --recorded-until 2026-12-01 -o november.tar",
+                "daybook export --filter host_name:fms01 --revisions newest -o fms01.csv",
+                "daybook export --filter running --revisions history -o running.csv",
+                "daybook export --resource administration --format json -o administration.json",
+            ], run: run)
+    ]
+
     /// A complete export may have to wait for a compaction and then for a checkpoint.
     private static let completeWaitSeconds: UInt64 = 300
 
@@ -68,7 +114,7 @@ enum ExportCommand {
         }
         guard let format = EventExport.Format(rawValue: name) else {
             let names = (formats.map(\.rawValue) + ["tar"]).joined(separator: ", ")
-            throw UsageError("--format is one of \(names), not \"\(name)\"")
+            throw UsageError("--format must be one of \(names), not \"\(name)\"")
         }
         return format
     }
@@ -101,7 +147,10 @@ struct ExportFiles: ~Copyable, RowOutput {
 
     mutating func expect(until: UInt64) { span = span ?? (nil, until) }
 
-    mutating func report(_ leftOut: LeftOut?) { export.report(leftOut) }
+    mutating func report(_ leftOut: LeftOut?, countsErasures: Bool) {
+        export.report(leftOut)
+        if !countsErasures { export.countsErasures = false }
+    }
 
     mutating func write(_ rows: [UInt8], _ range: Range<Int>) throws(SystemError) {
         var start = range.lowerBound

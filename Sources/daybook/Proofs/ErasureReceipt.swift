@@ -44,14 +44,17 @@ enum ErasureReceipt {
         try replay.carryOut()
         guard let from = search.found.first, let end = search.found.last else {
             throw CommandFailure(
-                .refused, "no receipt: an older release erased it, and did not name the events")
+                .refused,
+                "cannot write a receipt: the erasure was made by an older release, which did not "
+                    + "record the erased events"
+            )
         }
         (query.isExport, query.format, query.from, query.until) = (
             true, "tar", from, end.saturatingAdd(1)
         )
         // Nobody signs them, so they would fail `verify --strict`.
         query.omitsNames = true
-        StandardStream.error.write("waits until the erasure is signed, up to a minute\n")
+        StandardStream.error.write("waiting for the erasure to be signed (up to a minute)\n")
         var download = ProofDownload(
             client: client, target: query.target, path: path, patience: patience())
         try download.carryOut()

@@ -67,7 +67,8 @@ struct ProofDownload {
                 client.drop()
                 throw CommandFailure(
                     .refused,
-                    "the gateway runs an older release, which makes no complete exports: upgrade it"
+                    "the gateway runs an older release, which does not support --complete: "
+                        + "upgrade it"
                 )
             }
             var file = try OutputFile(finishing: path)

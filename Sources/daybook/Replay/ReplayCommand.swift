@@ -5,6 +5,37 @@ import Linux
 
 /// `daybook replay`: the log's events as rows, each printed once and whole.
 enum ReplayCommand {
+    static let commands: [Command] = [
+        Command(
+            words: ["replay"], summary: "print events in log order, one JSON object per line",
+            details: "If the connection is lost, it reconnects and continues after the last row.",
+            flags: Flag.connection + [
+                .value("from", "SEQ", "begin at this sequence"),
+                .value(
+                    "log", "NAME",
+                    "fail unless the gateway serves this log (see the header Daybook-Log)"),
+                .value("until", "SEQ", "end before this sequence"),
+                .value("newest", "N", "begin with the last N matching events"),
+                .value("unique-id", "ID", "only the revisions of this event"),
+                .value("resource", "NAME", "audit_events_fmp (default), administration or all"),
+                .filter,
+                .value("search", "TERM", "only events that contain this text"),
+                .value("attribute", "NAME", "apply --search to this attribute only"),
+                .toggle("follow", "keep printing events as they are recorded"),
+                .toggle("stale", "read from one node without a majority; may miss recent events"),
+                .value(
+                    "out", "FILE", "output file, which must not exist (default: standard output)"),
+                Flag.wait,
+            ],
+            examples: [
+                "daybook replay --from 1000 --until 2000 > part.ndjson",
+                "daybook replay --unique-id nightly-import-17",
+                "daybook replay --follow --newest 20",
+                "daybook replay --follow --resource all",
+                "daybook replay --filter host_name:fms01 --filter longer_than:60",
+            ], run: run)
+    ]
+
     static func run(_ arguments: Arguments) throws -> ExitCode {
         let query = try ReplayQuery(arguments)
         let now = Clock.monotonicNanoseconds()
@@ -36,13 +67,13 @@ protocol RowOutput: ~Copyable {
     /// Takes whole rows.
     mutating func write(_ rows: [UInt8], _ range: Range<Int>) throws(SystemError)
     /// What the last line of an export says is missing; nil if it does not say.
-    mutating func report(_ leftOut: LeftOut?)
+    mutating func report(_ leftOut: LeftOut?, countsErasures: Bool)
     /// All rows came.
     mutating func finish() throws(SystemError)
 }
 
 extension RowOutput where Self: ~Copyable {
-    mutating func report(_ leftOut: LeftOut?) {}
+    mutating func report(_ leftOut: LeftOut?, countsErasures: Bool) {}
 }
 
 extension OutputFile: RowOutput {
@@ -85,12 +116,12 @@ struct ReplayQuery: Sendable {
         includesRemoved = arguments.isSet("include-removed")
         let resources = ["audit_events_fmp", "administration", "all"]
         if let resource, !resources.contains(resource) {
-            throw UsageError("--resource is one of \(resources.joined(separator: ", "))")
+            throw UsageError("--resource must be one of \(resources.joined(separator: ", "))")
         }
         for text in arguments.all("filter") {
             let filter = try FilterArgument(text)
             guard !conditions.contains(where: { $0.name == filter.name }) else {
-                throw UsageError("--filter \(filter.name) may be given once here")
+                throw UsageError("--filter \(filter.name) can be given only once")
             }
             conditions.append((filter.name, filter.value))
         }
@@ -198,8 +229,8 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
             warnIfBeyondEnd(head)
             if let log = client.log, LogName(head) == nil {
                 warnings.printOnce(
-                    "the gateway names no log, as up to release 0.2: these events may be from "
-                        + "another log than \(log)")
+                    "the gateway names no log (release 0.2 or older), so these events may not be "
+                        + "from the log \(log)")
             }
             if query.isFollowing { patience.progress(now: Clock.monotonicNanoseconds()) }
             while try client.readBody(into: &bytes, idleNanoseconds: idle) {
@@ -208,8 +239,10 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
         } catch let failure as HTTPFailure {
             return Interruption(reason: "\(failure)")
         }
-        guard bytes.isEmpty else { return Interruption(reason: "the last row is not whole") }
-        guard !query.isExport || isWhole else { return Interruption(reason: "its end is missing") }
+        guard bytes.isEmpty else { return Interruption(reason: "the last row is incomplete") }
+        guard !query.isExport || isWhole else {
+            return Interruption(reason: "the export's last line is missing")
+        }
         let isOver = !query.isFollowing || query.until != nil
         return isOver ? nil : Interruption(reason: "the stream ended")
     }
@@ -228,12 +261,13 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
         var next = query.from
         isWhole = query.isExport && bytes[start...].starts(with: Self.exportEnd)
         if isWhole {
-            output.report(try Self.leftOut(in: Array(bytes[start..<feed])))
+            let (leftOut, countsErasures) = try Self.removals(in: Array(bytes[start..<feed]))
+            output.report(leftOut, countsErasures: countsErasures)
         } else {
             let last = try JSONAnswer(Array(bytes[start..<feed]))
             guard let sequence = UInt64(last.text("sequence", last.document.root)), sequence < .max
             else {
-                throw CommandFailure(.notReady, "a row without a sequence came")
+                throw CommandFailure(.notReady, "the gateway sent a row without a valid sequence")
             }
             next = sequence + 1
         }
@@ -251,16 +285,18 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
         patience.progress(now: Clock.monotonicNanoseconds())
     }
 
-    private static func leftOut(in line: [UInt8]) throws(CommandFailure) -> LeftOut? {
+    /// What the last line of an export says of removed revisions.
+    private static func removals(
+        in line: [UInt8]
+    ) throws(CommandFailure) -> (leftOut: LeftOut?, countsErasures: Bool) {
         let end: JSONAnswer = try JSONAnswer(line)
         guard let totals = end.member("export", end.document.root),
             let counts = end.member("left_out", totals),
             let compacted = UInt64(end.text("compacted", counts)),
             let erased = UInt64(end.text("erased", counts))
-        else { return nil }
-        var leftOut: LeftOut = LeftOut(compacted: compacted, erased: erased)
-        leftOut.countsErasures = end.member("erasures_counted", totals) == nil
-        return leftOut
+        else { return (nil, true) }
+        let countsErasures: Bool = end.member("erasures_counted", totals) == nil
+        return (LeftOut(compacted: compacted, erased: erased), countsErasures)
     }
 
     private mutating func warnIfBeyondEnd(_ head: HTTPResponseHead) {
@@ -276,8 +312,8 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
     private func otherLogFailure(_ refusal: ServiceRefusal) -> CommandFailure {
         let advice: String =
             query.isFollowing || query.from != nil && !query.isExport
-            ? "A restored log reuses sequences from its event cluster-restored on: start again "
-                + "there, or at 0"
+            ? "A restored log reuses sequences, starting at its cluster-restored event: replay "
+                + "from that event, or from 0"
             : "Run the command again"
         return CommandFailure(.refused, "\(refusal.failure) \(advice)")
     }

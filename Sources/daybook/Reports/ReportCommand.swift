@@ -4,6 +4,29 @@ import Linux
 
 /// `daybook report`: what events come to, drawn in the terminal.
 enum ReportCommand {
+    static let commands: [Command] = [
+        Command(
+            words: ["report"], operands: "[WHAT]", operandCount: 1, isLastOptional: true,
+            summary: "count events by script, host or time, and show which scripts run longest",
+            details: """
+                WHAT is scripts (default), hosts, files, applications, slowest, longest, running,
+                hours, days or recorded. recorded shows how much all applications recorded over
+                time. The other reports count each event once.
+                """,
+            flags: Flag.connection + [
+                .filter, .value("search", "TEXT", "only events that contain this text"),
+                .value("limit", "N", "number of rows (default: 20)"),
+                .value(
+                    "time-zone", "ZONE", "time zone for hours and days (default: the application's)"
+                ), .json,
+            ],
+            examples: [
+                "daybook report slowest --filter since:2026-11-24",
+                "daybook report hours --filter script_name:Import --time-zone Europe/Vienna",
+                "daybook report recorded --filter recorded_since:2026-11-01 --limit 30",
+            ], run: run)
+    ]
+
     /// What can be reported: by which attribute or time, and the order of the rows.
     private struct Kind {
         let name: String
@@ -30,7 +53,7 @@ enum ReportCommand {
         if name == "recorded" { return try volume(arguments) }
         guard let kind = kinds.first(where: { $0.name == name }) else {
             let names = kinds.map(\.name).joined(separator: ", ")
-            throw UsageError("there are \(names) and recorded, not \"\(name)\"")
+            throw UsageError("WHAT must be one of \(names) or recorded, not \"\(name)\"")
         }
         let answer = try JSONAnswer(
             try HTTPClient(arguments).answer(to: try request(kind, arguments)))
@@ -51,8 +74,8 @@ enum ReportCommand {
         }
         if answer.member("searched", data) != nil {
             StandardStream.error.write(
-                "this is not all: a minute was over first. Ask for less, such as "
-                    + "--filter recorded_since:TIME\n")
+                "the report is incomplete: it timed out after a minute. Narrow it, for example "
+                    + "with --filter recorded_since:TIME\n")
         }
         return .done
     }
@@ -122,7 +145,7 @@ enum ReportCommand {
             let filter = try FilterArgument(filter)
             guard filter.name.hasPrefix("recorded_") else {
                 throw UsageError(
-                    "recorded counts everything: only recorded_since and recorded_until fit")
+                    "`report recorded` supports only the filters recorded_since and recorded_until")
             }
             query.append("\(filter.name)=\(PercentEncoding.encode(filter.value))")
         }
@@ -156,23 +179,6 @@ enum ReportCommand {
         if seconds >= 60 { return "\(Int(seconds / 6) / 10).\(Int(seconds / 6) % 10) min" }
         return "\(Int(seconds * 10) / 10).\(Int(seconds * 10) % 10) s"
     }
-
-    static let command = Command(
-        words: ["report"], operands: "[WHAT]", operandCount: 1, isLastOptional: true,
-        summary: "count events by script, host or time, and show which scripts run longest",
-        details:
-            "WHAT is scripts (default), hosts, files, applications, slowest, longest, running, hours, "
-            + "days, or\nrecorded: what was recorded over time, by everybody. Each event counts once.",
-        flags: Flag.connection + [
-            .filter, .value("search", "TEXT", "events with this text alone"),
-            .value("limit", "N", "rows, 20 by default"),
-            .value("time-zone", "ZONE", "of hours and days; the application's by default"), .json,
-        ],
-        examples: [
-            "daybook report slowest --filter since:2026-11-24",
-            "daybook report hours --filter script_name:Import --time-zone Europe/Vienna",
-            "daybook report recorded --filter recorded_since:2026-11-01 --limit 30",
-        ], run: run)
 }
 
 extension JSONAnswer {

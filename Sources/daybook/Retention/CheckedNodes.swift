@@ -59,7 +59,8 @@ struct CheckedNodes {
             "node \(id) does not answer and may still have \(what), until it has caught up\n"
         }.joined()
             + removed.map { id in
-                "node \(id) was removed meanwhile and may still have \(what): delete its directory\n"
+                "node \(id) was removed meanwhile and may still have \(what): delete its "
+                    + "directory\n"
             }.joined()
     }
 

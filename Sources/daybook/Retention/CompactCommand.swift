@@ -1,21 +1,40 @@
 import Bytes
-import Crypto
 import JSON
 import Linux
 import Records
 
 /// `daybook compact`: a run of compactions over the whole log, or what one would do.
 enum CompactCommand {
+    static let commands: [Command] = [
+        Command(
+            words: ["compact"],
+            summary: "remove the revisions that a retention policy does not keep",
+            details: """
+                Compacts everything recorded so far, on all nodes. A removed revision leaves a
+                stub, so a repeated post is still recognized as a duplicate. Requires an
+                administrator token.
+                """,
+            flags: Flag.connection + [
+                .value("policy", "POLICY", "latest (default) or newer-than:DAYS"),
+                .toggle("dry-run", "show what would be removed, and change nothing"), .waitForNodes,
+                .json,
+            ],
+            examples: [
+                "daybook compact --dry-run --token-file admin-token",
+                "daybook compact --wait", "daybook compact --policy newer-than:365 --wait --json",
+            ], isDestructive: { !$0.isSet("dry-run") }, run: run)
+    ]
+
     static func run(_ arguments: Arguments) throws -> ExitCode {
         let policy = arguments.value("policy") ?? "latest"
         guard CompactionOrder(policy, sealsFirst: true) != nil else {
-            throw UsageError("--policy is latest or newer-than:DAYS, not \"\(policy)\"")
+            throw UsageError("--policy must be latest or newer-than:DAYS, not \"\(policy)\"")
         }
         let client = try HTTPClient(arguments)
         if arguments.isSet("dry-run") { return try estimate(policy, client, arguments) }
         LaggingReaders.warn(client)
         let answer = try JSONAnswer(
-            try client.answer(to: RetentionRequest.post("/v1/compactions", [("policy", policy)])))
+            try client.answer(to: IdempotentRequest.post("/v1/compactions", [("policy", policy)])))
         let run = answer.text("run", answer.document.root)
         guard arguments.isSet("wait") else {
             StandardStream.output.write(
@@ -45,7 +64,7 @@ enum CompactCommand {
             object.member("from", UInt64(place) ?? 0, to: &body)
             object.close(to: &body)
             let answer = try JSONAnswer(
-                try client.answer(to: RetentionRequest.post("/v1/compactions", body)))
+                try client.answer(to: IdempotentRequest.post("/v1/compactions", body)))
             total.add(answer)
             let following = answer.text("next", answer.document.root)
             next = following == "-" ? nil : following
@@ -181,27 +200,5 @@ struct RunSummary {
         }
         object.close(to: &line)
         return String(decoding: line, as: UTF8.self) + "\n"
-    }
-}
-
-/// Requests that change what is kept. Named by a random key, so that a repeated one is carried out
-/// once.
-enum RetentionRequest {
-    static func post(_ target: String, _ members: [(StaticString, String)]) -> HTTPRequest {
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        for (name, value) in members { object.member(name, value, to: &body) }
-        object.close(to: &body)
-        return post(target, body)
-    }
-
-    static func post(_ target: String, _ body: [UInt8]) -> HTTPRequest {
-        HTTPRequest(
-            method: "POST", target: target, contentType: "application/json", body: body,
-            headers: [key])
-    }
-
-    static var key: (name: String, value: String) {
-        ("Idempotency-Key", Hex.encode(RandomBytes.make(count: 16)))
     }
 }

@@ -7,17 +7,50 @@ import Records
 
 /// `daybook erase`: takes unique_ids with all their revisions out of the store, for good.
 enum EraseCommand {
+    static let commands: [Command] = [
+        Command(
+            words: ["erase"], operands: "[UNIQUE_ID]", operandCount: 1, isLastOptional: true,
+            summary: "permanently erase events with all their revisions",
+            details: """
+                The events are hidden at once, and removed from the files of all nodes soon after.
+                Nothing more can be recorded under their unique_ids. Events under a legal hold are
+                not erased.
+
+                Without UNIQUE_ID, --search and --filter select the events of which any revision
+                matches. List them with --dry-run, then confirm their number with --at-most.
+
+                --search also erases the records of exports, reads and subscriptions that quote
+                the text, and lists where else the text remains.
+                """,
+            flags: Flag.connection + [
+                .reason,
+                .value("search", "TERM", "only events that contain this text"),
+                .value("attribute", "NAME", "apply --search to this attribute only"), .filter,
+                .toggle("dry-run", "list the unique_ids that would be erased, and change nothing"),
+                .value("at-most", "N", "erase nothing if more than N unique_ids match"),
+                .value(
+                    "receipt", "FILE", "save a signed proof of the erasure, for `daybook verify`"),
+                .waitForNodes, .json,
+            ],
+            examples: [
+                "daybook erase nightly-import-17 --reason 'request 12' --wait",
+                "daybook erase --search ada@example.com --dry-run",
+                "daybook erase --search ada@example.com --at-most 1277 --reason 'request 12'",
+            ], isDestructive: { !$0.isSet("dry-run") }, run: run)
+    ]
+
     static func run(_ arguments: Arguments) throws -> ExitCode {
         let selects =
             arguments.value("search") != nil || !arguments.all("filter").isEmpty
         if let id = arguments.positional.first {
             guard !selects, !arguments.isSet("dry-run") else {
-                throw UsageError("give a UNIQUE_ID, or conditions that select events")
+                throw UsageError(
+                    "UNIQUE_ID cannot be combined with --search, --filter or --dry-run")
             }
             return try eraseOne(id, arguments)
         }
         guard selects else {
-            throw UsageError("UNIQUE_ID is missing, or --search or --filter to select events")
+            throw UsageError("nothing to erase: give a UNIQUE_ID, --search or --filter")
         }
         return try eraseMatching(arguments)
     }
@@ -79,7 +112,7 @@ enum EraseCommand {
     }
 
     private static func request(_ id: String, _ reason: String) -> HTTPRequest {
-        RetentionRequest.post("/v1/erasures", [("unique_id", id), ("reason", reason)])
+        IdempotentRequest.post("/v1/erasures", [("unique_id", id), ("reason", reason)])
     }
 
     /// Waits for the files of the nodes that respond; nil if that was not asked for.
@@ -122,7 +155,8 @@ enum EraseCommand {
         let reason = isTrial ? "" : try reason(arguments)
         guard isTrial || most != nil else {
             throw UsageError(
-                "--at-most is missing: see with --dry-run how many unique_ids match, and name the number"
+                "--at-most is missing: run with --dry-run to count the matching unique_ids, then "
+                    + "pass that number"
             )
         }
         let client = try HTTPClient(arguments)
@@ -168,7 +202,8 @@ enum EraseCommand {
         }
         guard isQuoted else { return }
         StandardStream.error.write(
-            "warning: --reason contains the text to be erased, and a reason stays in the log for good\n"
+            "warning: --reason contains the text to be erased, and a reason stays in the log for "
+                + "good\n"
         )
     }
 
@@ -206,7 +241,8 @@ enum EraseCommand {
                 guard error.code == .refused else {
                     throw CommandFailure(
                         error.code,
-                        "\(error); \(erased) of \(ids.count) unique_ids were erased: the same command goes on"
+                        "\(error); \(erased) of \(ids.count) unique_ids were erased: run the "
+                            + "command again to continue"
                     )
                 }
                 refused.append(id)
@@ -251,7 +287,8 @@ enum EraseCommand {
         var end: String = result.ids > 0 || files != nil ? ending(files, bytes: bytes) : "\n"
         if let files, quotes.isIncomplete {
             end =
-                ", and out of the files of the nodes that answer, but the text may remain elsewhere\n"
+                ", and out of the files of the nodes that answer, but the text may remain "
+                + "elsewhere\n"
                 + files.warnings(mayHave: bytes)
         }
         StandardStream.output.write(

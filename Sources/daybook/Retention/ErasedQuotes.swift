@@ -47,7 +47,9 @@ struct ErasedQuotes {
             take(page, isErasing: reason != nil)
             from = UInt64(page.text("next", page.document.root))
             guard from.map({ $0 > start }) ?? true else {
-                throw CommandFailure(.notReady, "the search of the records makes no progress")
+                throw CommandFailure(
+                    .notReady,
+                    "the search of the administrative records makes no progress: try again")
             }
         }
     }
@@ -60,7 +62,7 @@ struct ErasedQuotes {
         object.member("dry_run", reason == nil, to: &body)
         object.member("from", from, to: &body)
         object.close(to: &body)
-        return RetentionRequest.post("/v1/erasures/records", body)
+        return IdempotentRequest.post("/v1/erasures/records", body)
     }
 
     private mutating func take(_ page: JSONAnswer, isErasing: Bool) {

@@ -2,8 +2,30 @@ import Bytes
 import JSON
 import Linux
 
-/// `daybook hold add | list | remove`: unique_ids of which nothing may be taken away.
+/// `daybook hold add | list | delete`: unique_ids of which nothing may be taken away.
 enum HoldCommand {
+    static let commands: [Command] = [
+        Command(
+            words: ["hold", "add"], operands: "UNIQUE_ID", operandCount: 1,
+            summary: "place a legal hold, which keeps all revisions of an event",
+            flags: Flag.connection + [.reason],
+            examples: [
+                "daybook hold add nightly-import-17 --reason 'case 4711'",
+                "daybook hold add --reason audit -- --an-id-with-dashes",
+            ], run: add),
+        Command(
+            words: ["hold", "list"], summary: "list legal holds",
+            flags: Flag.connection + [.json],
+            examples: ["daybook hold list", "daybook hold list --json"], run: list),
+        Command(
+            words: ["hold", "delete"], aliases: ["remove"], operands: "UNIQUE_ID", operandCount: 1,
+            summary: "release a legal hold", flags: Flag.connection,
+            examples: [
+                "daybook hold delete nightly-import-17",
+                "daybook hold delete nightly-import-17 --token-file admin-token",
+            ], isDestructive: { _ in true }, run: delete),
+    ]
+
     static func add(_ arguments: Arguments) throws -> ExitCode {
         guard let reason = arguments.value("reason") else {
             throw UsageError("--reason is missing")
@@ -11,7 +33,7 @@ enum HoldCommand {
         let id = arguments.positional[0]
         let client = try HTTPClient(arguments)
         _ = try client.answer(
-            to: RetentionRequest.post("/v1/holds", [("unique_id", id), ("reason", reason)]))
+            to: IdempotentRequest.post("/v1/holds", [("unique_id", id), ("reason", reason)]))
         StandardStream.output.write(Printable.text("held \(id)") + "\n")
         return .done
     }
@@ -44,13 +66,13 @@ enum HoldCommand {
         return .done
     }
 
-    static func remove(_ arguments: Arguments) throws -> ExitCode {
+    static func delete(_ arguments: Arguments) throws -> ExitCode {
         let id = arguments.positional[0]
         let client = try HTTPClient(arguments)
         _ = try client.answer(
             to: HTTPRequest(
                 method: "DELETE", target: "/v1/holds/\(PercentEncoding.encode(id))",
-                headers: [RetentionRequest.key]))
+                headers: [IdempotentRequest.key]))
         StandardStream.output.write(Printable.text("no longer held: \(id)") + "\n")
         return .done
     }

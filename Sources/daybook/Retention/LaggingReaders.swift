@@ -6,7 +6,8 @@ import Linux
 enum LaggingReaders {
     /// Subscriptions that are named. The others are counted.
     private static let namedLimit: Int = 20
-    private static let consequence: String = "it will not get what this removes there"
+    private static let consequence: String =
+        "it will miss the unread events that this compaction removes"
 
     static func warn(_ client: HTTPClient) {
         let lines: [String] =
@@ -22,7 +23,10 @@ enum LaggingReaders {
         guard let body = try? client.answer(to: HTTPRequest(target: target)),
             let response = try? JSONAnswer(body)
         else {
-            return ["\(readers) could not be listed: any that are behind miss what this removes"]
+            return [
+                "\(readers) could not be listed: any that lag will miss the unread events that "
+                    + "this compaction removes"
+            ]
         }
         return lines(response)
     }

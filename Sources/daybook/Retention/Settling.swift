@@ -102,7 +102,7 @@ enum Settling {
         var awaitedUntil: [UInt64: UInt64] = [:]
         var seen: Set<UInt64> = []
         while true {
-            var failure = CommandFailure(.notReady, "it has begun and is not over")
+            var failure = CommandFailure(.notReady, "the operation has started but not finished")
             do throws(CommandFailure) {
                 let body = try client.answer(to: HTTPRequest(target: "/v1/cluster"))
                 isSilent = false
@@ -122,7 +122,8 @@ enum Settling {
                     patience.progress(now: changedAt)
                 }
                 let obstacles: String = nodes.obstacles
-                failure = CommandFailure(.notReady, "it has begun and is not over" + obstacles)
+                failure = CommandFailure(
+                    .notReady, "the operation has started but not finished" + obstacles)
                 if Clock.monotonicNanoseconds() - changedAt >= noticeNanoseconds, obstacles != told
                 {
                     told = obstacles
@@ -133,7 +134,8 @@ enum Settling {
                 failure = error
                 if !isSilent {
                     StandardStream.error.write(
-                        "\(error); it has begun, and is waited for another \(patienceSeconds / 60) min\n"
+                        "\(error); the operation has started, waiting up to "
+                            + "\(patienceSeconds / 60) min more\n"
                     )
                 }
                 isSilent = true

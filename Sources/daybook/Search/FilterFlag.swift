@@ -4,8 +4,8 @@ extension Flag {
     /// `--filter`, the same for searches and replays.
     static let filter = Flag.repeated(
         "filter", "FILTER",
-        "what events must be, such as running, host_name:fms01, not_script_name:Test, "
-            + "recorded_since:TIME or longer_than:SECONDS; may be repeated, all must hold")
+        "condition such as running, host_name:fms01, not_script_name:Test, "
+            + "recorded_since:TIME or longer_than:SECONDS; if repeated, all must match")
 }
 
 /// One `--filter`, as a parameter of a replay.
@@ -16,7 +16,7 @@ struct FilterArgument: Equatable, Sendable {
     /// Names are judged here: a replay passes over parameters that it does not know.
     init(_ text: String) throws(UsageError) {
         guard let (condition, value) = EventCondition.named(in: text) else {
-            throw UsageError("--filter \(text): there are \(EventCondition.forms)")
+            throw UsageError("--filter \(text): expected one of \(EventCondition.forms)")
         }
         name = "\(condition.name)"
         self.value = value ?? "true"

@@ -4,6 +4,37 @@ import Linux
 
 /// `daybook search`: the newest revisions of events that match.
 enum SearchCommand {
+    static let commands: [Command] = [
+        Command(
+            words: ["search"], operands: "[TERM]", operandCount: 1, isLastOptional: true,
+            summary: "search events, and show the newest revision of each",
+            details: """
+                Looks for TERM in the text attributes. Case is ignored, accents are not. Without
+                TERM, only the filters apply. All pages show the log as it was at the first page.
+                """,
+            flags: Flag.connection + [
+                .repeated(
+                    "attribute", "NAME",
+                    "search only this attribute: unique_id, script_name, host_name, file_name, "
+                        + "notes, updated_in"),
+                .filter,
+                .value("sort", "NAME", "sequence (default), start_time or recorded_at"),
+                .value("order", "ORDER", "desc (default, newest first) or asc"),
+                .value("limit", "N", "maximum number of events, 0 for all (default: 50)"),
+                .value(
+                    "after", "CURSOR",
+                    "continue an earlier search with the same term, filters and order"),
+                .toggle("count", "print only the number of matches"), .json,
+            ],
+            examples: [
+                "daybook search import --attribute script_name --filter running",
+                "daybook search --filter since:2026-11-24 --filter until:2026-11-25 --limit 0 "
+                    + "--json",
+                "daybook search error --attribute notes --count",
+                "daybook search --filter not_host_name:fms01 --filter recorded_since:2026-11-24",
+            ], run: run)
+    ]
+
     /// Rows of one request, and at most where nothing is said.
     static let pageSize: UInt64 = 1_000
     static let standardLimit: UInt64 = 50
@@ -118,10 +149,10 @@ struct SearchQuery: Equatable, Sendable {
         limit = try arguments.number("limit", in: 0...1_000_000_000) ?? limit
         after = arguments.value("after")
         guard order == "asc" || order == "desc" else {
-            throw UsageError("--order is asc or desc, not \"\(order)\"")
+            throw UsageError("--order must be asc or desc, not \"\(order)\"")
         }
         guard after == nil || !arguments.isSet("count") else {
-            throw UsageError("--count counts from the beginning: not together with --after")
+            throw UsageError("--count cannot be combined with --after")
         }
     }
 

@@ -41,3 +41,8 @@ struct InspectedDirectory {
         return CommandFailure(.local, "\(cause)")
     }
 }
+
+extension Flag {
+    static let inspectedDirectory: Flag = .value(
+        "data", "DIR", "directory of a node, or of `daybook serve`", isRequired: true)
+}

@@ -8,6 +8,21 @@ import SegmentLog
 
 /// `daybook segment inspect`: one segment from the inside.
 enum SegmentInspectCommand {
+    static let commands: [Command] = [
+        Command(
+            words: ["segment", "inspect"], operands: "FILE|FIRST-INDEX", operandCount: 1,
+            summary: "show a segment's header, entries and any damage",
+            details: "Exits with 1 if the segment is damaged.",
+            flags: [
+                .value("data", "DIR", "the node's data directory; not needed if FILE is a path"),
+                .toggle("entries", "one line for each entry"), .json,
+            ],
+            examples: [
+                "daybook segment inspect 1 --data /var/lib/daybook/1",
+                "daybook segment inspect --entries /var/lib/daybook/1/00000000000000000001.segment",
+            ], run: run)
+    ]
+
     static func run(_ arguments: Arguments) throws -> ExitCode {
         let (directory, file) = try find(arguments.positional[0], arguments.value("data"))
         let bytes: [UInt8]

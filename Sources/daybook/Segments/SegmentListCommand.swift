@@ -8,6 +8,18 @@ import SegmentLog
 
 /// `daybook segment list`: what of a node's log is where.
 enum SegmentListCommand {
+    static let commands: [Command] = [
+        Command(
+            words: ["segment", "list"],
+            summary: "list a node's segments and how much of each is live",
+            details: "Only reads files, so it is safe while the node is running.",
+            flags: [.inspectedDirectory, .json],
+            examples: [
+                "daybook segment list --data /var/lib/daybook/1",
+                "daybook segment list --data ./daybook-data --json",
+            ], run: run)
+    ]
+
     static func run(_ arguments: Arguments) throws -> ExitCode {
         let directory = try InspectedDirectory(arguments.value("data") ?? "")
         let listing = try read(directory)

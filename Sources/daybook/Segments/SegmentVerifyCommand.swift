@@ -6,6 +6,20 @@ import SegmentLog
 
 /// `daybook segment verify`: every byte of a node's directory against all that is known of it.
 enum SegmentVerifyCommand {
+    static let commands: [Command] = [
+        Command(
+            words: ["segment", "verify"],
+            summary: "check every byte of a data directory for damage",
+            details:
+                "Only reads files, so it is safe while the node is running. Exits with 1 if a file "
+                + "is damaged.",
+            flags: [.inspectedDirectory, .json],
+            examples: [
+                "daybook segment verify --data /var/lib/daybook/1",
+                "daybook segment verify --data ./daybook-data --json",
+            ], run: run)
+    ]
+
     static func run(_ arguments: Arguments) throws -> ExitCode {
         let directory = try InspectedDirectory(arguments.value("data") ?? "")
         let isJSON = arguments.isSet("json")

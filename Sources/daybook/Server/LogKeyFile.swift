@@ -115,8 +115,8 @@ enum LogKeyFile {
     }
 }
 
-extension CommandTable {
-    static let treeCommands: [Command] = [
+extension LogKeyFile {
+    static let commands: [Command] = [
         Command(
             words: ["tlog", "create-key"],
             summary: "create the key that signs checkpoints",

@@ -10,17 +10,6 @@ import Server
 
 /// The commands that run or make parts of a cluster: init, node, gateway, serve.
 enum ServerCommands {
-    static func run(_ name: String, _ arguments: Arguments) throws {
-        if name != "init" { ServerSettings.warn(of: name, arguments) }
-        switch name {
-        case "init": try initialize(arguments)
-        case "node": try runNode(arguments)
-        case "gateway": try runGateway(arguments)
-        case "serve": try serve(arguments)
-        default: preconditionFailure("\(name) is no server command")
-        }
-    }
-
     private static func required(_ arguments: Arguments, _ flag: String) throws -> String {
         guard let value = arguments.value(flag) else { throw NodeFailure("--\(flag) is missing") }
         return value
@@ -28,19 +17,12 @@ enum ServerCommands {
 
     // MARK: init
 
-    private static func initialize(_ arguments: Arguments) throws {
-        switch arguments.positional.first {
-        case "cluster": try initializeCluster(arguments)
-        case "node": try initializeNode(arguments)
-        default: throw NodeFailure("say `daybook init cluster` or `daybook init node`")
-        }
-    }
-
-    private static func initializeCluster(_ arguments: Arguments) throws {
+    static func initializeCluster(_ arguments: Arguments) throws {
         let genesisPath = try required(arguments, "genesis")
         let tokenPath = try required(arguments, "admin-token-file")
         for path in [genesisPath, tokenPath] where SmallFile.exists(path) {
-            throw NodeFailure("\(path) exists already; a cluster is made once")
+            throw NodeFailure(
+                "\(path) already exists: choose another path for the new cluster")
         }
         let members = try Founding.members(try required(arguments, "members"))
         let entry = try Founding.writeCluster(members, genesis: genesisPath, token: tokenPath)
@@ -52,19 +34,19 @@ enum ServerCommands {
         StandardStream.output.write(
             "cluster \(genesis.clusterID) of \(Counted.text(members.count, "member")): "
                 + "\(genesisPath)\n"
-                + "administrator's token: \(tokenPath)\n\(keyLine)"
-                + "next: init and run the nodes and a gateway; then the first administrator who logs "
-                + "in is\n  daybook user create EMAIL --record employee "
-                + "--role planox2/administrator \\\n    --password-file FILE "
-                + "--token-file \(tokenPath)\n")
+                + "administrator's token: \(tokenPath)\n"
+                + "\(keyLine)next: init and start the nodes and a gateway, then create the first "
+                + "administrator:\n"
+                + "  daybook user create EMAIL --record employee --role planox2/administrator \\\n"
+                + "    --password-file FILE --token-file \(tokenPath)\n")
     }
 
-    private static func initializeNode(_ arguments: Arguments) throws {
+    static func initializeNode(_ arguments: Arguments) throws {
         let genesisPath = try required(arguments, "genesis")
         let file = try GenesisFile(reading: genesisPath)
         let (entry, genesis) = (file.entry, file.genesis)
         guard let number = UInt32(try required(arguments, "node")), number > 0 else {
-            throw NodeFailure("--node takes a number, from 1")
+            throw NodeFailure("--node takes a positive number")
         }
         let isJoining = arguments.isSet("join")
         if !isJoining { try file.requireEmptyStart(genesisPath) }
@@ -83,7 +65,7 @@ enum ServerCommands {
 
     // MARK: node
 
-    private static func runNode(_ arguments: Arguments) throws {
+    static func runNode(_ arguments: Arguments) throws {
         var configuration = NodeConfiguration(directory: try required(arguments, "data"))
         configuration.listen = arguments.value("listen")
         configuration.addresses = try arguments.value("nodes").map(Founding.members) ?? []
@@ -136,7 +118,7 @@ enum ServerCommands {
         let policy = arguments.value("compact-policy") ?? "latest"
         guard let order = CompactionOrder(policy, sealsFirst: false) else {
             throw UsageError(
-                "--compact-policy is latest or newer-than:DAYS, not \"\(policy)\"")
+                "--compact-policy takes latest or newer-than:DAYS, not \"\(policy)\"")
         }
         guard let text = arguments.value("compact-every") else { return nil }
         let units: [Character: UInt64] = ["m": 60, "h": 3_600, "d": 86_400]
@@ -144,7 +126,8 @@ enum ServerCommands {
             (1...100_000).contains(count)
         else {
             throw UsageError(
-                "--compact-every takes minutes, hours or days, as 30m, 24h or 7d, not \"\(text)\"")
+                "--compact-every takes minutes, hours or days, such as 30m, 24h or 7d, not "
+                    + "\"\(text)\"")
         }
         return CompactionSchedule(periodMicroseconds: count * unit * 1_000_000, order: order)
     }
@@ -161,7 +144,7 @@ enum ServerCommands {
 
     // MARK: gateway
 
-    private static func runGateway(_ arguments: Arguments) throws {
+    static func runGateway(_ arguments: Arguments) throws {
         // In front of all else: the access log has a thread.
         let signals = try Signals.Watch()
         let (_, genesis) = try Founding.readGenesis(try required(arguments, "genesis"))
@@ -191,10 +174,10 @@ enum ServerCommands {
             do throws(TLSFailure) {
                 try certificates.renew()
                 _ = StandardStream.error.offer(
-                    "daybook: has read its certificate inside the cluster anew\n")
+                    "daybook: reloaded the peer certificate\n")
             } catch {
                 _ = StandardStream.error.offer(
-                    "daybook: keeps its certificate inside the cluster: \(error)\n")
+                    "daybook: cannot reload the peer certificate, keeping the old one: \(error)\n")
             }
         }
     }
@@ -209,7 +192,8 @@ enum ServerCommands {
             do throws(TLSFailure) {
                 renewer(try .web(files))
             } catch {
-                _ = StandardStream.error.offer("daybook: keeps its certificate: \(error)\n")
+                _ = StandardStream.error.offer(
+                    "daybook: cannot reload the HTTPS certificate, keeping the old one: \(error)\n")
             }
         }
     }
@@ -284,7 +268,7 @@ enum ServerCommands {
     // MARK: serve
 
     /// One process: a one-node cluster and its gateway, joined by a socket pair.
-    private static func serve(_ arguments: Arguments) throws {
+    static func serve(_ arguments: Arguments) throws {
         let signals = try Signals.Watch()
         let directory = try required(arguments, "data")
         let genesisPath = directory + "/genesis"

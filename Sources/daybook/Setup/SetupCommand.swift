@@ -78,7 +78,7 @@ enum SetupCommand {
     private static func refuseExisting(_ directory: String) throws(UsageError) {
         guard !SmallFile.exists(directory) else {
             throw UsageError(
-                "\(directory) exists already: name a new directory with --out")
+                "\(directory) already exists: name a new directory with --out")
         }
     }
 
@@ -151,13 +151,13 @@ enum SetupCommand {
                 + "\(hosts.names.count - 1)\n" : ""
         return """
             a cluster of \(hosts.names.count) hosts is in \(directory)\(contents)
-            \(even)next, on each host as root, with the package installed and the archive of its name:
+            \(even)next, on each host as root, with the package installed and that host's archive:
               tar -xf \(HostFiles.folder(of: hosts.names[0])).tar -C \(HostFiles.directory)\(unpack)
               systemctl enable --now daybook-node daybook-gateway
             then, from here:
               daybook status --to https://\(first) --ca \(directory)/ca.pem \\
                 --token-file \(directory)/admin-token
-            Keep \(directory) in a safe place: its keys make members and administrators. Delete the
+            Keep \(directory) in a safe place: its keys give full access to the cluster. Delete the
             archives once they are unpacked:
               rm \(archives.joined(separator: " "))
 
@@ -165,56 +165,32 @@ enum SetupCommand {
     }
 }
 
-/// The archives that a host unpacks into `/etc/daybook`.
-enum HostArchive {
-    /// One with the authority's certificate and the pairs in `folder`.
-    static func certificates(in folder: String, authority: [UInt8]) throws -> TarArchive {
-        var archive = TarArchive(time: Clock.wallMicroseconds() / 1_000_000)
-        archive.append("ca.pem", authority)
-        for name in try memberNames(in: folder) {
-            archive.append(
-                name, try SmallFile.read("\(folder)/\(name)", limit: TLSCommand.limit))
-        }
-        return archive
-    }
-
-    /// The certificates and keys in `folder`. Fails if an archive has no room for a name.
-    static func memberNames(in folder: String) throws -> [String] {
-        let names = try SmallFile.names(in: folder).filter {
-            $0.hasSuffix(".pem") || $0.hasSuffix(".key")
-        }
-        if let name = names.first(where: { $0.utf8.count > TarArchive.nameBytes }) {
-            throw CommandFailure(
-                .local,
-                "\(folder)/\(name) does not fit into the host's archive, whose names have at most "
-                    + "\(TarArchive.nameBytes) bytes: rename it and run this again")
-        }
-        return names
-    }
-}
-
-extension CommandTable {
-    static let setupCommands: [Command] = [
+extension SetupCommand {
+    static let commands: [Command] = [
         Command(
-            words: ["setup"], summary: "make a cluster for several hosts, an archive for each",
+            words: ["setup"],
+            summary: "create a cluster for several hosts, with an archive for each",
             details:
-                "Writes the genesis, the administrator's token, certificates, and HOST.tar for each host. On a\n"
-                + "terminal it asks for hosts that are not given. With --restore the cluster continues a backup:\n"
-                + "it also writes restored.tar for all hosts, and lists what the backup does not bring back.",
+                "Writes the genesis file, an administrator token, certificates, and HOST.tar for "
+                + "each host.\n"
+                + "On a terminal, prompts for the hosts if --hosts is not given. With "
+                + "--restore, also writes\n"
+                + "restored.tar for all hosts and lists what the backup does not restore.",
             flags: [
                 .value("hosts", "HOST,…", "names or addresses of the hosts, three or five"),
-                .value("out", "DIR", "a new directory for the files; daybook-setup by default"),
+                .value("out", "DIR", "output directory to create (default: daybook-setup)"),
                 .value(
                     "port", "N",
-                    "where gateways listen; nodes have the next port; 7400 by default"),
+                    "gateway port; nodes use the next one (default: 7400)"),
                 .value(
                     "days", "N",
-                    "how long certificates are valid; \(TLSCommand.standardDays) by default"),
-                .value("add-host", "HOST,…", "make archives for further hosts of the one in --out"),
-                .value("node", "ID", "with --add-host: the first node's number"),
-                .value("restore", "BACKUP", "begin with the events of this backup"),
+                    "days that certificates are valid (default: \(TLSCommand.standardDays))"),
+                .value(
+                    "add-host", "HOST,…", "create archives for new hosts of the cluster in --out"),
+                .value("node", "ID", "with --add-host: node id of the first new host"),
+                .value("restore", "BACKUP", "start the cluster from this backup"),
                 .value("until", "SEQ", "with --restore: leave out events from this sequence on"),
-                .toggle("keep-tokens", "with --restore: the old cluster's tokens stay valid"),
+                .toggle("keep-tokens", "with --restore: keep the old cluster's tokens valid"),
             ],
             examples: [
                 "daybook setup --hosts db1.example.com,db2.example.com,db3.example.com --out setup",

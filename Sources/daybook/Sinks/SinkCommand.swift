@@ -5,6 +5,56 @@ import Records
 
 /// `daybook sink …`: receivers that gateways hand events to.
 enum SinkCommand {
+    static let commands: [Command] = [
+        Command(
+            words: ["sink", "create"], operands: "NAME [ADDRESS]", operandCount: 2,
+            isLastOptional: true,
+            summary: "create a sink, which delivers events to another system",
+            details: """
+                KIND is webhook, splunk, otlp, syslog, slack, teams or json. Each gateway reads
+                the sink's secret from the file NAME in its --sink-secrets directory. For slack,
+                teams and json, put the URL in that file and omit ADDRESS. See
+                docs/guides/sinks.md for examples. Requires an administrator token.
+                """,
+            flags: Flag.connection + [
+                .value("kind", "KIND", "kind of receiver", isRequired: true), .filter,
+                .value("search", "TEXT", "only events that contain this text"),
+                .value(
+                    "from", "SEQUENCE", "first sequence to deliver (default: the next new event)"),
+                .toggle("batch", "webhook and json: send several events per request"),
+                .toggle("without-notes", "leave out the notes"),
+                .toggle("newline-framing", "syslog: one message per line, without a length"),
+                .toggle("administration", "also deliver administrative events"), .json,
+            ],
+            examples: [
+                "daybook sink create siem https://splunk.example.com:8088 --kind splunk",
+                "daybook sink create errors https://example.com/hook --kind webhook "
+                    + "--search error --from 0",
+            ], run: create),
+        Command(
+            words: ["sink", "list"],
+            summary: "list sinks with their lag, skipped events, last success and last error",
+            flags: Flag.connection + [.json],
+            examples: ["daybook sink list", "daybook sink list --json"], run: list),
+        Command(
+            words: ["sink", "test"], operands: "NAME", operandCount: 1,
+            summary: "send a test event to a sink's receiver", flags: Flag.connection + [.json],
+            examples: ["daybook sink test siem", "daybook sink test siem --json"],
+            run: test),
+        Command(
+            words: ["sink", "pause"], operands: "NAME", operandCount: 1,
+            summary: "pause delivery to a sink",
+            flags: Flag.connection + [.json],
+            examples: ["daybook sink pause siem", "daybook sink pause siem --json"],
+            isDestructive: { _ in true }, run: pause),
+        Command(
+            words: ["sink", "delete"], operands: "NAME", operandCount: 1,
+            summary: "stop delivery and delete a sink",
+            flags: Flag.connection + [.json],
+            examples: ["daybook sink delete siem", "daybook sink delete siem --json"],
+            isDestructive: { _ in true }, run: delete),
+    ]
+
     /// The options of a sink, as flags and as members.
     static let options: [(flag: String, member: String)] = [
         ("batch", "batch"), ("without-notes", "without_notes"),
@@ -19,7 +69,8 @@ enum SinkCommand {
         if arguments.positional.count > 1 {
             object.member("address", arguments.positional[1], to: &body)
         } else if !Sink.Kind.allCases.contains(where: { $0.slug == kind && $0.hasSecretURL }) {
-            throw UsageError("ADDRESS is missing: only the kinds slack, teams and json have none")
+            throw UsageError(
+                "ADDRESS is missing: it is required except for the kinds slack, teams and json")
         }
         object.member("kind", kind, to: &body)
         object.member("filters", arguments.all("filter"), to: &body)
@@ -32,7 +83,7 @@ enum SinkCommand {
             JSONWriter.append(true, to: &body)
         }
         object.close(to: &body)
-        let request = RetentionRequest.post("/v1/sinks", body)
+        let request = IdempotentRequest.post("/v1/sinks", body)
         return try HTTPClient.show(request, arguments) { answer throws(CommandFailure) in
             "created \(try Self.line(JSONAnswer(answer)))\n"
         }
@@ -82,7 +133,7 @@ enum SinkCommand {
     static func delete(_ arguments: Arguments) throws -> ExitCode {
         let target = "/v1/sinks/\(PercentEncoding.encode(arguments.positional[0]))"
         let request = HTTPRequest(
-            method: "DELETE", target: target, headers: [RetentionRequest.key])
+            method: "DELETE", target: target, headers: [IdempotentRequest.key])
         return try HTTPClient.show(request, arguments) { _ in "deleted\n" }
     }
 
@@ -93,7 +144,7 @@ enum SinkCommand {
         let name = PercentEncoding.encode(arguments.positional[0])
         let request = HTTPRequest(
             method: "POST", target: "/v1/sinks/\(name)/\(action)",
-            headers: [RetentionRequest.key])
+            headers: [IdempotentRequest.key])
         return try HTTPClient.show(request, arguments) { body throws(CommandFailure) in
             try describe(try JSONAnswer(body)) + "\n"
         }
@@ -124,55 +175,4 @@ enum SinkCommand {
     static func seconds(_ time: String) -> String {
         time.utf8.count > 20 ? time.prefix(19) + "Z" : time
     }
-}
-
-extension CommandTable {
-    /// Sinks: where gateways take events.
-    static let sinkCommands: [Command] = [
-        Command(
-            words: ["sink", "create"], operands: "NAME [ADDRESS]", operandCount: 2,
-            isLastOptional: true,
-            summary: "have gateways hand events to a receiver, from now on",
-            details:
-                "KIND is webhook, splunk, otlp, syslog, slack, teams or json. Its secret is a file "
-                + "NAME in the\ndirectory --sink-secrets of gateways. The last three kinds have no "
-                + "ADDRESS: their URL is in\nthat file. docs/guides/sinks.md has examples. Takes an "
-                + "administrator's token.",
-            flags: Flag.connection + [
-                .value("kind", "KIND", "what kind of receiver it is", isRequired: true), .filter,
-                .value("search", "TEXT", "events with this text alone"),
-                .value("from", "SEQUENCE", "begin there; by default with what comes next"),
-                .toggle("batch", "several events in one request of a webhook or json sink"),
-                .toggle("without-notes", "leave out the notes"),
-                .toggle("newline-framing", "syslog: one message per line, without a length"),
-                .toggle("administration", "administrative events, too"), .json,
-            ],
-            examples: [
-                "daybook sink create siem https://splunk.example.com:8088 --kind splunk",
-                "daybook sink create errors https://example.com/hook --kind webhook "
-                    + "--search error --from 0",
-            ], run: SinkCommand.create),
-        Command(
-            words: ["sink", "list"],
-            summary: "list the sinks with their lag, skips, last success and last error",
-            flags: Flag.connection + [.json],
-            examples: ["daybook sink list", "daybook sink list --json"], run: SinkCommand.list),
-        Command(
-            words: ["sink", "test"], operands: "NAME", operandCount: 1,
-            summary: "hand a test event to a sink's receiver", flags: Flag.connection + [.json],
-            examples: ["daybook sink test siem", "daybook sink test siem --json"],
-            run: SinkCommand.test),
-        Command(
-            words: ["sink", "pause"], operands: "NAME", operandCount: 1,
-            summary: "deliver nothing to a sink until it is resumed",
-            flags: Flag.connection + [.json],
-            examples: ["daybook sink pause siem", "daybook sink pause siem --json"],
-            run: SinkCommand.pause),
-        Command(
-            words: ["sink", "delete"], operands: "NAME", operandCount: 1,
-            summary: "deliver nothing more to a sink, and forget it",
-            flags: Flag.connection + [.json],
-            examples: ["daybook sink delete siem", "daybook sink delete siem --json"],
-            run: SinkCommand.delete),
-    ]
 }

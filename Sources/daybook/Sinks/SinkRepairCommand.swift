@@ -6,6 +6,71 @@ import Records
 
 /// `daybook sink update`, `resume`, `skipped`, `resend` and `dismiss`: what puts a sink right again.
 enum SinkRepairCommand {
+    static let commands: [Command] = [
+        Command(
+            words: ["sink", "resume"], operands: "NAME", operandCount: 1,
+            summary: "resume delivery to a sink, starting with the events it missed",
+            details: """
+                An earlier --from delivers events again. A later one marks the events in between
+                as skipped.
+                """,
+            flags: Flag.connection + [
+                .value("from", "SEQUENCE", "resume at this sequence (default: where it stopped)"),
+                .json,
+            ],
+            examples: ["daybook sink resume siem", "daybook sink resume siem --from 1200"],
+            isDestructive: { $0.value("from") != nil }, run: resume),
+        Command(
+            words: ["sink", "update"], operands: "NAME", operandCount: 1,
+            summary: "change a sink's address, conditions or options",
+            details: """
+                The sink keeps its position and its skipped events. A paused sink stays paused.
+                OPTION is batch, without-notes, administration or newline-framing.
+                """,
+            flags: Flag.connection + [
+                .value("address", "ADDRESS", "the receiver's new address"), .filter,
+                .toggle("no-filter", "remove its filters; --filter replaces them"),
+                .value("search", "TEXT", "only events that contain this text"),
+                .toggle("no-search", "remove its search text"),
+                .repeated("enable", "OPTION", "turn an option on"),
+                .repeated("disable", "OPTION", "turn an option off"), .json,
+            ],
+            examples: [
+                "daybook sink update siem --address https://splunk.example.com:8089",
+                "daybook sink update errors --enable without-notes --no-filter",
+            ], isDestructive: { _ in true }, run: update),
+        Command(
+            words: ["sink", "skipped"], operands: "NAME", operandCount: 1,
+            summary: "list the events that a sink has skipped", flags: Flag.connection + [.json],
+            examples: ["daybook sink skipped siem", "daybook sink skipped siem --json"],
+            run: skipped),
+        Command(
+            words: ["sink", "resend"], operands: "NAME", operandCount: 1,
+            summary: "send a sink's skipped events again",
+            details: """
+                Events that the receiver accepts are removed from the list. A paused sink sends
+                them when it is resumed. If --from or --until falls inside an entry of the list,
+                the whole entry is sent.
+                """,
+            flags: skippedRangeFlags,
+            examples: [
+                "daybook sink resend siem", "daybook sink resend siem --from 1200 --until 1300",
+            ],
+            run: resend),
+        Command(
+            words: ["sink", "dismiss"], operands: "NAME", operandCount: 1,
+            summary: "dismiss a sink's skipped events without sending them",
+            flags: skippedRangeFlags,
+            examples: ["daybook sink dismiss siem", "daybook sink dismiss siem --until 1200"],
+            isDestructive: { _ in true }, run: dismiss),
+    ]
+
+    private static let skippedRangeFlags: [Flag] =
+        Flag.connection + [
+            .value("from", "SEQUENCE", "only entries from this sequence on"),
+            .value("until", "SEQUENCE", "only entries before this sequence"), .json,
+        ]
+
     static func update(_ arguments: Arguments) throws -> ExitCode {
         var body: [UInt8] = []
         var object: JSONObjectWriter = JSONObjectWriter(to: &body)
@@ -23,8 +88,10 @@ enum SinkRepairCommand {
             JSONWriter.append(isOn, to: &body)
         }
         object.close(to: &body)
-        guard body.count > 2 else { throw UsageError("name a setting to change") }
-        let request: HTTPRequest = RetentionRequest.post(target(arguments, "update"), body)
+        guard body.count > 2 else {
+            throw UsageError("nothing to update: give at least one setting, such as --address")
+        }
+        let request: HTTPRequest = IdempotentRequest.post(target(arguments, "update"), body)
         return try HTTPClient.show(request, arguments) { response throws(CommandFailure) in
             "updated \(try SinkCommand.line(JSONAnswer(response)))\n"
         }
@@ -45,7 +112,7 @@ enum SinkRepairCommand {
         let known: [String] = SinkCommand.options.map(\.flag)
         if let unknown = (enabled + disabled).first(where: { !known.contains($0) }) {
             throw UsageError(
-                "an option is one of \(known.joined(separator: ", ")), not \"\(unknown)\"")
+                "OPTION must be one of \(known.joined(separator: ", ")), not \"\(unknown)\"")
         }
         if let both = enabled.first(where: disabled.contains) {
             throw UsageError("\(both) cannot be both enabled and disabled")
@@ -110,71 +177,9 @@ enum SinkRepairCommand {
         _ method: String, _ target: String, _ arguments: Arguments
     ) throws -> ExitCode {
         let request: HTTPRequest = HTTPRequest(
-            method: method, target: target, headers: [RetentionRequest.key])
+            method: method, target: target, headers: [IdempotentRequest.key])
         return try HTTPClient.show(request, arguments) { body throws(CommandFailure) in
             try SinkCommand.line(JSONAnswer(body)) + "\n"
         }
     }
-}
-
-extension CommandTable {
-    private static let skippedRangeFlags: [Flag] =
-        Flag.connection + [
-            .value("from", "SEQUENCE", "only entries from this sequence on"),
-            .value("until", "SEQUENCE", "only entries before this sequence"), .json,
-        ]
-
-    static let sinkRepairCommands: [Command] = [
-        Command(
-            words: ["sink", "resume"], operands: "NAME", operandCount: 1,
-            summary: "go on delivering to a sink, with what it missed",
-            details:
-                "An earlier --from delivers events again. A later one lists the events in between as "
-                + "skipped.",
-            flags: Flag.connection + [
-                .value("from", "SEQUENCE", "continue there; by default where it stopped"), .json,
-            ],
-            examples: ["daybook sink resume siem", "daybook sink resume siem --from 1200"],
-            run: SinkRepairCommand.resume),
-        Command(
-            words: ["sink", "update"], operands: "NAME", operandCount: 1,
-            summary: "change a sink's address, conditions or options",
-            details:
-                "It keeps its position and its skipped events, and stays paused if it is. OPTION is "
-                + "batch,\nwithout-notes, administration or newline-framing.",
-            flags: Flag.connection + [
-                .value("address", "ADDRESS", "the receiver's new address"), .filter,
-                .toggle("no-filter", "remove its filters; --filter replaces them"),
-                .value("search", "TEXT", "events with this text alone"),
-                .toggle("no-search", "remove its search text"),
-                .repeated("enable", "OPTION", "turn an option on"),
-                .repeated("disable", "OPTION", "turn an option off"), .json,
-            ],
-            examples: [
-                "daybook sink update siem --address https://splunk.example.com:8089",
-                "daybook sink update errors --enable without-notes --no-filter",
-            ], run: SinkRepairCommand.update),
-        Command(
-            words: ["sink", "skipped"], operands: "NAME", operandCount: 1,
-            summary: "list the events that a sink has skipped", flags: Flag.connection + [.json],
-            examples: ["daybook sink skipped siem", "daybook sink skipped siem --json"],
-            run: SinkRepairCommand.skipped),
-        Command(
-            words: ["sink", "resend"], operands: "NAME", operandCount: 1,
-            summary: "send a sink's skipped events again",
-            details:
-                "Those that the receiver takes leave the list. A paused sink sends them once it is resumed.\n"
-                + "An entry that --from or --until divides is sent whole.",
-            flags: skippedRangeFlags,
-            examples: [
-                "daybook sink resend siem", "daybook sink resend siem --from 1200 --until 1300",
-            ],
-            run: SinkRepairCommand.resend),
-        Command(
-            words: ["sink", "dismiss"], operands: "NAME", operandCount: 1,
-            summary: "forget a sink's skipped events without sending them",
-            flags: skippedRangeFlags,
-            examples: ["daybook sink dismiss siem", "daybook sink dismiss siem --until 1200"],
-            run: SinkRepairCommand.dismiss),
-    ]
 }

@@ -2,14 +2,17 @@ import JSON
 
 /// `daybook subscription list`: the readers whose positions the log keeps.
 enum SubscriptionCommand {
-    static let command: Command = Command(
-        words: ["subscription", "list"],
-        summary: "list all applications' subscriptions, and how far each is behind",
-        details:
-            "BEHIND counts all sequences from NEXT to the end of the log, matching or not. Takes an\n"
-            + "administrator's token.",
-        flags: Flag.connection + [.json],
-        examples: ["daybook subscription list", "daybook subscription list --json"], run: list)
+    static let commands: [Command] = [
+        Command(
+            words: ["subscription", "list"],
+            summary: "list the subscriptions of all applications, with their lag",
+            details: """
+                BEHIND counts all sequences from NEXT to the end of the log, including events that
+                do not match. Requires an administrator token.
+                """,
+            flags: Flag.connection + [.json],
+            examples: ["daybook subscription list", "daybook subscription list --json"], run: list)
+    ]
 
     private static func list(_ arguments: Arguments) throws -> ExitCode {
         try HTTPClient.show(HTTPRequest(target: "/v1/cluster/subscriptions"), arguments) {

@@ -97,8 +97,8 @@ enum TLSCommand {
     }
 }
 
-extension CommandTable {
-    static let tlsCommands: [Command] = [
+extension TLSCommand {
+    static let commands: [Command] = [
         Command(
             words: ["tls", "make-ca"], summary: "create a certificate authority (CA) for a cluster",
             details: "Writes DIR/ca.pem and DIR/ca.key.",

@@ -80,7 +80,7 @@ private struct Renewal {
     }
 }
 
-extension CommandTable {
+extension TLSCommand {
     static let renewalCommand = Command(
         words: ["tls", "renew"], summary: "renew certificates that expire soon",
         details:

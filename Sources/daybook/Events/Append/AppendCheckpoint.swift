@@ -58,7 +58,7 @@ struct AppendCheckpoint {
             warn("could not be compared with the gateway's log")
         } else if head.flatMap({ LogName($0) }) == nil {
             warn(
-                "could not be compared: the gateway names no log, as up to release 0.2. If the "
+                "could not be compared: the gateway names no log (release 0.2 or older). If the "
                     + "cluster was restored, or is a different one, use --from-line 1")
         }
         return true
@@ -104,11 +104,13 @@ struct AppendCheckpoint {
         guard isJSON, let line = number("next_line"), line >= 1,
             let name = document.member("input", of: document.root, in: bytes.span),
             let origin = document.string(name, from: bytes.span)
-        else { throw CommandFailure(.local, "\(path) is no checkpoint") }
+        else { throw CommandFailure(.local, "\(path) is not a checkpoint file") }
         var log: LogName?
         if let node = document.member("log", of: document.root, in: bytes.span) {
             log = document.string(node, from: bytes.span).flatMap { LogName($0) }
-            guard log != nil else { throw CommandFailure(.local, "\(path) is no checkpoint") }
+            guard log != nil else {
+                throw CommandFailure(.local, "\(path) is not a checkpoint file")
+            }
         }
         if let offset = number("text_bytes"),
             let checksum = number("text_crc32c").flatMap(UInt32.init(exactly:))

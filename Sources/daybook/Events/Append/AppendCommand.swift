@@ -4,6 +4,46 @@ import Linux
 
 /// `daybook append`: posts the events of a file in its order until each is recorded or refused.
 enum AppendCommand {
+    static let commands: [Command] = [
+        Command(
+            words: ["append"], operands: "FILE|-", operandCount: 1,
+            summary: "import events from a JSON, CSV or FileMaker file",
+            details: """
+                Sends the events in file order, and retries until each is recorded or refused.
+                Repeating a run is safe: events that are already recorded are not recorded again.
+                """,
+            flags: Flag.connection + [
+                Flag.wait,
+                .toggle(
+                    "dry-run", "validate the file and show its first events, without recording any"),
+                .value(
+                    "application", "SLUG",
+                    "application to record the events for (default: the event's, else the token's)",
+                    variable: "DAYBOOK_APPEND_APPLICATION"),
+                .value(
+                    "date-order", "ORDER",
+                    "mdy, dmy or ymd (default: detected from the file, else the application's)",
+                    variable: "DAYBOOK_APPEND_DATE_ORDER"),
+                .value(
+                    "columns", "NAMES",
+                    "parameter name of each column in order, or PARAMETER=COLUMN,…"),
+                .value(
+                    "encoding", "NAME",
+                    "encoding of a file that is not Unicode, such as windows-1252"),
+                .value("from-line", "N", "begin at this line of the file"),
+                .value("checkpoint", "FILE", "save the position in FILE, and resume from it"),
+                .json,
+            ],
+            examples: [
+                "daybook append events.ndjson --token-file imports.token",
+                "daybook append spreadsheet.csv --application planox2 --dry-run",
+                "daybook append export.tab --encoding macintosh \\\n"
+                    + "    --columns unique_id,script_name,host_name,file_name,start_time",
+                "daybook append events.ndjson --checkpoint events.checkpoint --wait 600",
+                "tail -n +1 -F today.ndjson | daybook append -",
+            ], run: run)
+    ]
+
     static func run(_ arguments: Arguments) throws -> ExitCode {
         let input = arguments.positional[0]
         let now = Clock.monotonicNanoseconds()
@@ -85,7 +125,7 @@ enum AppendCommand {
 extension EventParameter {
     /// Those of the route that records one event. A token in a file is passed over.
     static let all: [EventParameter] =
-        RouteTable.routes.first { $0.action == .createEvent }?.parameters.map { parameter in
+        EventRoutes.create.parameters.map { parameter in
             let form: Form =
                 switch parameter.kind {
                 case .values: .values
@@ -95,5 +135,5 @@ extension EventParameter {
             return EventParameter(
                 parameter.name.text, form,
                 isRequired: parameter.isRequired && parameter.name != .token)
-        } ?? []
+        }
 }

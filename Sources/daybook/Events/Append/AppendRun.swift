@@ -75,9 +75,8 @@ struct AppendRun: ~Copyable {
         }
         if totals.duplicates > 0, let application = plan.application {
             tell(
-                "events that were already there keep their application and times: if they were "
-                    + "recorded for another application or for none, they do not move to "
-                    + application)
+                "events that were already there keep their application and times, and do not move "
+                    + "to \(application)")
         }
         if failure != nil { countRest() }
         do throws(SystemError) {
@@ -101,7 +100,10 @@ struct AppendRun: ~Copyable {
         }
         if reader.hasChanged {
             place = AppendCheckpoint.Place()
-            tell("\(input) is another file than the last time, or was cut: read from line 1")
+            tell(
+                "\(input) was replaced, changed or truncated since the checkpoint: reading from "
+                    + "line 1"
+            )
         }
         if isEmpty, (place.file?.offset ?? 0) == 0 {
             tell("warning: \(reader.name) has no events")
@@ -207,7 +209,8 @@ struct AppendRun: ~Copyable {
                 else {
                     client.drop()
                     return .interrupted(
-                        "the answer does not fit the events", retryAfterSeconds: nil)
+                        "the response does not match the events that were sent",
+                        retryAfterSeconds: nil)
                 }
                 start = feed + 1
             }
@@ -224,7 +227,7 @@ struct AppendRun: ~Copyable {
         default: break
         }
         guard window.isAnswered else {
-            return .interrupted("the answer ended before the last event", retryAfterSeconds: nil)
+            return .interrupted("the response ended before the last event", retryAfterSeconds: nil)
         }
         return .whole
     }
@@ -258,7 +261,7 @@ extension UnknownName {
     var warning: String {
         let names = EventParameter.all.map(\.name)
         let nearest = Spelling.nearest(to: name.lowercased(), among: names)
-        return "line \(line): “\(name)” is no parameter and is left out"
+        return "line \(line): “\(name)” is not a parameter and is ignored"
             + (nearest.map { "; did you mean \($0)?" } ?? "")
     }
 }

@@ -85,7 +85,9 @@ struct DateEvidence {
         guard let sample = requires[other] else { return nil }
         guard let ambiguous else {
             guard hasOtherApplications else { return nil }
-            return "\(sample) is \(other.phrase), against its application's order. Dates that fit "
+            return
+                "\(sample) is \(other.phrase), which contradicts its application's date order. "
+                + "Dates that fit "
                 + "both orders are read in the order of their own application. If that is wrong, "
                 + "use --date-order \(other.slug)"
         }

@@ -31,7 +31,7 @@ struct EventPreview {
         let (head, body) = try exchange(request)
         let lines = body.split(separator: 0x0A)
         guard lines.count == events.count else {
-            throw CommandFailure(.notReady, "the answer does not fit the events")
+            throw CommandFailure(.notReady, "the response does not match the events that were sent")
         }
         return (try lines.map { try Self.result(Array($0)) }, head)
     }
@@ -59,7 +59,7 @@ struct EventPreview {
                 let refusal = ServiceRefusal(head, body)
                 guard refusal.isTransient else {
                     let older = CommandFailure(
-                        .refused, "the gateway's release is older than dry runs")
+                        .refused, "the gateway is too old for --dry-run: upgrade it")
                     throw Refused(failure: head.status == 405 ? older : refusal.failure)
                 }
                 (reason, seconds) = (refusal.description, refusal.retryAfterSeconds)

@@ -88,8 +88,8 @@ struct EventReader: ~Copyable {
         guard isFile else {
             throw CommandFailure(
                 .local,
-                "standard input does not begin with what the checkpoint is of; "
-                    + "--from-line 1 reads it from its beginning")
+                "the input does not match the checkpoint: use --from-line 1 to read it from the "
+                    + "beginning")
         }
         try input.rewind()
         file = EventFile(options)

@@ -40,7 +40,7 @@ struct ImportPlan {
         guard application != "" else { throw UsageError("--application needs a slug") }
         statedOrder = try arguments.value("date-order").map { slug in
             if let order = DateOrder.allCases.first(where: { $0.slug == slug }) { return order }
-            throw UsageError("--date-order is mdy, dmy or ymd")
+            throw UsageError("--date-order must be mdy, dmy or ymd")
         }
         dateOrder = statedOrder
     }
@@ -116,7 +116,7 @@ struct ImportPlan {
         }
         throw CommandFailure(
             .refused,
-            "the gateway's release is older than --date-order: upgrade it, or set the order with "
+            "the gateway is too old for --date-order: upgrade it, or set the order with "
                 + "`daybook application update`")
     }
 
@@ -145,7 +145,7 @@ struct ImportPlan {
             warnings.printOnce(
                 "the token belongs to no application, so neither do these events: applications' "
                     + "tokens will not see them, and times without an offset are read as UTC. "
-                    + "--application SLUG prevents that, but does not move recorded events")
+                    + "Use --application SLUG; it does not move events that are already recorded")
         }
         if let slug = noteDates(of: name, line: event.line) { warnOfDates(of: slug) }
         guard let application else { return event }
@@ -166,7 +166,10 @@ struct ImportPlan {
         guard !times.isEmpty else { return nil }
         if settings[name] == nil {
             guard settings.count < Self.applicationLimit else {
-                warnings.printOnce("the dates of so many applications are not checked")
+                warnings.printOnce(
+                    "the input names too many applications: the dates of further ones are not "
+                        + "checked"
+                )
                 return nil
             }
             // If the gateway is gone, sending the events will fail too.
@@ -208,7 +211,7 @@ struct ImportPlan {
             guard let sample = dates.ambiguous, statedOrder != nil || dates.expected != dateOrder
             else { continue }
             warnings.printOnce(
-                "the gateway's release ignores the order \(dateOrder.slug), so dates such as "
+                "the gateway is too old and ignores the order \(dateOrder.slug), so dates such as "
                     + "\(sample) are read by its own setting. Upgrade it, or use "
                     + "`daybook application update SLUG --date-order \(dateOrder.slug)`")
         }

@@ -1,0 +1,153 @@
+/// The help and flags of `serve`, `node`, `gateway` and `init`, which `ServerCommands` runs.
+enum ServerCommandTable {
+    static let commands: [Command] = [
+        Command(
+            words: ["serve"], summary: "run a one-node cluster and a gateway in one process",
+            details: "The first start creates the cluster and an administrator token in DIR.",
+            flags: [
+                .value("data", "DIR", "data directory", isRequired: true), config, listen,
+                requestDeadline, clientRegistration, consoleURL, consoleApplication,
+                electionTimeout, compactEvery, compactPolicy,
+                segmentBytes, scrubPeriod, fetchRate, checkpointPeriod,
+            ] + AbuseFlags.all + TLSFlags.web + MailFlags.all + SinkFlags.all + WitnessFlags.all
+                + OutboundFlags.all,
+            examples: [
+                "daybook serve --data ./daybook-data",
+                "daybook serve --data /var/lib/daybook --listen 0.0.0.0:7400 \\\n"
+                    + "    --tls-certificate web.pem --tls-key web.key",
+            ], run: server("serve", ServerCommands.serve)),
+        Command(
+            words: ["node"], summary: "run a storage node",
+            flags: [
+                .value("data", "DIR", "data directory, created by `init node`", isRequired: true),
+                config,
+                .value(
+                    "listen", "ADDRESS",
+                    "address to listen on (default: the member's address; required for a node that "
+                        + "joins)"),
+                .value(
+                    "nodes", "ID=ADDRESS,…",
+                    "new addresses of moved members, until `member move` records them",
+                    variable: "DAYBOOK_MOVED_NODES"),
+                .value(
+                    "founding", "FILE",
+                    "file from `daybook setup` that lets the first start create DIR; it is then "
+                        + "deleted"),
+                .value("genesis", "FILE", "the cluster's genesis file, for --founding"),
+                electionTimeout, compactEvery, compactPolicy, segmentBytes, scrubPeriod,
+                fetchRate, checkpointPeriod,
+            ] + TLSFlags.peers + TLSFlags.monitor,
+            examples: [
+                "daybook node --data /var/lib/daybook/1",
+                "daybook node --data /var/lib/daybook/1 --nodes 1=10.1.0.1:7401,2=10.1.0.2:7401",
+                "daybook node --data /var/lib/daybook/1 --listen 0.0.0.0:7401 --peer-ca ca.pem \\\n"
+                    + "    --peer-certificate node-1.pem --peer-key node-1.key",
+            ], run: server("node", ServerCommands.runNode)),
+        Command(
+            words: ["gateway"], summary: "run an HTTP gateway in front of a cluster",
+            flags: [
+                genesis, config, listen, requestDeadline, clientRegistration, consoleURL,
+                consoleApplication,
+                .value(
+                    "nodes", "[ID=]ADDRESS,…",
+                    "addresses of the members (default: those in the genesis file)"),
+                .value(
+                    "loops", "N", "threads that serve clients (default: half the cores, at most 8)"),
+            ] + AbuseFlags.all + TLSFlags.web + TLSFlags.peers + MailFlags.all
+                + SinkFlags.all + WitnessFlags.all + OutboundFlags.all,
+            examples: [
+                "daybook gateway --genesis genesis --listen 127.0.0.1:7400",
+                "daybook gateway --genesis genesis --nodes a:7401,b:7401,c:7401",
+                "daybook gateway --genesis genesis --nodes 4=d:7401,5=e:7401",
+                "daybook gateway --genesis genesis --mandrill-key-file mandrill-key",
+                "daybook gateway --genesis genesis --trusted-proxy 10.0.0.0/24 \\\n"
+                    + "    --access-log /var/log/daybook/access.log",
+            ], run: server("gateway", ServerCommands.runGateway)),
+        Command(
+            words: ["init", "cluster"], summary: "create a cluster's genesis file and first token",
+            flags: [
+                genesis,
+                .value(
+                    "admin-token-file", "FILE", "output file for the administrator token",
+                    isRequired: true),
+                .value("members", "ID=HOST:PORT,…", "the initial members", isRequired: true),
+            ],
+            examples: [
+                "daybook init cluster --genesis genesis --admin-token-file admin-token \\\n"
+                    + "    --members 1=10.0.0.1:7401,2=10.0.0.2:7401,3=10.0.0.3:7401",
+                "daybook init cluster --genesis g --admin-token-file t "
+                    + "--members 1=127.0.0.1:7401",
+            ], run: exiting(ServerCommands.initializeCluster)),
+        Command(
+            words: ["init", "node"], summary: "create a node's data directory",
+            flags: [
+                genesis, .value("node", "ID", "the node's member id", isRequired: true),
+                .value("data", "DIR", "data directory to create", isRequired: true),
+                .toggle("join", "join an existing cluster, which adds the node with `member add`"),
+            ],
+            examples: [
+                "daybook init node --genesis genesis --node 1 --data /var/lib/daybook/1",
+                "daybook init node --genesis genesis --node=2 --data=./two",
+                "daybook init node --genesis genesis --node 4 --data /var/lib/daybook/4 --join",
+            ], run: exiting(ServerCommands.initializeNode)),
+    ]
+
+    private static let genesis = Flag.value(
+        "genesis", "FILE", "the cluster's genesis file", isRequired: true)
+    private static let config = Flag.value(
+        "config", "FILE",
+        "configuration file of `name = value` lines; flags and variables override it")
+    private static let listen = Flag.value(
+        "listen", "ADDRESS", "address to listen on", standard: ServerCommands.defaultListenAddress)
+    private static let requestDeadline = Flag.value(
+        "request-deadline-ms", "N", "how long a request waits for the cluster", standard: "5000")
+    private static let clientRegistration = Flag.value(
+        "client-registration-url", "URL", "registration page for users who have no record yet")
+    private static let consoleURL = Flag.value(
+        "console-url", "URL", "public URL of the web console, for links in alerts")
+    private static let consoleApplication = Flag.value(
+        "console-application", "SLUG",
+        "application that console users log in to (default: ask them)")
+    private static let electionTimeout = Flag.value(
+        "election-timeout-ms", "N", "time without a leader's heartbeat before an election starts",
+        standard: "500")
+
+    private static let compactEvery = Flag.value(
+        "compact-every", "TIME",
+        "interval of scheduled compactions, such as 24h or 7d (default: never)")
+    private static let compactPolicy = Flag.value(
+        "compact-policy", "POLICY", "latest or newer-than:DAYS", standard: "latest")
+    private static let segmentBytes = Flag.value(
+        "segment-bytes", "N", "segment size; lower it for tests and small disks",
+        standard: "16777216")
+    private static let scrubPeriod = Flag.value(
+        "scrub-period-s", "N", "interval at which the whole archive is verified",
+        standard: "604800")
+    private static let fetchRate = Flag.value(
+        "fetch-mib-per-s", "N", "rate at which a lagging node fetches segments",
+        standard: "64")
+
+    private static let checkpointPeriod = Flag.value(
+        "checkpoint-every-s", "N", "minimum interval between signed checkpoints", standard: "60"
+    )
+
+    /// Runs a server after warning of its doubtful settings.
+    private static func server(
+        _ name: String, _ run: @escaping @Sendable (Arguments) throws -> Void
+    ) -> @Sendable (Arguments) throws -> ExitCode {
+        exiting { arguments in
+            ServerSettings.warn(of: name, arguments)
+            try run(arguments)
+        }
+    }
+
+    /// Exits with 0 unless `run` throws.
+    private static func exiting(
+        _ run: @escaping @Sendable (Arguments) throws -> Void
+    ) -> @Sendable (Arguments) throws -> ExitCode {
+        { arguments in
+            try run(arguments)
+            return .done
+        }
+    }
+}
