@@ -18,7 +18,7 @@ import Testing
         "audit_events_fmp/create"
     ]
 
-    static let changes = RouteTable.routes.filter { route in
+    static let changes = Router.standard.routes.filter { route in
         guard route.surface == .compatible, let verb = route.permission?.action else {
             return false
         }
@@ -42,19 +42,21 @@ import Testing
             guard name != "token" else { continue }
             var value = Self.values[name] ?? "\"x\""
             if name == "id" {
-                value = "\"000000000000000\(route.action == .revokeToken ? "2" : "b")\""
+                value = "\"000000000000000\(route === TokenRoutes.revoke ? "2" : "b")\""
             }
-            if name == "slug", route.permission?.resource == "roles", route.action != .createRole {
+            if name == "slug", route.permission?.resource == "roles", route !== RoleRoutes.create {
                 value = "\"client\""
             }
-            if name == "slug", [.updateApplication, .deleteApplication].contains(route.action) {
+            if name == "slug",
+                route === ApplicationRoutes.update || route === ApplicationRoutes.delete
+            {
                 value = "\"planoorder\""
             }
             parameters.append((name, value))
         }
         // Optional in the table, because the route that makes one has it so.
-        if route.action == .updateApplication { parameters.append(("name", "\"New\"")) }
-        if route.permission?.resource == "roles" || route.action == .createToken {
+        if route === ApplicationRoutes.update { parameters.append(("name", "\"New\"")) }
+        if route.permission?.resource == "roles" || route === TokenRoutes.create {
             parameters.append(("application", "\"planox2\""))
         }
         return parameters
@@ -64,9 +66,9 @@ import Testing
         var values = parameters(of: route)
         if route.access != .open { values.append(("token", "\"\(token)\"")) }
         let json = "{" + values.map { "\"\($0.0)\":\($0.1)" }.joined(separator: ",") + "}"
-        var request = TestRequest(target: "\(route.path)")
+        var request = TestRequest(target: route.path.template)
         request.body = Array(json.utf8)
-        if route.form == .sensitive {
+        if route.body == .sensitive {
             request.contentType = "text/plain"
             request.body = Array(Base64.encode(request.body).utf8)
         }
@@ -79,13 +81,13 @@ import Testing
         var gateway = TestGateway()
         let isOwn = route.access == .anySession
         let token = isOwn ? TestGateway.employee.text : TestGateway.administrator.text
-        if route.action == .createSession {
+        if route === SessionRoutes.create {
             var user = UserRow(id: UserID(13), email: "one@example.com")
             user.records = .employee
             user.password = password
             gateway.make(.createUser(user), at: gateway.wall)
         }
-        if route.action == .changePassword {
+        if route === UserRoutes.changePassword {
             var change = UserChange(id: TestGateway.employee.row.user)
             change.password = password
             gateway.make(.updateUser(change), at: gateway.wall)
@@ -93,16 +95,18 @@ import Testing
         }
         var (admission, _) = gateway.admit(request(route, token: token))
         if case .awaitUse = admission {
-            gateway.make(.useSessions(gateway.core.takeUses(now: gateway.now)), at: gateway.wall)
+            gateway.make(
+                .useSessions(gateway.core.sessionUses.take(now: gateway.now, gateway.core.state)),
+                at: gateway.wall)
             (admission, _) = gateway.admit(request(route, token: token))
         }
         while case .hash(let work) = admission {
-            admission = gateway.core.resume(
-                work, digest: password.digest, at: Moment(now: .zero, wall: gateway.wall),
-                requestID: "r-1")
+            admission = work.resume(
+                digest: password.digest, at: Moment(now: .zero, wall: gateway.wall),
+                requestID: "r-1", gateway.core.state, &gateway.core.features.rateLimits)
         }
         guard case .command(let command) = admission else {
-            if case .answer(let answer) = admission {
+            if case .respond(let answer) = admission {
                 Issue.record("\(label): \(String(decoding: answer.body, as: UTF8.self))")
             }
             return
@@ -112,7 +116,7 @@ import Testing
         #expect(record.resource == .administration)
         let text = String(decoding: command.record, as: UTF8.self)
         #expect(text.contains(label), "what was done")
-        if route.action != .createSession {
+        if route !== SessionRoutes.create {
             let author = isOwn ? TestGateway.employee.row.id : TestGateway.administrator.row.id
             #expect(text.contains(author.description), "who did it")
             #expect(command.command.author == author)

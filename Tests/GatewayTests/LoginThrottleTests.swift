@@ -106,7 +106,7 @@ import Testing
         #expect(throttle.attempt(email: Self.eve, from: .local, at: .zero) != nil)
     }
 
-    private func login(_ email: String, _ gateway: inout TestGateway) -> Answer {
+    private func login(_ email: String, _ gateway: inout TestGateway) -> Response {
         gateway.answer(
             .post(
                 "sessions/create",

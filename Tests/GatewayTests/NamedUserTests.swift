@@ -19,10 +19,10 @@ struct NamedUserTests {
             "users/update", ["id": "\"Eve@example.com\"", "email": "\"eve@new.example\""],
             &gateway)
         #expect(moved.text.contains("eve@new.example"))
-        #expect(gateway.core.directory?.user(UserID(10))?.email == "eve@new.example")
+        #expect(gateway.core.state.directory?.user(UserID(10))?.email == "eve@new.example")
         #expect(
             try answer("users/delete", ["id": "\"eve@new.example\""], &gateway).code == 200)
-        #expect(gateway.core.directory?.user(UserID(10)) == nil)
+        #expect(gateway.core.state.directory?.user(UserID(10)) == nil)
     }
 
     @Test(arguments: ["nobody@example.com", "00000000000000ff", "eve"])

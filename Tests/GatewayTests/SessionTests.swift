@@ -174,6 +174,22 @@ import Testing
         #expect(gateway.answer(.post("sessions/read", token: token)).status == 200)
     }
 
+    @Test func `a password change is no attempt while it waits for its session's use`() throws {
+        var gateway = try gateway()
+        let token = try token(try login(&gateway))
+        gateway.wall = gateway.wall.advanced(byMicroseconds: SessionRules.useInterval)
+        let change: TestRequest = .post(
+            "users/change_password",
+            ["password": Self.password, "new_password": "\"other horse\""], token: token)
+        for _ in 0...LoginThrottle.freeForEmail {
+            guard case .awaitUse = gateway.admit(change).admission else {
+                Issue.record("the request did not wait")
+                return
+            }
+        }
+        #expect(gateway.answer(change).status == 200)
+    }
+
     @Test func `nobody changes their own password without the present one`() throws {
         var gateway = try gateway()
         let read = TestRequest.post("users/read", ["email": "\"ada@example.com\""])
@@ -238,7 +254,7 @@ import Testing
     func `expiry is never late and at most a minute early`(seed: UInt64) throws {
         var random = RandomSource(seed: seed)
         var gateway = TestGateway()
-        gateway.core.directory?.apply(quiet: .useSessions([]), at: gateway.wall)
+        gateway.core.state.directory?.apply(quiet: .useSessions([]), at: gateway.wall)
         let text = TestGateway.employee.text
         var lastUse = gateway.wall
         let minute = 60_000_000
@@ -247,20 +263,20 @@ import Testing
             let pause = pauses[random.below(pauses.count)] * 1_000_000 + random.below(1_000_000)
             gateway.wall = gateway.wall.advanced(byMicroseconds: pause)
             gateway.now = gateway.now.advanced(byNanoseconds: UInt64(pause) * 1_000)
-            gateway.core.heardAt = gateway.now
+            gateway.core.state.heardAt = gateway.now
             if random.below(5) == 0 {
                 // Another gateway, or this one after a restart, with the same directory.
                 var other = TestGateway()
                 (other.wall, other.now) = (gateway.wall, gateway.now)
-                other.core.directory = gateway.core.directory
-                other.core.heardAt = gateway.now
+                other.core.state.directory = gateway.core.state.directory
+                other.core.state.heardAt = gateway.now
                 gateway = other
             }
             if random.below(4) == 0 {
                 // A use that is asked for and reported, and lost with its leader: not carried out.
                 _ = gateway.admit(.create([:], token: text))
-                _ = gateway.core.takeUses(now: gateway.now)
-                gateway.core.reportUsesAgain()
+                _ = gateway.core.sessionUses.take(now: gateway.now, gateway.core.state)
+                gateway.core.sessionUses.reportAgain()
             }
             let idle = gateway.wall.microseconds - lastUse.microseconds
             let answer = try TestAnswer(gateway.answer(.create([:], token: text)))
@@ -284,8 +300,8 @@ import Testing
         throws
     {
         var gateway = TestGateway()
-        gateway.core.heardAt = Instant(nanoseconds: 5)
-        gateway.now = Instant(nanoseconds: 5 + GatewayCore.silenceNanoseconds)
+        gateway.core.state.heardAt = Instant(nanoseconds: 5)
+        gateway.now = Instant(nanoseconds: 5 + GatewayState.silenceNanoseconds)
         #expect(gateway.answer(.create()).status == 200)
         gateway.now = gateway.now.advanced(byNanoseconds: 1)
         let cut = try TestAnswer(gateway.answer(.create()))
@@ -295,13 +311,13 @@ import Testing
             ("/v1/events", false), ("/v1/events/u?stale=false", false), ("/v1/cluster", true),
         ] {
             let admission = gateway.admit(.get(target)).admission
-            if case .answer(let answer) = admission {
+            if case .respond(let answer) = admission {
                 #expect(!isAdmitted && answer.status == 503, "\(target)")
             } else {
                 #expect(isAdmitted, "\(target)")
             }
         }
-        if case .answer = gateway.admit(.get("/health/live", bearer: nil)).admission {
+        if case .respond = gateway.admit(.get("/health/live", bearer: nil)).admission {
             Issue.record("health is not answered")
         }
     }
@@ -316,21 +332,22 @@ import Testing
             Issue.record("not admitted")
             return
         }
-        let answer = gateway.core.answer(.done(.held), command, requestID: "r")
+        let answer = CommandOutcomeResponse.response(
+            .done(.held), to: command, requestID: "r", gateway.core.state)
         #expect(answer.status == 500)
         #expect(try TestAnswer(answer).string("status") == "application-crash")
     }
 
     @Test func `a directory that cannot be read leaves requests unidentified`() throws {
         var gateway = TestGateway(hasDirectory: false)
-        gateway.core.isDirectoryUnreadable = true
+        gateway.core.state.isDirectoryUnreadable = true
         let answer = try TestAnswer(gateway.answer(.create()))
         #expect(answer.code == 500 && answer.string("status") == "identify-request-error")
         #expect(gateway.answer(.get("/v1/cluster")).status == 500)
-        if case .answer = gateway.admit(.get("/health/live", bearer: nil)).admission {
+        if case .respond = gateway.admit(.get("/health/live", bearer: nil)).admission {
             Issue.record("health is not answered")
         }
-        #expect(TestGateway(hasDirectory: true).core.directory != nil)
+        #expect(TestGateway(hasDirectory: true).core.state.directory != nil)
     }
 }
 

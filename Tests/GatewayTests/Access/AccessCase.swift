@@ -1,14 +1,15 @@
 import Bytes
+import HTTPWire
 
 @testable import Gateway
 
 /// One thing that a route can be asked for. What it means for a credential is a row of the table.
 struct AccessCase: Sendable {
-    /// Of the route in the route table.
+    /// The route's label.
     let route: String
     /// Where the route has several meanings.
     var meaning = ""
-    /// Behind the route's path.
+    /// What follows the route's path, from its parameter on.
     var path = ""
     /// JSON.
     var body = ""
@@ -21,10 +22,10 @@ struct AccessCase: Sendable {
     func request(
         _ credential: AccessCredential, _ route: Route, method: String? = nil, body: String
     ) -> TestRequest {
-        let method = method ?? RouteTable.name(route.methods[0])
-        var request = TestRequest(method: method, target: "\(route.path)\(path)")
-        let target = "\(route.path)"
-        switch route.form {
+        let method = method ?? route.methods[0].name
+        let target: String = String(decoding: route.path.prefix, as: UTF8.self)
+        var request = TestRequest(method: method, target: target + path)
+        switch route.body {
         case .none: request.contentType = nil
         case .parameters, .events: request.body = Array(body.utf8)
         case .sensitive:

@@ -2,7 +2,7 @@ import Records
 
 @testable import Gateway
 
-/// All that is asked for, in the order of the route table. Each route has one at least.
+/// All that is asked for, in the order of Tests/access.txt. Each route has one at least.
 enum AccessCases {
     static let all = events + tokens + sessions + users + directory + mail + native + cluster
 
@@ -239,18 +239,18 @@ enum AccessCases {
             path: "?resource=administration"),
         AccessCase(
             route: "GET /v1/export", meaning: "a period with its proof", path: "?format=tar"),
-        AccessCase(route: "POST /v1/subscriptions", body: "{\"name\":\"new\"}"),
-        AccessCase(route: "GET /v1/subscriptions"),
-        AccessCase(route: "GET /v1/cluster/subscriptions"),
-        AccessCase(route: "GET /v1/subscriptions/*/events", path: "siem/events"),
-        AccessCase(
-            route: "POST /v1/subscriptions/*/acknowledge", path: "siem/acknowledge",
-            body: "{\"sequence\":7,\"lease\":\"\(String(repeating: "0", count: 32))\"}"),
-        AccessCase(route: "DELETE /v1/subscriptions/", path: "siem"),
         one("an event of planox2", AccessEvents.ofToken),
         one("an event of planoorder", AccessEvents.ofOtherToken),
         one("an older revision", AccessEvents.ofToken + "?revision=1"),
         one("all revisions", AccessEvents.ofToken + "?history=true"),
+        AccessCase(route: "POST /v1/subscriptions", body: "{\"name\":\"new\"}"),
+        AccessCase(route: "GET /v1/subscriptions"),
+        AccessCase(route: "DELETE /v1/subscriptions/", path: "siem"),
+        AccessCase(route: "GET /v1/subscriptions/*/events", path: "siem/events"),
+        AccessCase(
+            route: "POST /v1/subscriptions/*/acknowledge", path: "siem/acknowledge",
+            body: "{\"sequence\":7,\"lease\":\"\(String(repeating: "0", count: 32))\"}"),
+        AccessCase(route: "GET /v1/cluster/subscriptions"),
     ]
 
     private static func one(_ meaning: String, _ path: String) -> AccessCase {
@@ -258,17 +258,11 @@ enum AccessCases {
     }
 
     private static let cluster: [AccessCase] = [
-        AccessCase(route: "GET /v1/cluster"),
-        AccessCase(route: "GET /v1/self"),
-        AccessCase(route: "GET /v1/volume"),
-        AccessCase(route: "GET /tlog/checkpoint"),
-        AccessCase(route: "GET /tlog/vkey"),
-        AccessCase(route: "GET /tlog/proof", path: "?sequence=1"),
-        AccessCase(route: "GET /tlog/tile/", path: "0/000"),
-        AccessCase(route: "GET /v1/sinks"),
         AccessCase(
             route: "POST /v1/sinks",
             body: "{\"name\":\"new\",\"kind\":\"otlp\",\"address\":\"https://example.com\"}"),
+        AccessCase(route: "GET /v1/sinks"),
+        AccessCase(route: "DELETE /v1/sinks/", path: "splunk"),
         AccessCase(route: "POST /v1/sinks/*/pause", path: "splunk/pause"),
         AccessCase(route: "POST /v1/sinks/*/resume", path: "splunk/resume"),
         AccessCase(
@@ -278,7 +272,9 @@ enum AccessCases {
         AccessCase(route: "DELETE /v1/sinks/*/skipped", path: "splunk/skipped"),
         AccessCase(route: "POST /v1/sinks/*/resend", path: "splunk/resend"),
         AccessCase(route: "POST /v1/sinks/*/test", path: "splunk/test"),
-        AccessCase(route: "DELETE /v1/sinks/", path: "splunk"),
+        AccessCase(route: "GET /v1/volume"),
+        AccessCase(route: "GET /v1/self"),
+        AccessCase(route: "GET /v1/cluster"),
         permissions("of oneself", ""),
         permissions("of a client", "?who=\(AccessDirectory.somebody)&application=planox2"),
         permissions("of a token of planox2", "?who=\(AccessDirectory.imports)"),
@@ -309,6 +305,10 @@ enum AccessCases {
         erasure("POST /v1/erasures", "an event of planoorder", AccessEvents.ofOtherToken),
         AccessCase(
             route: "POST /v1/erasures/records", body: "{\"search.term\":\"a\",\"reason\":\"r\"}"),
+        AccessCase(route: "GET /tlog/checkpoint"),
+        AccessCase(route: "GET /tlog/vkey"),
+        AccessCase(route: "GET /tlog/proof", path: "?sequence=1"),
+        AccessCase(route: "GET /tlog/tile/", path: "0/000"),
         AccessCase(route: "GET /health/live"), AccessCase(route: "GET /health/ready"),
         AccessCase(route: "GET /metrics"), AccessCase(route: "GET /openapi.json"),
     ]

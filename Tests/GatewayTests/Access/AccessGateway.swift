@@ -20,8 +20,8 @@ struct AccessGateway {
 
     init() {
         gateway = TestGateway(hasDirectory: false)
-        gateway.core.directory = AccessDirectory.directory()
-        gateway.core.logRules = .v4
+        gateway.core.state.directory = AccessDirectory.directory()
+        gateway.core.state.logRules = .v4
         let writers = [
             (AccessEvents.ofToken, "imports"), (AccessEvents.ofOtherToken, "orders"),
             (AccessEvents.ofPerson, "somebody"),
@@ -45,7 +45,7 @@ struct AccessGateway {
     private mutating func outcome(
         _ access: AccessCase, _ credential: AccessCredential, method: String? = nil
     ) -> String {
-        guard let route = RouteTable.routes.first(where: { $0.label == access.route }) else {
+        guard let route = Router.standard.routes.first(where: { $0.label == access.route }) else {
             preconditionFailure("no route \(access.route)")
         }
         if credential.meetsSilence { gateway.now = Instant(nanoseconds: 11_000_000_000) }
@@ -60,11 +60,12 @@ struct AccessGateway {
         var (admission, _) = gateway.admit(request)
         while true {
             switch admission {
-            case .answer(let answer): return Self.told(answer, counts: access.counts)
+            case .respond(let answer): return Self.told(answer, counts: access.counts)
             case .hash(let work):
-                admission = gateway.core.resume(
-                    work, digest: AccessDirectory.digest(work.password, work.salt),
-                    at: Moment(now: gateway.now, wall: gateway.wall), requestID: "r-1")
+                admission = work.resume(
+                    digest: AccessDirectory.digest(work.password, work.salt),
+                    at: Moment(now: gateway.now, wall: gateway.wall), requestID: "r-1",
+                    gateway.core.state, &gateway.core.features.rateLimits)
             case .command(let command):
                 let told = judge(command)
                 guard told == Self.success, let next = command.then else { return told }
@@ -75,12 +76,13 @@ struct AccessGateway {
             case .dryRun: return Self.success
             case .awaitUse:
                 let moment = Moment(now: gateway.now, wall: gateway.wall)
-                let uses = gateway.core.takeSubscriptionUses(at: moment)
+                let uses = gateway.core.features.subscriptionUses.take(
+                    at: moment, gateway.core.state)
                 precondition(!uses.isEmpty, "the session was used just now")
                 gateway.make(.leases(uses.map(\.change)), at: gateway.wall)
                 admission = gateway.admit(request).admission
             case .checkPosition(let check):
-                gateway.core.logEnd = check.position
+                gateway.core.state.logEnd = check.position
                 admission = gateway.admit(request).admission
             case .read(let read): return answer(read)
             case .replay(let replay): return Self.reached(replay.slice.filter)
@@ -105,20 +107,22 @@ struct AccessGateway {
     }
 
     /// What becomes of a node's answer, which has two revisions of the event for those who reach it.
-    private func answer(_ read: ReadAdmission) -> String {
+    private func answer(_ read: ReadPlan) -> String {
         let id = String(decoding: read.uniqueID, as: UTF8.self)
         guard let record = records[id], case .event(_, let revision, _, let reach) = read.subject
         else { preconditionFailure("\(id) was not recorded") }
         let row = "{\"unique_id\":\"\(id)\",\"revision\":\(revision ?? Revision(2))}\n"
         let rows = reach.accepts(Self.view(record), in: record.span) ? Array(row.utf8) : []
         let head = RowsHead(id: 1, outcome: .found)
-        return Self.told(gateway.core.answer(head, rows: rows, read, requestID: "r-1"))
+        return Self.told(
+            ReadResponse.response(
+                head, rows: rows, read, requestID: "r-1", now: gateway.now, gateway.core.state))
     }
 
     /// What the leader says of a command. A login alone is carried out, for its answer judges the user.
-    private mutating func judge(_ admitted: CommandAdmission) -> String {
+    private mutating func judge(_ admitted: CommandPlan) -> String {
         let command = admitted.command
-        guard let directory = gateway.core.directory else { return "no directory" }
+        guard let directory = gateway.core.state.directory else { return "no directory" }
         let application = CommandRequest(id: 1, record: admitted.record, command: command)
             .application
         do throws(DirectoryObjection) {
@@ -130,19 +134,22 @@ struct AccessGateway {
             }
             gateway.make(.createSession(row), at: gateway.wall)
             return Self.told(
-                gateway.core.answer(.done(.session(row.id)), admitted, requestID: "r-1"))
+                CommandOutcomeResponse.response(
+                    .done(.session(row.id)), to: admitted, requestID: "r-1", gateway.core.state))
         } catch {
             let outcome: CommandReply.Outcome =
                 error == .permission || error == .credential ? .refused : .objected(error)
-            return Self.told(gateway.core.answer(outcome, admitted, requestID: "r-1"))
+            return Self.told(
+                CommandOutcomeResponse.response(
+                    outcome, to: admitted, requestID: "r-1", gateway.core.state))
         }
     }
 
     /// What the leader says of the event whose draft is there: who is not on its owner's side needs the
     /// permission to revise it.
-    private mutating func append(_ event: EventAdmission) -> String {
+    private mutating func append(_ event: EventPlan) -> String {
         let id = String(decoding: event.uniqueID, as: UTF8.self)
-        let draft = gateway.core.draft
+        let draft = gateway.core.features.events.draft
         let receipt =
             mayAppend(draft, over: records[id])
             ? gateway.decide(event) : Receipt(verdict: .foreign, revision: .zero)
@@ -157,7 +164,7 @@ struct AccessGateway {
         let owner = ledger.number(old, in: first.span)
         if ledger.number(new, in: draft.span).isOnSide(of: owner) { return true }
         guard let author = Writer.credential(draft.span, new.writtenBy) else { return false }
-        return gateway.core.directory?.reaches(
+        return gateway.core.state.directory?.reaches(
             author, "revise", as: String(decoding: draft[new.application], as: UTF8.self),
             eventOf: String(decoding: first[old.application], as: UTF8.self)) ?? false
     }
@@ -174,7 +181,7 @@ struct AccessGateway {
             let record = records[String(decoding: uniqueID, as: UTF8.self)]
         else { return true }
         let owner = String(decoding: record[Self.view(record).application], as: UTF8.self)
-        return gateway.core.directory?.reaches(
+        return gateway.core.state.directory?.reaches(
             command.author, "erase", as: application, eventOf: owner) ?? false
     }
 
@@ -183,10 +190,10 @@ struct AccessGateway {
         do throws(Refusal) {
             var bulk = try BulkParsing(
                 body, in: 0..<body.count, isArray: false, credential: credential)
-            switch gateway.core.nextEvent(&bulk) {
+            switch bulk.nextEvent(in: &gateway.core) {
             case .event(let uniqueID, let expected, _):
                 return append(
-                    EventAdmission(uniqueID: uniqueID, expected: expected, views: Views()))
+                    EventPlan(uniqueID: uniqueID, expected: expected, views: Views()))
             case .refused(let refusal): throw refusal
             case .unfinished, .end: preconditionFailure("a body without an event")
             }
@@ -196,7 +203,7 @@ struct AccessGateway {
     }
 
     /// The status of an answer, and how many rows it lists.
-    private static func told(_ answer: Answer, counts: Bool = false) -> String {
+    private static func told(_ answer: Response, counts: Bool = false) -> String {
         guard let read = try? TestAnswer(answer) else { return success }
         guard answer.status == 200 else {
             return read.string("status") ?? read.string("title") ?? "\(answer.status)"

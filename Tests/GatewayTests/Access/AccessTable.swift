@@ -6,12 +6,20 @@ import HTTPWire
 enum AccessTable {
     private static let width = 110
 
+    /// In the order of their first cases, so that the file does not depend on the router's order.
+    private static let routes: [Route] = Router.standard.routes.sorted { left, right in
+        func position(_ route: Route) -> Int {
+            AccessCases.all.firstIndex { $0.route == route.label } ?? .max
+        }
+        return position(left) < position(right)
+    }
+
     static func text() -> String {
         let gateway = AccessGateway()
         var text = preface
-        for route in RouteTable.routes {
-            let methods = route.methods.map(RouteTable.name)
-            text += "\n\(methods.joined(separator: ", ")) \(route.template)\n"
+        for route in routes {
+            let methods = route.methods.map(\.name)
+            text += "\n\(methods.joined(separator: ", ")) \(route.path.template)\n"
             for access in AccessCases.all where access.route == route.label {
                 if !access.meaning.isEmpty { text += "  \(access.meaning)\n" }
                 let rows = rows(gateway, access, route, methods[0])

@@ -23,7 +23,7 @@ struct AccessTableTests {
     }
 
     @Test func `every route is in the table`() {
-        for route in RouteTable.routes {
+        for route in Router.standard.routes {
             #expect(
                 AccessCases.all.contains { $0.route == route.label },
                 "say in AccessCases what \(route.label) is asked for")

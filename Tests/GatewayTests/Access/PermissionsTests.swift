@@ -8,7 +8,7 @@ import Testing
 struct PermissionsTests {
     private func ask(_ query: String, as name: String) throws -> TestAnswer {
         var gateway = TestGateway(hasDirectory: false)
-        gateway.core.directory = AccessDirectory.directory()
+        gateway.core.state.directory = AccessDirectory.directory()
         let asker = try #require(AccessDirectory.credentials.first { $0.name == name })
         return try TestAnswer(
             gateway.answer(.get("/v1/permissions?\(query)", bearer: asker.bearer)))

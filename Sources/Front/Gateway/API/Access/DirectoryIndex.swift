@@ -3,212 +3,148 @@ import JSON
 import Ledger
 import Records
 
-// The indexes of what the directory holds: searched, filtered, sorted and cut into pages here, for all
-// of it is in memory.
+/// An `index` route over rows of the directory. They are all in memory, so the gateway searches,
+/// filters, sorts and pages them itself.
+struct DirectoryIndex<Row: Sendable>: Sendable {
+    /// Something that rows can be searched, filtered and sorted by.
+    struct Attribute: Sendable {
+        let name: String
+        let value: @Sendable (Row) -> String
 
-/// A row of such an index.
-struct IndexedRow {
-    /// What may be searched, filtered by and sorted by; the first names the row.
-    let attributes: [(name: String, value: String)]
-    let object: [UInt8]
+        init(_ name: String, value: @escaping @Sendable (Row) -> String) {
+            self.name = name
+            self.value = value
+        }
+    }
 
-    func value(_ name: String) -> String? { attributes.first { $0.name == name }?.value }
-}
+    /// A row with the values of its attributes, in their order.
+    private typealias Entry = (row: Row, values: [String])
+    /// The position of an attribute, and a value that it must have.
+    private typealias Filter = (attribute: Int, value: String)
 
-extension GatewayCore {
-    mutating func admitDirectoryIndex(
-        _ route: Route, _ credential: Credential, _ bytes: Span<UInt8>, requestID: String
-    ) throws(Refusal) -> Admission {
-        let names = Self.attributes(route.action)
-        beginFaults()
-        let request = indexRequest(route, bytes, sorts: names, attributes: names)
-        let filters = request.filters.map { $0.split(ascii: ":", maxSplits: 1) }
-        if filters.contains(where: { $0.count != 2 || !names.contains($0[0]) }) {
-            fault(
-                .filters, .unrecognized,
-                "ATTRIBUTE:VALUE with one of \(names.joined(separator: ", "))")
+    /// The first identifies a row, in cursors and in the view `summary`.
+    let attributes: [Attribute]
+    /// The rows that this reader may see.
+    let rows: @Sendable (Authority, GatewayState) -> [Row]
+    /// Writes a row as an object without secrets.
+    let append: @Sendable (Row, GatewayState, inout [UInt8]) -> Void
+
+    private static var cursorPrefix: String { "d/" }
+    private var names: [String] { attributes.map(\.name) }
+
+    /// The route `RESOURCE/index`. `row` describes what `append` writes.
+    func route(
+        _ resource: String, summary: String, options: Route.Options = [], row: Schema
+    ) -> Route {
+        let short: Schema = .object([.required(attributes[0].name, .text())])
+        return Route(
+            compatible: resource, "index", summary: summary, parameters: RouteParameter.index,
+            options: options,
+            data: .object([
+                .required("results", .array(.either([row, short]))),
+                .optional("count", .integer()), .optional("next", .text()),
+            ])
+        ) { request, bytes, state, _ throws(Refusal) in
+            try self.plan(&request, bytes, state)
         }
-        let cursor = request.after.map { String(decoding: $0, as: UTF8.self) }
-        if let cursor, !cursor.hasPrefix("d/") {
-            fault(.pageAfter, .unrecognized, Self.cursorDetail)
+    }
+
+    private func plan(
+        _ request: inout Request, _ bytes: Span<UInt8>, _ state: GatewayState
+    ) throws(Refusal) -> RequestPlan {
+        let query: IndexRequest = IndexRequest.read(
+            &request.parameters, bytes, sorts: names, attributes: names)
+        let filters: [Filter] = parseFilters(query.filters, &request.parameters)
+        let cursor: String? = query.after.map { String(decoding: $0, as: UTF8.self) }
+        if let cursor, !cursor.hasPrefix(Self.cursorPrefix) {
+            request.parameters.fault(.pageAfter, .unrecognized, IndexRequest.cursorDetail)
         }
-        try judgeFaults(inOrderOf: route)
-        let text = request.term.isEmpty ? nil : TextCondition(term: request.term, in: .all)
-        var found = rows(route.action, credential.authority).filter { row in
-            (text.map { Self.matches(row, $0, in: request.attributes) } ?? true)
-                && filters.allSatisfy { filter in
-                    let values = row.value(filter[0])?.split(ascii: ",") ?? []
-                    return values.contains { $0.hasSameBytes(as: filter[1]) }
-                }
+        try request.parameters.validateInDeclaredOrder()
+        let visible: [Row] = rows(request.credential.authority, state)
+        let found: [Entry] = sorted(matching(visible, query, filters), query)
+        let first: Int = Self.offset(after: cursor, in: found) ?? query.skipped
+        let page: Range<Int> = min(first, found.count)..<min(first + query.size, found.count)
+        return DirectoryPlan.found(request, state, isCompressible: true) {
+            appendPage(page, of: found, query, state, to: &$0)
         }
-        if let name = request.sortBy {
-            let isUp = request.order != .desc
-            found.sort { left, right in
-                let (low, high) = (left.value(name) ?? "", right.value(name) ?? "")
-                return isUp ? low < high : high < low
+    }
+
+    private func parseFilters(_ texts: [String], _ parameters: inout ParameterReader) -> [Filter] {
+        var filters: [Filter] = []
+        for text in texts {
+            let parts: [String] = text.split(ascii: ":", maxSplits: 1)
+            guard parts.count == 2, let attribute = names.firstIndex(of: parts[0]) else {
+                parameters.fault(
+                    .filters, .unrecognized,
+                    "ATTRIBUTE:VALUE with one of \(names.joined(separator: ", "))")
+                return []
             }
-        } else if request.order == .desc {
-            found.reverse()
+            filters.append((attribute, parts[1]))
         }
-        let first = Self.place(cursor, in: found) ?? request.skipped
-        let page = found[min(first, found.count)..<min(first + request.size, found.count)]
-        let object = Self.page(
-            page, of: found.count, request, names: names,
-            next: page.endIndex < found.count ? page.last?.attributes[0].value : nil)
-        return .answer(
-            self.found(object, views(credential), isPackable: true, requestID: requestID))
+        return filters
     }
 
-    /// Where the page behind a cursor begins.
-    private static func place(_ cursor: String?, in rows: [IndexedRow]) -> Int? {
-        guard let name = cursor?.dropFirst(2) else { return nil }
-        let place = rows.firstIndex { $0.attributes[0].value == name }
-        return place.map { $0 + 1 } ?? rows.count
+    private func matching(_ visible: [Row], _ query: IndexRequest, _ filters: [Filter]) -> [Entry] {
+        var entries: [Entry] = visible.map { row in (row, attributes.map { $0.value(row) }) }
+        if !query.term.isEmpty {
+            let text: TextCondition = TextCondition(term: query.term, in: .all)
+            let searched: [Int] = attributes.indices.filter {
+                query.attributes?.contains(attributes[$0].name) ?? true
+            }
+            entries = entries.filter { entry in
+                searched.contains { text.isFound(in: Array(entry.values[$0].utf8)) }
+            }
+        }
+        for filter in filters {
+            entries = entries.filter { entry in
+                let values: [String] = entry.values[filter.attribute].split(ascii: ",")
+                return values.contains { $0.hasSameBytes(as: filter.value) }
+            }
+        }
+        return entries
     }
 
-    private static func page(
-        _ rows: ArraySlice<IndexedRow>, of count: Int, _ request: IndexRequest, names: [String],
-        next: String?
-    ) -> [UInt8] {
-        var output: [UInt8] = []
-        var object = JSONObjectWriter(to: &output)
+    private func sorted(_ entries: [Entry], _ query: IndexRequest) -> [Entry] {
+        let isDescending: Bool = query.order == .desc
+        guard let name = query.sortBy, let attribute = names.firstIndex(of: name) else {
+            return isDescending ? Array(entries.reversed()) : entries
+        }
+        return entries.sorted { left, right in
+            let (first, second) = (left.values[attribute], right.values[attribute])
+            return isDescending ? second < first : first < second
+        }
+    }
+
+    /// Where the page after a cursor begins; at the end if the cursor's row is gone.
+    private static func offset(after cursor: String?, in entries: [Entry]) -> Int? {
+        guard let name = cursor?.dropFirst(cursorPrefix.count) else { return nil }
+        return entries.firstIndex { $0.values[0] == name }.map { $0 + 1 } ?? entries.count
+    }
+
+    private func appendPage(
+        _ page: Range<Int>, of entries: [Entry], _ query: IndexRequest, _ state: GatewayState,
+        to output: inout [UInt8]
+    ) {
+        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
         object.name("results", to: &output)
-        var array = JSONArrayWriter(to: &output)
-        for row in rows {
+        var array: JSONArrayWriter = JSONArrayWriter(to: &output)
+        for entry in entries[page] {
             array.element(to: &output)
-            if request.view == .full {
-                output.append(contentsOf: row.object)
+            if query.view == .full {
+                append(entry.row, state, &output)
             } else {
-                var summary = JSONObjectWriter(to: &output)
-                summary.name(row.attributes[0].name, to: &output)
-                JSONWriter.append(row.attributes[0].value, to: &output)
+                var summary: JSONObjectWriter = JSONObjectWriter(to: &output)
+                summary.name(attributes[0].name, to: &output)
+                JSONWriter.append(entry.values[0], to: &output)
                 summary.close(to: &output)
             }
         }
         array.close(to: &output)
-        if request.wantsCount { object.member("count", UInt64(count), to: &output) }
-        if let next {
-            object.member(
-                "next", Base64.encode(Array("d/\(next)".utf8), alphabet: .urlSafe), to: &output)
+        if query.wantsCount { object.member("count", UInt64(entries.count), to: &output) }
+        if page.upperBound < entries.count, let last = entries[page].last {
+            let cursor: [UInt8] = Array((Self.cursorPrefix + last.values[0]).utf8)
+            object.member("next", Base64.encode(cursor, alphabet: .urlSafe), to: &output)
         }
         object.close(to: &output)
-        return output
-    }
-
-    private static func matches(
-        _ row: IndexedRow, _ text: TextCondition, in attributes: [String]?
-    ) -> Bool {
-        row.attributes.contains { name, value in
-            (attributes?.contains(name) ?? true) && text.isFound(in: Array(value.utf8))
-        }
-    }
-
-    // MARK: Rows
-
-    private static func attributes(_ action: RouteAction) -> [String] {
-        switch action {
-        case .indexTokens: ["id", "application", "name", "kind", "created_at", "state"]
-        case .indexSessions: ["id", "user_id", "application", "created_at", "used_at"]
-        case .indexUsers:
-            [
-                "id", "email", "first_name", "last_name", "company_name", "records", "roles",
-                "created_at", "updated_at",
-            ]
-        case .indexApplications: ["slug", "name"]
-        case .indexRoles: ["role", "application", "slug", "name"]
-        case .indexServices: ["service", "deployed"]
-        case .indexRoutes: ["route", "deployed"]
-        case .indexNotifications: MailRow.attributes
-        default: preconditionFailure("\(action) is no index of the directory")
-        }
-    }
-
-    /// What the index has for this reader: an application's administrator sees what is the application's,
-    /// and people their own sessions.
-    private func rows(_ action: RouteAction, _ reader: Authority) -> [IndexedRow] {
-        let directory = directory ?? Directory()
-        switch action {
-        case .indexTokens:
-            let scope = scope(reader, "tokens")
-            return directory.tokens.filter { scope.sees($0.application) }.map(Self.row)
-        case .indexSessions:
-            let seesAll = reader.mayAdminister && reader.permits("sessions", "index")
-            return directory.sessions.filter { seesAll || $0.user == reader.user }.map(row)
-        case .indexUsers:
-            let scope = scope(reader, "users")
-            return directory.users.filter { scope.sees($0, in: directory) }.map(Self.row)
-        case .indexApplications:
-            return directory.applications.map { application in
-                Self.row([("slug", application.slug), ("name", application.name)]) {
-                    DirectoryRow.append(application, to: &$0)
-                }
-            }
-        case .indexRoles:
-            let scope = scope(reader, "roles")
-            return directory.roles.filter { scope.sees($0.application) }.map { role in
-                Self.row([
-                    ("role", "\(role.application)/\(role.slug)"),
-                    ("application", role.application), ("slug", role.slug), ("name", role.name),
-                ]) { DirectoryRow.append(role, to: &$0) }
-            }
-        case .indexServices:
-            return RouteTable.services.map {
-                Self.row("service", $0, isDeployed: !directory.withdrawnServices.contains($0))
-            }
-        case .indexNotifications:
-            return directory.mail.notifications.map(directory.mail.shown).map(MailRow.row)
-        default:
-            return RouteTable.names.map {
-                Self.row("route", $0, isDeployed: !directory.withdrawnRoutes.contains($0))
-            }
-        }
-    }
-
-    private static func row(
-        _ attributes: [(name: String, value: String)], _ write: (inout [UInt8]) -> Void
-    ) -> IndexedRow {
-        var object: [UInt8] = []
-        write(&object)
-        return IndexedRow(attributes: attributes, object: object)
-    }
-
-    private static func row(_ name: String, _ value: String, isDeployed: Bool) -> IndexedRow {
-        row([(name, value), ("deployed", "\(isDeployed)")]) {
-            DirectoryRow.append(name, value, isDeployed: isDeployed, to: &$0)
-        }
-    }
-
-    private static func row(_ token: TokenRow) -> IndexedRow {
-        row([
-            ("id", token.id.description), ("application", token.application), ("name", token.name),
-            ("kind", token.kind.slug), ("created_at", RFC3339.text(token.createdAt)),
-            ("state", token.revokedAt == nil ? "active" : "revoked"),
-        ]) { appendToken(token, to: &$0) }
-    }
-
-    private static func row(_ user: UserRow) -> IndexedRow {
-        row([
-            ("id", user.id.description), ("email", user.email), ("first_name", user.firstName),
-            ("last_name", user.lastName), ("company_name", user.companyName),
-            ("records", user.records.slugs.joined(separator: ",")),
-            (
-                "roles",
-                user.roles.map { "\($0.application)/\($0.role)" }.joined(separator: ",")
-            ),
-            ("created_at", RFC3339.text(user.createdAt)),
-            ("updated_at", RFC3339.text(user.updatedAt)),
-        ]) { DirectoryRow.append(user, to: &$0) }
-    }
-
-    private func row(_ session: SessionRow) -> IndexedRow {
-        IndexedRow(
-            attributes: [
-                ("id", session.id.description), ("user_id", session.user.description),
-                ("application", session.application),
-                ("created_at", RFC3339.text(session.createdAt)),
-                ("used_at", RFC3339.text(session.usedAt)),
-            ],
-            object: sessionObject(
-                session, text: [], application: session.application, isFull: false))
     }
 }

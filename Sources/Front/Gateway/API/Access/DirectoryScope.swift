@@ -1,11 +1,31 @@
 import Ledger
 import Records
 
-/// Whose tokens, roles and users somebody sees.
+/// Whose tokens, roles and users a reader sees.
 enum DirectoryScope {
     case cluster
     /// Those of the applications in which the reader holds the permission.
     case applications(Set<String>)
+
+    /// The applications in which the reader may list `resource`.
+    init(of reader: Authority, _ resource: String, _ state: GatewayState) {
+        self.init(of: reader, resource, "index", state)
+    }
+
+    /// The applications in which the reader may do `action` on `resource`.
+    init(
+        of reader: Authority, _ resource: String, _ action: String, _ state: GatewayState
+    ) {
+        guard let directory = state.directory, directory.knowsOwners, !reader.isOfCluster else {
+            self = .cluster
+            return
+        }
+        let slugs: [String] = directory.applications.map(\.slug).filter { slug in
+            directory.authority(of: reader.id, application: slug)?.permits(resource, action)
+                ?? false
+        }
+        self = .applications(Set(slugs))
+    }
 
     func sees(_ application: String) -> Bool {
         switch self {
@@ -22,24 +42,10 @@ enum DirectoryScope {
             slugs.contains { !directory.roles(of: user, in: $0).isEmpty }
         }
     }
-}
 
-extension GatewayCore {
-    /// Of which applications the reader may do `action` on `resource`.
-    func scope(
-        _ reader: Authority, _ resource: String, _ action: String = "index"
-    ) -> DirectoryScope {
-        guard let directory, directory.knowsOwners, !reader.isOfCluster else { return .cluster }
-        let slugs = directory.applications.map(\.slug).filter { slug in
-            directory.authority(of: reader.id, application: slug)?.permits(resource, action)
-                ?? false
-        }
-        return .applications(Set(slugs))
-    }
-
-    /// Whether the user has a role where the reader sees users.
-    func sees(_ user: UserRow, _ reader: Authority) -> Bool {
-        guard let directory else { return false }
-        return scope(reader, "users", "read").sees(user, in: directory)
+    /// Whether the user has a role in an application in which the reader holds `users/read`.
+    static func mayRead(_ user: UserRow, as reader: Authority, _ state: GatewayState) -> Bool {
+        guard let directory = state.directory else { return false }
+        return DirectoryScope(of: reader, "users", "read", state).sees(user, in: directory)
     }
 }

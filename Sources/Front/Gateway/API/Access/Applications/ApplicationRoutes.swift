@@ -1,0 +1,112 @@
+import Ledger
+import Records
+
+/// The administration of applications.
+enum ApplicationRoutes {
+    static let all: [Route] = [create, read, index, update, delete]
+
+    /// The application, unless it was deleted before the response.
+    private static let changed: Schema = .either([
+        ApplicationJSON.schema, CommandResponse.changedSchema,
+    ])
+
+    static let create: Route = Route(
+        compatible: "applications", "create", summary: "Create an application",
+        parameters: [
+            .required(.slug, .slug), .optional(.name, .name), .optional(.roles, .texts),
+            .optional(.timeZone, .slug), .optional(.dateOrder, .slug),
+        ], data: changed
+    ) { request, bytes, state, _ throws(Refusal) in
+        let maker: Authority = request.credential.authority
+        let slug: String = AccessParameters.slug(&request.parameters) ?? ""
+        let name: String = request.parameters.text(.name) ?? slug
+        let roles: [RoleRow]? = ApplicationParameters.initialRoles(
+            of: slug, maker: maker, &request.parameters, bytes, state)
+        var times: TimeConventions = TimeConventions()
+        times.timeZone =
+            ApplicationParameters.timeZone(&request.parameters, state) ?? times.timeZone
+        times.dateOrder =
+            ApplicationParameters.dateOrder(&request.parameters, state) ?? times.dateOrder
+        request.parameters.readViews()
+        try request.parameters.validate()
+        var settings: ApplicationChange = ApplicationChange(slug: slug)
+        settings.name = name
+        settings.timeZone = times.timeZone
+        settings.dateOrder = times.dateOrder
+        return .command(
+            DirectoryPlan.command(
+                .directory(.createApplication(slug: slug, name: name, roles: roles, times: times)),
+                subject: slug, details: ApplicationJSON.details(of: settings, from: nil),
+                reveal: .application(slug), &request, bytes, state))
+    }
+
+    static let read: Route = Route(
+        compatible: "applications", "read", summary: "Get an application",
+        parameters: [.required(.slug, .slug)], data: ApplicationJSON.schema
+    ) { request, _, state, _ throws(Refusal) in
+        let slug: String = ApplicationParameters.existingSlug(&request.parameters, state)
+        request.parameters.readViews()
+        try request.parameters.validate()
+        return DirectoryPlan.found(request, state) { output in
+            if let row = state.directory?.application(slug) {
+                ApplicationJSON.append(row, to: &output)
+            }
+        }
+    }
+
+    static let index: Route = DirectoryIndex<ApplicationRow>(
+        attributes: [.init("slug") { $0.slug }, .init("name") { $0.name }],
+        rows: { _, state in state.directory?.applications ?? [] },
+        append: { application, _, output in ApplicationJSON.append(application, to: &output) }
+    ).route("applications", summary: "List applications", row: ApplicationJSON.schema)
+
+    static let update: Route = Route(
+        compatible: "applications", "update",
+        summary: "Change an application's name, time zone or date order",
+        parameters: [
+            .required(.slug, .slug), .optional(.name, .name), .optional(.timeZone, .slug),
+            .optional(.dateOrder, .slug),
+        ], data: changed
+    ) { request, bytes, state, _ throws(Refusal) in
+        let slug: String = ApplicationParameters.existingSlug(&request.parameters, state)
+        var settings: ApplicationChange = ApplicationChange(slug: slug)
+        settings.name = request.parameters.text(.name)
+        settings.timeZone = ApplicationParameters.timeZone(&request.parameters, state)
+        settings.dateOrder = ApplicationParameters.dateOrder(&request.parameters, state)
+        var change: DirectoryChange = .updateApplication(settings)
+        if !hasTimeSettings(request.parameters.set) {
+            if request.parameters.set[.name] == .absent {
+                request.parameters.fault(.name, .missing, "the new name, time_zone or date_order")
+            }
+            // Logs with older rules know only this command.
+            let name: String = settings.name ?? slug
+            settings.name = name
+            change = .renameApplication(slug: slug, name: name)
+        }
+        request.parameters.readViews()
+        try request.parameters.validate()
+        let old: ApplicationRow? = state.directory?.application(slug)
+        return .command(
+            DirectoryPlan.command(
+                .directory(change), subject: slug,
+                details: ApplicationJSON.details(of: settings, from: old),
+                reveal: .application(slug), &request, bytes, state))
+    }
+
+    static let delete: Route = Route(
+        compatible: "applications", "delete", summary: "Delete an application",
+        parameters: [.required(.slug, .slug)], options: .destructive,
+        data: CommandResponse.changedSchema
+    ) { request, bytes, state, _ throws(Refusal) in
+        let slug: String = ApplicationParameters.existingSlug(&request.parameters, state)
+        request.parameters.readViews()
+        try request.parameters.validate()
+        return .command(
+            DirectoryPlan.command(
+                .directory(.deleteApplication(slug: slug)), subject: slug, &request, bytes, state))
+    }
+
+    private static func hasTimeSettings(_ set: ParameterSet) -> Bool {
+        [ParameterName.timeZone, .dateOrder].contains { set[$0] != .absent && !set.isEmpty($0) }
+    }
+}

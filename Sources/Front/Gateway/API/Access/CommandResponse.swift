@@ -1,0 +1,77 @@
+package import Ledger
+import Records
+
+/// The response to a command of a compatible route that the leader has carried out.
+package enum CommandResponse {
+    /// The `data` of a command that has no object to show.
+    static let changedSchema: Schema = .object([.required("changed", .constant(true))])
+
+    /// A reply that does not match the command is an internal error, and none of it is shown.
+    package static func done(
+        _ reply: CommandAnswer, _ command: CommandPlan, requestID: String, _ state: GatewayState
+    ) -> Response {
+        do throws(Refusal) {
+            if case .login(let login, let token) = command.reveal {
+                return try login.response(to: reply, token: token, requestID: requestID, state)
+            }
+            guard reply.fits(command.command.change) else { throw Refusal(.applicationCrash) }
+            let status: Status = command.isMailLate ? .mandrillEmailFailed : .actionSuccessful
+            var body: [UInt8] = []
+            Envelope.appendSuccess(
+                status, message: status.message, views: command.views, requestID: requestID,
+                to: &body
+            ) { appendData(reply, command.reveal, state, to: &$0) }
+            return Response(status: status.code, contentType: Envelope.contentType, body: body)
+        } catch {
+            return state.refuse(error, on: .compatible, requestID: requestID)
+        }
+    }
+
+    /// Appends the object that the command changed, or the bare reply if it has been deleted since.
+    private static func appendData(
+        _ reply: CommandAnswer, _ reveal: CommandPlan.Reveal, _ state: GatewayState,
+        to output: inout [UInt8]
+    ) {
+        if case .user(let id) = reply, let user = state.directory?.user(id) {
+            UserJSON.append(user, to: &output)
+        } else if case .role(let name) = reveal, let role = state.directory?.role(name) {
+            RoleJSON.append(role, to: &output)
+        } else if case .application(let slug) = reveal,
+            let application = state.directory?.application(slug)
+        {
+            ApplicationJSON.append(application, to: &output)
+        } else if case .notification(let id) = reveal,
+            let notification = ShownNotifications.find(id, state)
+        {
+            NotificationJSON.append(notification, to: &output)
+        } else if case .rules = reveal, let rules = state.directory?.mail.rules {
+            MailJSON.append(rules, to: &output)
+        } else {
+            var secret: String?
+            if case .token(let text) = reveal { secret = text }
+            RetentionJSON.append(reply, secret: secret, to: &output)
+        }
+    }
+}
+
+extension CommandAnswer {
+    /// Whether this can be the reply to such a change.
+    func fits(_ change: DirectoryCommand.Change) -> Bool {
+        switch (self, change) {
+        case (.created, .createToken), (.revoked, .revokeToken), (.compacting, .compact),
+            (.held, .addHold), (.released, .removeHold), (.erased, .erase),
+            (.user, .directory(.createUser)), (.user, .directory(.updateUser)),
+            (.user, .directory(.registerClient)), (.session, .directory(.createSession)):
+            true
+        case (.changed, .look), (.erased, .eraseRecords): true
+        case (.changed, .directory(let change)):
+            switch change {
+            case .createUser, .updateUser, .registerClient, .createSession, .useSessions,
+                .useSubscriptions, .leases:
+                false
+            default: true
+            }
+        default: false
+        }
+    }
+}

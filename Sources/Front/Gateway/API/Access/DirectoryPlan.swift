@@ -1,0 +1,34 @@
+import Ledger
+import Records
+
+/// The two ways in which a compatible route of the directory ends: with an object, or with a command.
+enum DirectoryPlan {
+    /// Responds with the object that `append` writes. `isCompressible`: it holds no secret.
+    static func found(
+        _ request: Request, _ state: GatewayState, isCompressible: Bool = false,
+        append: (inout [UInt8]) -> Void
+    ) -> RequestPlan {
+        let views: Views = request.views(state)
+        var body: [UInt8] = []
+        Envelope.appendSuccess(message: "Found.", views: views, requestID: request.id, to: &body) {
+            append(&$0)
+        }
+        return .respond(
+            Response(
+                status: 200, contentType: Envelope.contentType, body: body,
+                isCompressible: isCompressible && !views.hasToken))
+    }
+
+    /// A command that is audited under the route's name, with the views that the request asked for.
+    static func command(
+        _ change: DirectoryCommand.Change, subject: String,
+        details: [UInt8] = AuditRecord.noDetails, reveal: CommandPlan.Reveal = .nothing,
+        _ request: inout Request, _ bytes: Span<UInt8>, _ state: GatewayState
+    ) -> CommandPlan {
+        let action: String = request.route.label
+        let views: Views = request.views(state)
+        return request.command(
+            change, auditedAs: action, subject: subject, details: details, bytes, reveal: reveal,
+            views: views)
+    }
+}

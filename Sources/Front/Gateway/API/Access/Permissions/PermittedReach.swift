@@ -1,0 +1,61 @@
+import Ledger
+import Records
+
+/// Whose data a permission reaches.
+enum PermittedReach: String {
+    /// The user's own sessions, and the events that the user wrote.
+    case oneself = "self"
+    /// The application's.
+    case own
+    case all
+
+    /// Runs the checks that a request for the operation would meet, and throws its refusal. nil if the
+    /// operation is allowed and needs no permission.
+    static func of(
+        _ credential: Credential, in operation: PermittedOperation, _ state: GatewayState
+    ) throws(Refusal) -> PermittedReach? {
+        if let route = operation.routes.first {
+            try Authorization.requireDeployed(route.permission, state)
+            guard route.needsToken else { return nil }
+            try Authorization.requireRecord(credential, for: route, state)
+            try Authorization.authorize(credential, for: route)
+            if let check = route.selfServiceCheck {
+                try check(credential, state)
+                return .oneself
+            }
+        }
+        guard let permission = operation.permission else { return nil }
+        do throws(Refusal) {
+            try Authorization.authorize(credential.authority, permission)
+        } catch {
+            if permission.action == "revise" { return try ofRevisions(by: credential, state) }
+            // A route that lets a session in without the permission acts on that user alone.
+            guard !operation.routes.isEmpty, credential.session != nil else { throw error }
+            return .oneself
+        }
+        return ofHeld(permission, by: credential.authority)
+    }
+
+    /// Without the permission to revise, a token revises its application's events, and users their own.
+    private static func ofRevisions(
+        by credential: Credential, _ state: GatewayState
+    ) throws(Refusal) -> PermittedReach {
+        try Authorization.authorize(credential.authority, ("audit_events_fmp", "create"))
+        guard state.knowsOwners else { return .all }
+        return credential.authority.kind == .session ? .oneself : .own
+    }
+
+    private static func ofHeld(
+        _ permission: Route.Permission, by authority: Authority
+    ) -> PermittedReach {
+        let (resource, action) = permission
+        if ["audit_events_fmp", "events", "administration"].contains(resource) {
+            return authority.reach(resource, action) == .all ? .all : .own
+        }
+        return authority.isOfCluster || Permission.isOfCluster(resource, action) ? .all : .own
+    }
+}
+
+extension PermittedOperation {
+    var needsToken: Bool { routes.first?.needsToken ?? true }
+}

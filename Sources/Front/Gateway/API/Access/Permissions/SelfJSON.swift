@@ -1,0 +1,46 @@
+import JSON
+import Ledger
+import Records
+
+/// Who the caller is and what it may do, so that a program can offer only that.
+enum SelfJSON {
+    static let schema: Schema = .object([
+        .required("kind", .words(["token", "session"])), .required("id", .id),
+        .required("application", .text()), .optional("email", .text()), .optional("name", .text()),
+        .required("expires_at", .nullable(.time)), .required("permissions", .array(.text())),
+        .optional("may_export_complete", .flag),
+    ])
+
+    static func object(_ credential: Credential, _ state: GatewayState) -> [UInt8] {
+        var body: [UInt8] = []
+        var object: JSONObjectWriter = JSONObjectWriter(to: &body)
+        object.member("kind", credential.session == nil ? "token" : "session", to: &body)
+        object.member("id", credential.id.description, to: &body)
+        object.member("application", credential.application, to: &body)
+        if let user = credential.session.flatMap({ state.directory?.user($0.user) }) {
+            object.member("email", user.email, to: &body)
+            let names: [String] = [user.firstName, user.lastName].filter { !$0.isEmpty }
+            object.member("name", names.joined(separator: " "), to: &body)
+        } else if let token = state.directory?.token(credential.id) {
+            object.member("name", token.name, to: &body)
+        }
+        object.name("expires_at", to: &body)
+        if let expiry = credential.session.flatMap({ state.directory?.expiry(of: $0) }) {
+            JSONWriter.append(RFC3339.text(expiry), to: &body)
+        } else {
+            JSONWriter.appendNull(to: &body)
+        }
+        object.member("permissions", permissions(of: credential.authority, state), to: &body)
+        let mayExport: Bool = (try? EventAccess(credential, to: .completeExport, state)) != nil
+        object.member("may_export_complete", mayExport, to: &body)
+        object.close(to: &body)
+        return body
+    }
+
+    private static func permissions(of authority: Authority, _ state: GatewayState) -> [String] {
+        (state.router.names + ["administration/replay"]).filter { name in
+            let parts: [String] = name.split(separator: "/").map(String.init)
+            return (try? Authorization.authorize(authority, (parts[0], parts[1]))) != nil
+        }
+    }
+}

@@ -1,0 +1,24 @@
+import JSON
+import Ledger
+import Records
+
+/// A role in a response.
+enum RoleJSON {
+    static let schema: Schema = .named(
+        "Role",
+        .object([
+            .required("application", .text()), .required("slug", .text()),
+            .required("name", .text()), .required("permissions", .array(.text())),
+            .required("reach", .reach),
+        ]))
+
+    static func append(_ role: RoleRow, to output: inout [UInt8]) {
+        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        object.member("application", role.application, to: &output)
+        object.member("slug", role.slug, to: &output)
+        object.member("name", role.name, to: &output)
+        object.member("permissions", role.permissions, to: &output)
+        object.member("reach", role.reach.slug, to: &output)
+        object.close(to: &output)
+    }
+}

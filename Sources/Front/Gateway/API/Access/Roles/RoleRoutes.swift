@@ -1,0 +1,93 @@
+import Ledger
+import Records
+
+/// The administration of roles. A role belongs to the application that the request acts for.
+enum RoleRoutes {
+    static let all: [Route] = [create, index, update, delete]
+
+    /// The role, unless it was deleted before the response.
+    private static let changed: Schema = .either([RoleJSON.schema, CommandResponse.changedSchema])
+
+    static let create: Route = Route(
+        compatible: "roles", "create", summary: "Create a role", parameters: RoleSettings.declared,
+        data: changed
+    ) { request, bytes, state, _ throws(Refusal) in
+        let role: RoleAssignment = namedRole(&request)
+        let settings: RoleSettings = RoleSettings(&request.parameters, bytes, state)
+        let row: RoleRow = RoleRow(
+            application: role.application, slug: role.role, name: settings.name ?? role.role,
+            permissions: settings.permissions ?? [],
+            reach: settings.reach ?? (state.knowsOwners ? .own : .all))
+        return try plan(
+            .createRole(row), of: role, settings, reveal: .role(role), &request, bytes, state)
+    }
+
+    static let index: Route = DirectoryIndex<RoleRow>(
+        attributes: [
+            .init("role") { "\($0.application)/\($0.slug)" },
+            .init("application") { $0.application },
+            .init("slug") { $0.slug },
+            .init("name") { $0.name },
+        ],
+        rows: { reader, state in
+            let scope: DirectoryScope = DirectoryScope(of: reader, "roles", state)
+            return state.directory?.roles.filter { scope.sees($0.application) } ?? []
+        },
+        append: { role, _, output in RoleJSON.append(role, to: &output) }
+    ).route("roles", summary: "List roles", row: RoleJSON.schema)
+
+    static let update: Route = Route(
+        compatible: "roles", "update", summary: "Change a role's name, permissions or reach",
+        parameters: RoleSettings.declared, data: changed
+    ) { request, bytes, state, _ throws(Refusal) in
+        let role: RoleAssignment = existingRole(&request, state)
+        let settings: RoleSettings = RoleSettings(&request.parameters, bytes, state)
+        let change: DirectoryChange = .updateRole(
+            role, name: settings.name, permissions: settings.permissions, reach: settings.reach)
+        return try plan(change, of: role, settings, reveal: .role(role), &request, bytes, state)
+    }
+
+    static let delete: Route = Route(
+        compatible: "roles", "delete", summary: "Delete a role",
+        parameters: [.required(.slug, .slug)], options: .destructive,
+        data: CommandResponse.changedSchema
+    ) { request, bytes, state, _ throws(Refusal) in
+        let role: RoleAssignment = existingRole(&request, state)
+        return try plan(
+            .deleteRole(role), of: role, RoleSettings(), reveal: .nothing, &request, bytes, state)
+    }
+
+    /// A part that is missing or malformed is empty, and its error is collected.
+    private static func namedRole(_ request: inout Request) -> RoleAssignment {
+        let application: String = request.credential.application
+        if application.isEmpty {
+            request.parameters.fault(.application, .missing, "the role's application")
+        }
+        return RoleAssignment(
+            application: application, role: AccessParameters.slug(&request.parameters) ?? "")
+    }
+
+    private static func existingRole(
+        _ request: inout Request, _ state: GatewayState
+    ) -> RoleAssignment {
+        let role: RoleAssignment = namedRole(&request)
+        if !role.role.isEmpty, !role.application.isEmpty, state.directory?.role(role) == nil {
+            request.parameters.fault(.slug, .unknownID, "no such role in \(role.application)")
+        }
+        return role
+    }
+
+    /// Reads the views, and refuses if any parameter had an error.
+    private static func plan(
+        _ change: DirectoryChange, of role: RoleAssignment, _ settings: RoleSettings,
+        reveal: CommandPlan.Reveal, _ request: inout Request, _ bytes: Span<UInt8>,
+        _ state: GatewayState
+    ) throws(Refusal) -> RequestPlan {
+        request.parameters.readViews()
+        try request.parameters.validate()
+        return .command(
+            DirectoryPlan.command(
+                .directory(change), subject: "\(role.application)/\(role.role)",
+                details: settings.auditDetails, reveal: reveal, &request, bytes, state))
+    }
+}

@@ -1,0 +1,43 @@
+import Ledger
+import Records
+
+/// What a request sets of a role; nil where it says nothing.
+struct RoleSettings {
+    static let declared: [RouteParameter] = [
+        .required(.slug, .slug), .optional(.name, .name), .optional(.permissions, .texts),
+        .optional(.reach, .slug),
+    ]
+
+    private(set) var name: String?
+    private(set) var permissions: [String]?
+    private(set) var reach: Reach?
+
+    init() {}
+
+    /// Errors are collected in `parameters`.
+    init(_ parameters: inout ParameterReader, _ bytes: Span<UInt8>, _ state: GatewayState) {
+        name = parameters.text(.name)
+        permissions = Self.readPermissions(&parameters, bytes, state)
+        reach = AccessParameters.reach(&parameters, state)
+    }
+
+    /// The log keeps the command's name forever, so the event has it too, where a search finds it.
+    var auditDetails: [UInt8] {
+        let granted: String = permissions?.joined(separator: ",") ?? ""
+        guard let name else { return AuditRecord.details(["permissions": granted]) }
+        return AuditRecord.details(["permissions": granted, "name": name])
+    }
+
+    private static func readPermissions(
+        _ parameters: inout ParameterReader, _ bytes: Span<UInt8>, _ state: GatewayState
+    ) -> [String]? {
+        guard let permissions = parameters.texts(.permissions, bytes) else { return nil }
+        guard permissions.allSatisfy(Permission.isWellFormed) else {
+            parameters.fault(
+                .permissions, .unrecognized,
+                "strings such as audit_events_fmp/create, audit_events_fmp/* or *")
+            return nil
+        }
+        return AccessParameters.requireKnown(permissions, &parameters, state) ? permissions : nil
+    }
+}

@@ -1,0 +1,105 @@
+import Crypto
+import Ledger
+import Records
+
+// Invariant: until the password is hashed, nothing depends on whether the user exists.
+
+/// A request to log in. Its steps are `plan`, then `command` once the password is hashed, then
+/// `response` once the leader has recorded the session.
+package struct Login: Sendable {
+    let email: String
+    let application: String
+    let remembersMe: Bool?
+    let redirect: String?
+    let view: ViewDetail
+    let views: RequestedViews
+    let entropy: Entropy
+    let attempt: LoginAttempt
+
+    /// Validates the parameters, counts the attempt, and has the password hashed.
+    static func plan(
+        _ request: inout Request, _ state: GatewayState, _ limits: inout RateLimits
+    ) throws(Refusal) -> RequestPlan {
+        if case .text(let range) = request.parameters.set[.application], !range.isEmpty {
+            let slug: String = String(decoding: request.parameters.set.text[range], as: UTF8.self)
+            _ = try Authorization.application(slug, isIdentified: false, state)
+        }
+        let email: String = request.parameters.text(.email) ?? ""
+        let password: String = request.parameters.text(.password) ?? ""
+        let application: String = request.parameters.text(.application) ?? ""
+        let redirect: String? = request.parameters.text(.redirectURL)
+        if let redirect, !(redirect.hasPrefix("https://") || redirect.hasPrefix("http://")) {
+            request.parameters.fault(
+                .redirectURL, .notAllowed, "a URL that begins with https:// or http://")
+        }
+        let view: ViewDetail = request.parameters.choice(.view, ViewDetail.summary)
+        request.parameters.readViews()
+        let remembersMe: Bool? = request.parameters.flag(.rememberMe)
+        try request.parameters.validate()
+        let attempt: LoginAttempt = try LoginAttempt.count(email, of: request, &limits)
+        let entropy: Entropy = request.entropy()
+        let login: Login = Login(
+            email: email, application: application, remembersMe: remembersMe, redirect: redirect,
+            view: view, views: request.parameters.views, entropy: entropy, attempt: attempt)
+        let stored: PasswordHash? = state.directory?.user(email: email)?.password
+        return .hash(.verifying(password, against: stored, for: .login(login), state))
+    }
+
+    /// The command that creates the session, if one of `hashes` is the user's and the user may enter.
+    /// `mayRehash`: the log's rules allow replacing a hash of the legacy cost.
+    func command(
+        _ hashes: [PasswordHash], mayRehash: Bool, at now: Instant, _ state: GatewayState,
+        _ limits: inout RateLimits
+    ) throws(Refusal) -> CommandPlan {
+        guard let directory = state.directory, let user = directory.user(email: email) else {
+            throw Refusal(.emailNotFound)
+        }
+        guard let password = user.password else { throw Refusal(.userHasNoPassword) }
+        guard hashes.contains(where: password.matches) else { throw Refusal(.invalidPassword) }
+        limits.loginSucceeded(attempt, at: now)
+        if directory.keepsOut(user) { throw .keptOut }
+        let administers: Bool = user.standing.contains(.administersCluster)
+        if !user.records.isEmpty, !administers, directory.roles(of: user, in: application).isEmpty {
+            throw Refusal(.userRequiresRole)
+        }
+        let id: TokenID = TokenID(entropy.id)
+        let row: SessionRow = SessionRow(
+            id: id, user: user.id, application: application,
+            secretDigest: state.hash.hash(entropy.secret), remembersMe: remembersMe)
+        let rehashed: PasswordHash? =
+            mayRehash && password.cost == .legacy ? hashes.first { $0.cost == .current } : nil
+        let record: [UInt8]? = RecordEncoder.administration(
+            action: "sessions/create", subject: id.description,
+            details: AuditRecord.details(["user": user.id.description]), application: application,
+            writtenBy: Writer.text(id, user: user.id))
+        let token: String = TokenText(kind: .session, id: id, secret: entropy.secret).text
+        return CommandPlan(
+            command: DirectoryCommand(
+                request: entropy.request, author: id,
+                change: .directory(.createSession(row, rehashed: rehashed))),
+            record: record ?? [], reveal: .login(self, token: token), surface: .compatible)
+    }
+
+    /// Shows the new session with its token.
+    func response(
+        to reply: CommandAnswer, token: String, requestID: String, _ state: GatewayState
+    ) throws(Refusal) -> Response {
+        guard case .session(let id) = reply else { throw Refusal(.applicationCrash) }
+        guard let directory = state.directory, let session = directory.session(id),
+            let user = directory.user(session.user),
+            let authority = directory.authority(of: id, application: "")
+        else { throw Refusal(.invalidToken, "The session was ended meanwhile.") }
+        let text: [UInt8] = Array(token.utf8)
+        if user.records.isEmpty { throw Authorization.missingRecord(session, text: text, state) }
+        let credential: Credential = Credential(authority, session: session, text: text)
+        var body: [UInt8] = []
+        Envelope.appendSuccess(
+            message: "Logged in.", views: Views(views, of: credential, state), redirect: redirect,
+            requestID: requestID, to: &body
+        ) { output in
+            output += SessionJSON.object(
+                session, text: text, application: "", isFull: view == .full, state)
+        }
+        return Response(status: 200, contentType: Envelope.contentType, body: body)
+    }
+}

@@ -1,0 +1,33 @@
+import JSON
+package import Records
+
+/// A token in a response or an administrative event: never its secret, nor the digest of that.
+package enum TokenJSON {
+    static let schema: Schema = .named(
+        "Token",
+        .object([
+            .required("id", .id), .required("kind", .words(["app", "admin", "session"])),
+            .required("application", .text()), .required("name", .text()),
+            .required("permissions", .array(.text())), .required("reach", .reach),
+            .optional("made_by", .text()), .optional("created_at", .time),
+            .optional("revoked_at", .time),
+        ]))
+
+    package static func append(_ row: TokenRow, to output: inout [UInt8]) {
+        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        object.member("id", row.id.description, to: &output)
+        object.member("kind", row.kind.slug, to: &output)
+        object.member("application", row.application, to: &output)
+        object.member("name", row.name, to: &output)
+        object.member("permissions", row.permissions, to: &output)
+        object.member("reach", row.reach.slug, to: &output)
+        if !row.maker.isEmpty { object.member("made_by", row.maker, to: &output) }
+        if row.createdAt != .absent {
+            object.member("created_at", RFC3339.text(row.createdAt), to: &output)
+        }
+        if let revokedAt = row.revokedAt {
+            object.member("revoked_at", RFC3339.text(revokedAt), to: &output)
+        }
+        object.close(to: &output)
+    }
+}

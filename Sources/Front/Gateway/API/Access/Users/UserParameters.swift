@@ -1,0 +1,152 @@
+import Ledger
+import Records
+
+/// The parameters of `users/create` and `users/update`.
+struct UserParameters {
+    /// Those after `email`.
+    static let declared: [RouteParameter] = [
+        .optional(.password, .password), .optional(.firstName, .name), .optional(.lastName, .name),
+        .optional(.phone, .slug), .optional(.companyName, .name), .optional(.records, .texts),
+        .optional(.roles, .texts), .optional(.rememberMe, .flag),
+        .optional(.clusterAdministrator, .flag),
+    ]
+
+    let change: UserChange
+    let password: String?
+
+    /// Reads them and the views. Their errors are collected in `parameters`.
+    init(
+        of id: UserID, _ parameters: inout ParameterReader, _ bytes: Span<UInt8>,
+        _ state: GatewayState
+    ) {
+        var change: UserChange = UserChange(id: id)
+        change.email = parameters.text(.email)
+        if let email = change.email, !Self.isEmail(email) {
+            parameters.fault(.email, .notAllowed, "an address such as name@example.com")
+        }
+        password = Self.newPassword(.password, &parameters)
+        Self.readContact(into: &change, &parameters)
+        change.records = Self.records(&parameters, bytes)
+        change.roles = Self.roles(&parameters, bytes, state)
+        change.remembersMe = parameters.flag(.rememberMe)
+        change.administersCluster = parameters.flag(.clusterAdministrator)
+        if change.administersCluster != nil {
+            AccessParameters.requireOwners(for: .clusterAdministrator, &parameters, state)
+        }
+        parameters.readViews()
+        self.change = change
+    }
+
+    /// The user that `users/create` makes of them, still without a password.
+    func newUser(_ state: GatewayState) -> UserRow {
+        var row: UserRow = UserRow(id: change.id, email: change.email ?? "")
+        row.firstName = change.firstName ?? ""
+        row.lastName = change.lastName ?? ""
+        row.phone = change.phone ?? ""
+        row.companyName = change.companyName ?? ""
+        row.records = change.records ?? []
+        row.roles = change.roles ?? []
+        row.remembersMe = change.remembersMe ?? false
+        if state.knowsOwners {
+            // An empty list of records keeps the user out on purpose.
+            if change.records == nil { row.standing.insert(.mayRegister) }
+            if change.administersCluster ?? false { row.standing.insert(.administersCluster) }
+        }
+        return row
+    }
+
+    /// The command for `change`. A password is hashed first.
+    func plan(
+        _ directoryChange: DirectoryChange, _ request: inout Request, _ bytes: Span<UInt8>,
+        _ state: GatewayState
+    ) -> RequestPlan {
+        let command: CommandPlan = DirectoryPlan.command(
+            .directory(directoryChange), subject: change.id.description, details: auditDetails,
+            &request, bytes, state)
+        guard let password else { return .command(command) }
+        return .hash(.setting(Array(password.utf8), salt: request.entropy().salt, in: command))
+    }
+
+    /// Names the members that change, and the rights. Personal values stay out of the event.
+    private var auditDetails: [UInt8] {
+        let roles: [String] = (change.roles ?? []).map { "\($0.application)/\($0.role)" }
+        let rights: [String] = (change.records?.slugs ?? []) + roles
+        let members: [(name: String, isChanged: Bool)] = [
+            ("email", change.email != nil), ("first_name", change.firstName != nil),
+            ("last_name", change.lastName != nil), ("phone", change.phone != nil),
+            ("company_name", change.companyName != nil), ("records", change.records != nil),
+            ("roles", change.roles != nil), ("remember_me", change.remembersMe != nil),
+            ("cluster_administrator", change.administersCluster == true),
+            ("no_cluster_administrator", change.administersCluster == false),
+            ("password", password != nil),
+        ]
+        let changed: [String] = members.filter(\.isChanged).map(\.name)
+        return AuditRecord.details([
+            "changed": changed.joined(separator: ","), "rights": rights.joined(separator: ","),
+        ])
+    }
+
+    /// A password that is to be set.
+    static func newPassword(_ name: ParameterName, _ parameters: inout ParameterReader) -> String? {
+        let password: String? = parameters.text(name)
+        if let password, password.utf8.count < 8 {
+            parameters.fault(name, .notAllowed, "8 bytes at least")
+        }
+        return password
+    }
+
+    /// Reads names, phone number and company.
+    static func readContact(into change: inout UserChange, _ parameters: inout ParameterReader) {
+        change.firstName = parameters.text(.firstName)
+        change.lastName = parameters.text(.lastName)
+        change.phone = parameters.text(.phone)
+        change.companyName = parameters.text(.companyName)
+    }
+
+    private static func records(
+        _ parameters: inout ParameterReader, _ bytes: Span<UInt8>
+    ) -> PersonRecords? {
+        guard let slugs = parameters.texts(.records, bytes) else { return nil }
+        var records: PersonRecords = []
+        for slug in slugs {
+            guard let known = PersonRecords.all.first(where: { $0.slug == slug }) else {
+                parameters.fault(.records, .unrecognized, "client, employee, liaison")
+                return nil
+            }
+            records.insert(known.record)
+        }
+        return records
+    }
+
+    /// Each is written `application/role`.
+    private static func roles(
+        _ parameters: inout ParameterReader, _ bytes: Span<UInt8>, _ state: GatewayState
+    ) -> [RoleAssignment]? {
+        guard let names = parameters.texts(.roles, bytes, limit: DirectoryLimits.rolesOfUser) else {
+            return nil
+        }
+        var roles: [RoleAssignment] = []
+        for name in names {
+            let parts: [Substring] = name.split(separator: "/", omittingEmptySubsequences: false)
+            guard parts.count == 2 else {
+                parameters.fault(
+                    .roles, .unrecognized, "application/role, such as planox2/administrator")
+                return nil
+            }
+            let role: RoleAssignment = RoleAssignment(
+                application: String(parts[0]), role: String(parts[1]))
+            guard state.directory?.role(role) != nil else {
+                parameters.fault(.roles, .unknownID, "no such role: \(name)")
+                return nil
+            }
+            if !roles.contains(role) { roles.append(role) }
+        }
+        return roles
+    }
+
+    private static func isEmail(_ text: String) -> Bool {
+        let parts: [Substring] = text.split(separator: "@", omittingEmptySubsequences: false)
+        return parts.count == 2 && !parts[0].isEmpty && parts[1].contains(".")
+            && !parts[1].hasPrefix(".") && !parts[1].hasSuffix(".") && !text.contains(" ")
+    }
+}

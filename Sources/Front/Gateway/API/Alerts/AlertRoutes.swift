@@ -1,0 +1,93 @@
+import Ledger
+import Records
+
+/// Notifications and alert rules.
+enum AlertRoutes {
+    static let all: [Route] = [indexNotifications, readNotification, readRules, updateRules]
+
+    static let indexNotifications: Route = DirectoryIndex<Notification>(
+        attributes: [
+            .init("id") { "\($0.id)" },
+            .init("state") { $0.state.slug },
+            .init("recipient") { $0.recipient },
+            .init("alert") { $0.rule },
+            .init("reason") { $0.shownReason },
+            .init("created_at") { RFC3339.text($0.createdAt) },
+            .init("updated_at") { RFC3339.text($0.updatedAt) },
+            .init("read") { "\($0.readAt != nil)" },
+        ],
+        rows: { _, state in ShownNotifications.all(state) },
+        append: { notification, _, output in NotificationJSON.append(notification, to: &output) }
+    ).route("notifications", summary: "List notifications", row: NotificationJSON.schema)
+
+    static let readNotification: Route = Route(
+        compatible: "notifications", "read", summary: "Get a notification and mark it as read",
+        parameters: [.required(.id, .id)], data: NotificationJSON.schema
+    ) { request, bytes, state, _ throws(Refusal) in
+        let id: String? = request.parameters.text(.id)
+        let found: Notification? = id.flatMap { UInt64($0) }.flatMap {
+            ShownNotifications.find($0, state)
+        }
+        if id != nil, found == nil {
+            request.parameters.fault(.id, .unknownID, "no such notification")
+        }
+        request.parameters.readViews()
+        try request.parameters.validate()
+        guard let notification = found else {
+            preconditionFailure("a missing or unknown id passed validation")
+        }
+        guard notification.readAt == nil else {
+            return DirectoryPlan.found(request, state) {
+                NotificationJSON.append(notification, to: &$0)
+            }
+        }
+        return .command(
+            DirectoryPlan.command(
+                .directory(.mail(.read(notification.id))), subject: "\(notification.id)",
+                reveal: .notification(notification.id), &request, bytes, state))
+    }
+
+    static let readRules: Route = Route(
+        compatible: "alerts", "read", summary: "Get the alert rules", parameters: [],
+        data: MailJSON.rulesSchema
+    ) { request, _, state, _ throws(Refusal) in
+        request.parameters.readViews()
+        try request.parameters.validate()
+        let rules: MailRules = state.directory?.mail.rules ?? MailRules.none
+        return DirectoryPlan.found(request, state) { MailJSON.append(rules, to: &$0) }
+    }
+
+    static let updateRules: Route = Route(
+        compatible: "alerts", "update", summary: "Replace the alert rules",
+        parameters: [.required(.rules, .text(16_384))], data: MailJSON.rulesSchema
+    ) { request, bytes, state, _ throws(Refusal) in
+        let rules: MailRules = parseRules(&request.parameters, state)
+        request.parameters.readViews()
+        try request.parameters.validate()
+        let details: [UInt8] = AuditRecord.details([
+            "alerts": "\(rules.alerts.count)", "welcome": rules.welcomes ? "on" : "off",
+        ])
+        return .command(
+            DirectoryPlan.command(
+                .directory(.mail(.rules(rules.source))), subject: "rules", details: details,
+                reveal: .rules, &request, bytes, state))
+    }
+
+    private static func parseRules(
+        _ parameters: inout ParameterReader, _ state: GatewayState
+    ) -> MailRules {
+        var rules: MailRules = .none
+        if let source = parameters.text(.rules) {
+            do throws(MailRulesDefect) {
+                rules = try MailRules(asSaved: source)
+            } catch {
+                parameters.fault(.rules, .unrecognized, "\(error)")
+            }
+        }
+        if rules.hasChatTargets, state.logRules < .v4 {
+            parameters.fault(
+                .rules, .notAllowed, "chat targets only after `daybook upgrade finish`")
+        }
+        return rules
+    }
+}

@@ -1,0 +1,50 @@
+import JSON
+import Ledger
+import Records
+
+/// Alert rules and the state of mail in responses.
+enum MailJSON {
+    static let rulesSchema: Schema = .object([
+        .required("rules", .text()), .required("from", .text()), .required("welcome", .flag),
+        .required("alerts", .array(alertSchema)),
+    ])
+
+    private static let alertSchema: Schema = .object([
+        .required("alert", .text()), .required("recipients", .array(.text())),
+    ])
+
+    static func append(_ rules: MailRules, to output: inout [UInt8]) {
+        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        object.member("rules", rules.source, to: &output)
+        object.member("from", rules.sender, to: &output)
+        object.member("welcome", rules.welcomes, to: &output)
+        object.name("alerts", to: &output)
+        var array: JSONArrayWriter = JSONArrayWriter(to: &output)
+        for alert in rules.alerts {
+            array.element(to: &output)
+            var row: JSONObjectWriter = JSONObjectWriter(to: &output)
+            row.member("alert", alert.text, to: &output)
+            row.member("recipients", alert.recipients, to: &output)
+            row.close(to: &output)
+        }
+        array.close(to: &output)
+        object.close(to: &output)
+    }
+
+    /// Mail of the whole cluster, for `/v1/cluster`.
+    static func append(_ book: MailBook, to output: inout [UInt8]) {
+        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        object.member("owed", UInt64(book.owed.count), to: &output)
+        object.name("oldest_owed_at", to: &output)
+        if let oldest = book.owed.first {
+            JSONWriter.append(RFC3339.text(oldest.owedAt), to: &output)
+        } else {
+            JSONWriter.appendNull(to: &output)
+        }
+        object.member("unread_notifications", UInt64(book.unreadCount), to: &output)
+        object.member("alerts", UInt64(book.rules.alerts.count), to: &output)
+        object.member("welcome", book.rules.welcomes, to: &output)
+        object.member("needs_mail_server", book.rules.sendsMail, to: &output)
+        object.close(to: &output)
+    }
+}

@@ -1,0 +1,88 @@
+import JSON
+import Ledger
+import Records
+
+/// A notification in a response. Take it from `ShownNotifications`.
+enum NotificationJSON {
+    static let schema: Schema = .object([
+        .required("id", .text()), .required("state", .text()), .required("message", .text()),
+        .optional("mail", .integer()), .required("recipient", .text()),
+        .optional("user_id", .text()), .optional("alert", .text()), .optional("sink", .text()),
+        .optional("subscription", .text()), .optional("sequence", .integer()),
+        .required("attempts", .integer()), .required("reason", .text()),
+        .required("created_at", .time), .required("updated_at", .time), .optional("read_at", .time),
+    ])
+
+    static func append(_ notification: Notification, to output: inout [UInt8]) {
+        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        object.member("id", "\(notification.id)", to: &output)
+        object.member("state", notification.state.slug, to: &output)
+        object.member("message", notification.message, to: &output)
+        if notification.mail > 0 { object.member("mail", notification.mail, to: &output) }
+        object.member("recipient", notification.recipient, to: &output)
+        if let user = notification.user {
+            object.member("user_id", user.description, to: &output)
+        }
+        if !notification.rule.isEmpty {
+            object.member(notification.subjectMember, notification.rule, to: &output)
+        }
+        if let sequence = notification.sequence {
+            object.member("sequence", sequence.value, to: &output)
+        }
+        object.member("attempts", UInt64(notification.attempts), to: &output)
+        object.member("reason", notification.shownReason, to: &output)
+        object.member("created_at", RFC3339.text(notification.createdAt), to: &output)
+        object.member("updated_at", RFC3339.text(notification.updatedAt), to: &output)
+        if let readAt = notification.readAt {
+            object.member("read_at", RFC3339.text(readAt), to: &output)
+        }
+        object.close(to: &output)
+    }
+}
+
+extension Notification {
+    /// The name of the JSON member that holds `rule`.
+    var subjectMember: StaticString {
+        switch state {
+        case .sinkFailing, .sinkPaused, .sinkRefused, .sinkCompacted: "sink"
+        case .subscriptionCompacted: "subscription"
+        case .witnessConflict: "witness"
+        default: "alert"
+        }
+    }
+
+    private var isOfChat: Bool { user == nil && ChatTarget(recipient) != nil }
+
+    /// The log's text for slow mail names Mandrill, whichever service delivers.
+    var shownReason: String {
+        reason == "Mandrill has not answered yet" ? "the mail service has not answered yet" : reason
+    }
+
+    /// A sentence for people.
+    var message: String {
+        switch state {
+        case .givenUp where reason == MailBook.withdrawnReason: "It is no longer to be sent."
+        case .retrying where isOfChat: "An alert did not reach its webhook; it is tried again."
+        case .delivered where isOfChat: "An alert reached its webhook late."
+        case .givenUp where isOfChat: "An alert did not reach its webhook in 24 hours: given up."
+        case .dropped where isOfChat:
+            "Too many alerts wait for webhooks: further ones are not sent."
+        case .watchesDropped: "A rule was changed: it no longer waits for some running events."
+        case .retrying: "Mail could not be handed over; that is tried again."
+        case .delivered: "Mail was handed over late."
+        case .givenUp: "Mail was given up: it was refused for good, or unconfirmed for 24 hours."
+        case .dropped: "Too much mail is owed: further mail is not sent."
+        case .heldBack: "A rule matches too many events: further alerts are held back."
+        case .wrongSetting: "The events of a host do not fit a setting of their application."
+        case .sinkFailing: "A sink has taken nothing for 10 minutes; it is tried on."
+        case .sinkPaused: "A sink is paused: nothing is delivered to it until it is resumed."
+        case .witnessConflict: "A witness signed a checkpoint that this log does not continue."
+        case .filesRepaired: "A node's files were altered. It has repaired them from its peers."
+        case .filesAltered: "A node's files were altered, and it has not been able to repair them."
+        case .sinkRefused: "A sink's receiver refused events, and they were skipped."
+        case .sinkCompacted: "A compaction removed revisions that a sink may not have delivered."
+        case .subscriptionCompacted:
+            "A compaction removed revisions that a subscriber may not have read."
+        }
+    }
+}
