@@ -6,14 +6,16 @@ from __future__ import annotations
 import contextlib
 import json
 import os
-import shutil
+import re
 import subprocess
 import sys
 import tarfile
 import tempfile
 from pathlib import Path
 
+from support.guides import guide, replaced
 from support.harness import BINARY, ROOT, Daybook, Suite, is_ready, until
+from support.loopback_site import Site
 from support.offline import daybook
 from support.ports import allocate
 from support.wire import equal, event, holds
@@ -21,106 +23,104 @@ from support.wire import equal, event, holds
 PORT = allocate(3)
 # Where the genesis of `daybook serve` says that its node is. Nothing listens there.
 SERVE_NODE = f"127.0.0.1:{PORT + 2}"
+HOSTS = {f"db{node}.example.com": f"127.0.0.{node}" for node in (1, 2, 3, 4)}
 
 
-def address(node: int) -> str:
-    return f"127.0.0.{node}"
+def adapted(block: str, site: Site) -> list[str]:
+    """The block's commands, one by one, for an operator at host 1."""
+    host = site.host("127.0.0.1")
+    script = block.replace("\\\n", "").replace("db$node.example.com", "127.0.0.$node")
+    script = script.replace(":7401", f":{PORT + 1}").replace("--node 1", f"--node 1 --port {PORT}")
+    commands: list[str] = re.split(r"\n(?! |done)", script.strip())
+    # `ssh` finds the other hosts' directories by itself.
+    return [
+        command
+        if "ssh " in command
+        else f"export HOST_ROOT={host}\n" + re.sub(r"/(etc|var/lib)/daybook", rf"{host}\g<0>", command)
+        for command in commands
+    ]
 
 
-def client(node: int) -> dict[str, str]:
-    """The variables of a client of this host's gateway."""
-    to = f"https://{address(node)}:{PORT}"
-    return {"DAYBOOK_TO": to, "DAYBOOK_CA": "setup/ca.pem", "DAYBOOK_TOKEN_FILE": "setup/admin-token"}
-
-
-def eventually(command: str, node: int = 1) -> str:
-    """Repeats a command until it succeeds; its output."""
+def eventually(site: Site, script: str) -> None:
+    """Repeats a command until it succeeds."""
     attempts: list[subprocess.CompletedProcess[str]] = []
 
     def succeeds() -> bool:
-        words, variables = [BINARY, *command.split()], {**os.environ, **client(node)}
-        attempts.append(
-            subprocess.run(words, env=variables, capture_output=True, text=True, timeout=120, check=False)
-        )
+        attempts.append(site.attempt(script))
         return attempts[-1].returncode == 0
 
     try:
-        until(succeeds, 120, command, 0.2)
+        until(succeeds, 120, script, 0.2)
     except AssertionError as error:
-        raise AssertionError(f"{error}: {attempts[-1].stderr}") from None
-    return attempts[-1].stdout
+        raise AssertionError(f"{error}: {attempts[-1].stdout}") from None
 
 
-def start(node: int) -> contextlib.ExitStack:
-    """Unpacks a host's archive and starts its servers as the packaged services do."""
-    etc, var = Path(f"{node}/etc"), Path(f"{node}/var")
-    for directory in (etc, var):
-        directory.mkdir(parents=True, exist_ok=True)
-    archive = Path(f"setup/{address(node)}.tar")
-    subprocess.run(["tar", "-xf", archive, "-C", etc], check=True)
-    archive.unlink()
-    shutil.move(etc / "founding", var / "founding")
-    servers = contextlib.ExitStack()
-    for name in ("node", "gateway"):
-        text = (etc / f"{name}.conf").read_text().replace("/etc/daybook", str(etc))
-        lines = text.replace("/var/lib/daybook", str(var)).splitlines()
-        variables = dict(line.split("=", 1) for line in lines if line and not line.startswith("#"))
-        servers.enter_context(Daybook(name, environment=variables))
-    return servers
+def follow(site: Site, block: str) -> str:
+    """Runs a block of the guide, and repeats changes of members as it says. Returns the other output."""
+    variables, output = "", ""
+    for command in adapted(block, site):
+        if "export DAYBOOK_TO" in command:
+            variables = f"{command}\n"
+        elif "\ndaybook member" in command:
+            eventually(site, variables + command)
+        else:
+            output += site.run(variables + command)
+    return output
 
 
-def write_event(name: str) -> str:
-    Path(f"{name}.json").write_text(json.dumps(event(name, application="planox2")))
-    return f"{name}.json"
+def write_event(name: str) -> Path:
+    path = Path(f"{name}.json").resolve()
+    path.write_text(json.dumps(event(name, application="planox2")))
+    return path
 
 
-def serve_one_event() -> None:
-    Path("1/var").mkdir(parents=True)
-    files = ("--genesis", "1/var/genesis", "--admin-token-file", "1/var/admin-token")
+def serve_one_event(site: Site) -> None:
+    data = site.host("127.0.0.1") / "var/lib/daybook"
+    files = ("--genesis", f"{data}/genesis", "--admin-token-file", f"{data}/admin-token")
     daybook("init", "cluster", *files, "--members", f"1={SERVE_NODE}")
-    with Daybook("serve", "--data", "1/var", "--listen", f"127.0.0.1:{PORT}"):
+    with Daybook("serve", "--data", str(data), "--listen", f"127.0.0.1:{PORT}"):
         until(lambda: is_ready(PORT), 120, "the server is ready")
-        flags = ("--to", f"http://127.0.0.1:{PORT}", "--token-file", "1/var/admin-token")
-        daybook("token", "create", "--application", "planox2", "--out", "app-token", *flags)
-        daybook("append", write_event("before"), *flags, "--token-file", "app-token")
+        flags = ("--to", f"http://127.0.0.1:{PORT}", "--token-file", f"{data}/admin-token")
+        token = f"{site.desk}/app-token"
+        daybook("token", "create", "--application", "planox2", "--out", token, *flags)
+        daybook("append", str(write_event("before")), *flags, "--token-file", token)
 
 
-def voters(node: int) -> list[int]:
-    members = json.loads(eventually("member list --json", node))["members"]
-    return [member["id"] for member in members if member["member"] == "voter" and member["reachable"]]
+def at_host(node: int, command: str) -> str:
+    """A command line for this host's gateway."""
+    variables = f"DAYBOOK_TO=https://db{node}.example.com:7400 DAYBOOK_CA=setup/ca.pem"
+    return f"{variables} DAYBOOK_TOKEN_FILE=setup/admin-token daybook {command}"
 
 
-def grow(suite: Suite, running: contextlib.ExitStack) -> None:
+def until_voters(site: Site, expected: list[int]) -> None:
+    def voters() -> list[int]:
+        done = site.attempt(at_host(expected[-1], "member list --json") + " 2>/dev/null")
+        members = json.loads(done.stdout)["members"] if done.returncode == 0 else []
+        return [member["id"] for member in members if member["member"] == "voter" and member["reachable"]]
+
+    until(lambda: voters() == expected, 60, f"the voters are {expected}", 0.2)
+
+
+def grow(suite: Suite, site: Site) -> None:
     with suite.check("one host becomes three, and the other two serve its events without it"):
-        serve_one_event()
-        daybook("tls", "make-ca", "--dir", "setup")
-        for name in ("genesis", "genesis.tlog-key", "admin-token"):
-            shutil.copy(f"1/var/{name}", "setup")
-        hosts = ",".join(address(node) for node in (1, 2, 3))
-        daybook("setup", "--add-host", hosts, "--node", "1", "--out", "setup", "--port", str(PORT))
-        with start(1):
-            eventually(f"member move 1 --address {address(1)}:{PORT + 1}")
-            for node in (2, 3):
-                eventually(f"member add {node} --address {address(node)}:{PORT + 1}")
-                running.enter_context(start(node))
-            for node in (2, 3):
-                eventually(f"member promote {node}")
-            until(lambda: voters(1) == [1, 2, 3], 60, "three voters", 0.2)
-        eventually(f"append {write_event('after')} --token-file app-token", 2)
-        names = [json.loads(line)["unique_id"] for line in eventually("replay", 3).splitlines()]
+        serve_one_event(site)
+        follow(site, guide("tls make-ca"))
+        follow(site, guide("disable --now daybook-serve"))
+        until_voters(site, [1, 2, 3])
+        site.stop_servers("127.0.0.1")
+        eventually(site, at_host(2, f"append {write_event('after')} --token-file app-token"))
+        eventually(site, at_host(3, "replay > rows"))
+        names = [json.loads(line)["unique_id"] for line in (site.desk / "rows").read_text().splitlines()]
         equal(names, ["before", "after"], "the events")
-        equal(
-            Path("3/var/node/tlog-key").read_text(), Path("1/var/node/tlog-key").read_text(), "the log's key"
-        )
+        keys = [
+            (site.host(f"127.0.0.{node}") / "var/lib/daybook/node/tlog-key").read_text() for node in (1, 3)
+        ]
+        equal(keys[1], keys[0], "the log's key")
     with suite.check("a host with a new name gets the next number, and replaces the lost one"):
-        said, _ = daybook("setup", "--add-host", address(4), "--out", "setup", "--port", str(PORT))
-        command = f"member add 4 --address {address(4)}:{PORT + 1}"
-        holds(command in said, said)
-        eventually("member remove 1", 2)
-        eventually(command, 2)
-        running.enter_context(start(4))
-        eventually("member promote 4", 2)
-        until(lambda: voters(4) == [2, 3, 4], 60, "three voters", 0.2)
+        eventually(site, at_host(2, "member remove 1"))
+        output = follow(site, replaced(guide("--add-host db4"), {"db1": "db2"}))
+        holds(f"member add 4 --address 127.0.0.4:{PORT + 1}" in output, output)
+        until_voters(site, [2, 3, 4])
 
 
 def files(suite: Suite) -> None:
@@ -147,10 +147,10 @@ def files(suite: Suite) -> None:
     with suite.check("hosts that cannot be added are refused, and nothing is written"):
         before = sorted(Path("named").rglob("*"))
         cases = {
-            "--add-host e.example,a.example": "exists already",
+            "--add-host e.example,a.example": "already exists",
             "--add-host e.example --node 2": "node 2 is on b.example",
             "--add-host e.example,f.example --node 4294967295": "no node number left",
-            "--add-host ../e": "is no host name",
+            "--add-host ../e": "is not a valid host name",
             "--add-host ,": "takes 1 to",
             "--add-host e.example --hosts a,b,c": "--hosts",
             "--add-host e.example --out missing": "missing/genesis is missing",
@@ -191,8 +191,11 @@ def main() -> int:
     with tempfile.TemporaryDirectory() as directory, contextlib.chdir(directory):
         files(suite)
         ports(suite)
-        with contextlib.ExitStack() as running:
-            grow(suite, running)
+        root = Path(directory, "site")
+        root.mkdir()
+        site = Site(root, PORT, {}, HOSTS)
+        with site.servers:
+            grow(suite, site)
     return suite.finish()
 
 

@@ -3,7 +3,6 @@
 Chromium. What is not installed is skipped, said by name, and counted."""
 
 import base64
-import contextlib
 import http.client
 import importlib.util
 import json
@@ -14,38 +13,16 @@ import sys
 import tempfile
 import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
 
 from support.harness import Daybook, Skip, Suite, is_ready, require, until
+from support.nginx import nginx
 from support.ports import allocate
 from support.wire import CREATE, ask, bearer, equal, event, holds, json_lines, post
 
 PORT = allocate(10)
 PROXY_PORT = PORT + 1
 PAGE_PORT = PORT + 2
-
-NGINX = """
-daemon off; worker_processes 1; pid {directory}/nginx.pid; error_log {directory}/error.log;
-events {{ worker_connections 256; }}
-http {{
-    access_log off;
-    client_body_temp_path {directory}/body; proxy_temp_path {directory}/proxy;
-    fastcgi_temp_path {directory}/f; uwsgi_temp_path {directory}/u; scgi_temp_path {directory}/s;
-    client_max_body_size 17m;
-    upstream daybook {{ server 127.0.0.1:{port}; keepalive 8; }}
-    server {{
-        listen 127.0.0.1:{proxy};
-        location / {{
-            proxy_pass http://daybook;
-            proxy_http_version 1.1;
-            proxy_set_header Connection "";
-            proxy_set_header X-Forwarded-For $proxy_add_x_forwarded_for;
-            proxy_buffering off;
-            proxy_request_buffering off;
-            proxy_read_timeout 1h;
-        }}
-    }}
-}}
-"""
 
 FETCH = """
 const [base, token] = process.argv.slice(2);
@@ -300,24 +277,18 @@ def check_proxy(clients, token):
         answer = connection.getresponse().read().splitlines()
         equal([json.loads(line)["data"]["unique_id"] for line in answer],
               [line["unique_id"] for line in lines], "the lines")
+    with suite.check("a bulk post of 3 MB goes through nginx"):
+        body = json_lines([event(f"large-{number}", notes=["n" * 30_000]) for number in range(100)])
+        holds(len(body) > 3_000_000, f"only {len(body)} bytes")
+        answer = ask(PROXY_PORT, "POST", "/v1/events?strict=true", body,
+                     bearer(token) + [("Content-Type", "application/x-ndjson")])
+        equal(answer.status, 200, "the status")
+        equal([line["code"] for line in answer.lines], [200] * 100, "the lines")
     with suite.check("refusals and their names come through nginx as they are"):
         answer = ask(PROXY_PORT, "POST", "/api/v1/nothing/x", b"{}", [("X-Request-Id", "through")])
         equal((answer.status, answer.json["request_id"], answer.header("x-request-id")),
               (500, "through", "through"), "route-non-existent")
         equal(ask(PROXY_PORT, "GET", "/v1/events").status, 401, "no token")
-
-
-@contextlib.contextmanager
-def nginx(clients):
-    path = clients.script("nginx.conf", NGINX.format(
-        directory=clients.directory, port=PORT, proxy=PROXY_PORT))
-    with subprocess.Popen([shutil.which("nginx"), "-c", path, "-p", clients.directory],
-                          stderr=subprocess.DEVNULL) as process:
-        try:
-            until(lambda: is_ready(PROXY_PORT), 60, "nginx answers")
-            yield
-        finally:
-            process.terminate()
 
 
 def main():
@@ -347,7 +318,7 @@ def main():
             if not shutil.which("nginx"):
                 suite.skip("all clients behind nginx", "nginx is not installed")
             else:
-                with nginx(clients):
+                with nginx(Path(directory), PROXY_PORT, PORT):
                     check_proxy(clients, token)
                     check_each(clients, PROXY_PORT, token, "behind nginx")
     return suite.finish()

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """One followed stream, read by curl through nginx while leaders are killed: each event once, without a gap.
 
-    Tests/cluster/endurance.py [--seconds N]
+Tests/cluster/endurance.py [--seconds N]
 """
 
 from __future__ import annotations
@@ -20,38 +20,12 @@ from pathlib import Path
 
 from support import harness
 from support.harness import Cluster, Suite, until
+from support.nginx import nginx
 from support.ports import allocate
 from support.wire import CREATE, Closed, ask, bearer, equal, event, holds, post, replay
 
 PORT = allocate(10)
 PROXY_PORT = PORT + 9
-# As docs/guides/operating.md advises.
-NGINX = """
-daemon off;
-pid {directory}/nginx.pid;
-error_log {directory}/error.log;
-events {{}}
-http {{
-    access_log off;
-    client_body_temp_path {directory}/body;
-    proxy_temp_path {directory}/proxy;
-    fastcgi_temp_path {directory}/fastcgi;
-    uwsgi_temp_path {directory}/uwsgi;
-    scgi_temp_path {directory}/scgi;
-    server {{
-        listen 127.0.0.1:{proxy};
-        location / {{
-            proxy_pass http://127.0.0.1:{port};
-            proxy_http_version 1.1;
-            proxy_set_header Connection "";
-            proxy_set_header X-Forwarded-For $proxy_add_x_forwarded_for;
-            proxy_buffering off;
-            proxy_request_buffering off;
-            proxy_read_timeout 1h;
-        }}
-    }}
-}}
-"""
 
 
 class Poster(threading.Thread):
@@ -80,19 +54,12 @@ class Poster(threading.Thread):
 @contextlib.contextmanager
 def proxied(suite: Suite, directory: Path) -> Iterator[int]:
     """The port of nginx in front of the gateway, or the gateway's own where there is no nginx."""
-    nginx = shutil.which("nginx")
-    if not nginx:
+    if not shutil.which("nginx"):
         suite.skip("the stream goes through nginx", "nginx is not installed")
         yield PORT
         return
-    settings = directory / "nginx.conf"
-    settings.write_text(NGINX.format(directory=directory, port=PORT, proxy=PROXY_PORT), encoding="utf-8")
-    with subprocess.Popen([nginx, "-c", settings, "-p", directory], stderr=subprocess.DEVNULL) as proxy:
-        try:
-            until(lambda: (directory / "nginx.pid").exists(), 60, "nginx runs")
-            yield PROXY_PORT
-        finally:
-            proxy.terminate()
+    with nginx(directory, PROXY_PORT, PORT):
+        yield PROXY_PORT
 
 
 def is_whole(cluster: Cluster) -> bool:
@@ -122,15 +89,25 @@ def main() -> int:
     seconds = parser.parse_args().seconds
     suite = Suite()
     with (
-        Cluster(PORT, suite=suite) as cluster, tempfile.TemporaryDirectory() as name,
+        Cluster(PORT, suite=suite) as cluster,
+        tempfile.TemporaryDirectory() as name,
         proxied(suite, Path(name)) as port,
     ):
         poster = Poster(cluster.token)
         rows = Path(name, "rows")
         with rows.open("wb") as file, suite.check(f"a stream holds each event once for {seconds:.0f} s"):
             reader = subprocess.Popen(
-                ["curl", "-sSN", "-H", "Accept: text/event-stream", "-H", f"Authorization: Bearer {cluster.token}",
-                 f"http://127.0.0.1:{port}/v1/events?follow=true"], stdout=file)
+                [
+                    "curl",
+                    "-sSN",
+                    "-H",
+                    "Accept: text/event-stream",
+                    "-H",
+                    f"Authorization: Bearer {cluster.token}",
+                    f"http://127.0.0.1:{port}/v1/events?follow=true",
+                ],
+                stdout=file,
+            )
             try:
                 poster.start()
                 count = kill_leaders(cluster, poster, seconds)

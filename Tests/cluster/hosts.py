@@ -9,9 +9,9 @@ import sys
 import tempfile
 from pathlib import Path
 
+from support.guides import guide
 from support.harness import BINARY, ROOT, Daybook, Skip, Suite, require, until
 from support.single_server import Server, serving
-from support.three_hosts import guide
 from support.wire import Connection, bearer, equal, event, holds
 
 SYSTEMD = Path(ROOT, "cluster", "systemd")

@@ -13,7 +13,8 @@ from pathlib import Path
 from typing import Any
 
 from support import sink_payloads
-from support.harness import BINARY, ROOT, Suite, until
+from support.guides import guide, replaced
+from support.harness import BINARY, Suite, until
 from support.restorable import Restorable, restorable
 from support.single_server import TIMEOUT
 from support.wire import (
@@ -95,7 +96,10 @@ def check_responses(suite: Suite, server: Restorable) -> None:
                 equal(ask(server.port, "GET", target, headers=headers).header("daybook-log"), name, target)
         equal(server.ask("POST", "/v1/events", events("bulk", 1)).header("daybook-log"), name, "a bulk")
         stream = [*token, ("Accept", "text/event-stream")]
-        for request in (b"no request\r\n\r\n", request_bytes("GET", "/v1/events?follow=true", headers=stream)):
+        for request in (
+            b"no request\r\n\r\n",
+            request_bytes("GET", "/v1/events?follow=true", headers=stream),
+        ):
             with Connection(server.port) as connection:
                 connection.send(request)
                 equal(dict(connection.head()[1]).get("daybook-log"), name, repr(request[:30]))
@@ -206,9 +210,7 @@ def check_checkpoints(suite: Suite, server: Restorable) -> None:
 
 def guide_reader(server: Restorable) -> str:
     """The program of the clients guide that reads a subscription."""
-    guide = Path(ROOT, "docs/guides/clients.md").read_text(encoding="utf-8")
-    code: str = re.findall(r"```python\n(.*?)```", guide, re.DOTALL)[0]
-    return code.replace("http://127.0.0.1:7400", server.url)
+    return replaced(guide("import os, socket", "clients"), {"http://127.0.0.1:7400": server.url})
 
 
 def check_running_clients(suite: Suite, server: Restorable) -> None:
@@ -243,7 +245,9 @@ def check_running_clients(suite: Suite, server: Restorable) -> None:
 def check_guide(suite: Suite, server: Restorable) -> None:
     with suite.check("the guide's subscription reader does not acknowledge into a restored log"):
         # Its first print waits for a line, so that the restore falls between page and acknowledgement.
-        pause = "import builtins, sys\ndef print(text): builtins.print(text, flush=True); sys.stdin.readline()\n"
+        pause = (
+            "import builtins, sys\ndef print(text): builtins.print(text, flush=True); sys.stdin.readline()\n"
+        )
         with running(server, sys.executable, "-c", pause + guide_reader(server)) as reader:
             reader.await_output("new-0")
             server.restore()

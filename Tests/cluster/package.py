@@ -21,6 +21,7 @@ import tempfile
 from pathlib import Path
 
 from support import fresh_roots, harness, image, versions
+from support.guides import guide, replaced
 from support.harness import BINARY, ROOT, Daybook, Suite, is_ready, until
 from support.honest_files import HonestLog
 from support.load import Load, account_for
@@ -249,10 +250,12 @@ def check_verifiers(folder):
 
 def archive(suite, packages, scratch):
     with suite.check("the archive for other systems has the program and its units"):
-        file = glob.glob(f"{packages}/*.tar.gz")[0]
         place = os.path.join(scratch, "usr")
         os.mkdir(place)
-        subprocess.run(["tar", "-xzf", file, "-C", place, "--strip-components=1"], check=True)
+        unpack = guide("tar -xzf", "installing").splitlines()[0]
+        subprocess.run(
+            ["sh", "-c", replaced(unpack, {"x86_64": "*", "/usr": place})], cwd=packages, check=True
+        )
         said = subprocess.run([f"{place}/bin/daybook", "version"], check=True, capture_output=True).stdout
         holds(said.startswith(b"daybook "), said)
         units = sorted(name for name in os.listdir(f"{ROOT}/cluster/systemd") if name.startswith("daybook-"))
@@ -299,8 +302,10 @@ def services(suite, place, old, new):
     state = "systemctl show --property MainPID --value"
     with Booted(place) as system:
         with suite.check("systemd runs the service for one host, and reloads it"):
+            start = replaced(guide("daybook-serve", "README.md"), {"tools/package --install": ":"})
             system.run(f"""echo DAYBOOK_LISTEN=127.0.0.1:{PORT} >> /etc/daybook/serve.conf
-                systemctl enable --now daybook-serve""")
+                export DAYBOOK_TO=http://127.0.0.1:{PORT}
+                {start}""")
             until_ready()
             system.run("systemctl reload daybook-serve")
         with suite.check("an upgrade restarts it, and nothing else"):
@@ -314,11 +319,9 @@ def services(suite, place, old, new):
                 rm -r /var/lib/daybook/node
                 daybook init cluster --genesis /genesis --admin-token-file /admin-token \
                     --members 1=127.0.0.1:{PORT + 1}
-                install --mode 640 --group daybook /genesis /etc/daybook/
-                runuser -u daybook -- daybook init node --genesis /etc/daybook/genesis --node 1 \
-                    --data /var/lib/daybook/node
                 echo DAYBOOK_LISTEN=127.0.0.1:{PORT} >> /etc/daybook/gateway.conf
-                systemctl enable --now daybook-node daybook-gateway""")
+                cd /
+                {guide("install -m 640")}""")
             until_ready()
         with suite.check("a purge stops them, and removes what `systemctl enable` made"):
             system.run("dpkg --purge daybook")

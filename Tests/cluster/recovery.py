@@ -13,10 +13,10 @@ import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
+from support.guides import guide
 from support.harness import ROOT, Suite, until
 from support.loopback_site import HOSTS, Site
 from support.ports import allocate
-from support.three_hosts import guide
 from support.wire import Closed, ask, equal, event, holds
 
 PORT = allocate(10)
@@ -92,7 +92,7 @@ def send_off_site(site):
     append(site, "db1.example.com", [f"monday-{number}" for number in range(300)])
     until_done(site, step("-o log.vkey"))
     until_done(site, step("-o log.vkey").replace("log.vkey", "note").replace("/vkey", "/checkpoint"))
-    site.run(guide("daybook-backup.timer"))
+    site.run(guide("scp backup-token", "backup"))
     site.run(step("COMPLIANCE"))
     site.run(step("DAYBOOK_PIPE"))
     append(site, "db2.example.com", [f"tuesday-{number}" for number in range(300)])
@@ -163,7 +163,7 @@ def main() -> int:
             with suite.check("three new hosts serve all events again, from the bucket alone"):
                 recover(site, before, expected)
             with suite.check("the new cluster is backed up to the same bucket"):
-                site.run(guide("daybook-backup.timer"))
+                site.run(guide("scp backup-token", "backup"))
                 known = set(site.run(f"{RCLONE} lsf {BUCKET}").split())
                 site.run(step("DAYBOOK_PIPE"))
                 (new,) = set(site.run(f"{RCLONE} lsf {BUCKET}").split()) - known

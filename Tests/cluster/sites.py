@@ -8,10 +8,10 @@ import sys
 import tempfile
 from pathlib import Path
 
+from support.guides import guide
 from support.harness import Suite, until
 from support.loopback_site import Site
 from support.ports import allocate
-from support.three_hosts import guide
 from support.wire import equal, event, holds
 
 PORT = allocate(10)
@@ -90,7 +90,7 @@ def lose_minority(site):
     stop(site, "db3")
     append(site, "db2", "without")
     # A new leader refuses changes of members until it has heard from the voters.
-    settings, removal, addition = step("member remove 3").partition("daybook member remove 3\n")
+    settings, removal, addition = step("member delete 3").partition("daybook member delete 3\n")
     until_done(site, settings + removal)
     site.run(settings + addition)
     until_done(site, settings + step("member promote 5"))

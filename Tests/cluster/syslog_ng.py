@@ -20,6 +20,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any, Self
 
+from support.guides import guide, replaced
 from support.harness import BINARY, ROOT, Cluster, Daybook, Skip, Suite, is_ready, read_text, until
 from support.ports import allocate
 from support.receivers import Syslog, first_ones
@@ -29,22 +30,6 @@ PORT = allocate(20)
 GATEWAY, ANONYMOUS, TLS, COUNTED, NEWLINE, NEWLINE_TLS, TALKER, RSYSLOG = range(PORT + 9, PORT + 17)
 PACKAGE = Path(ROOT, ".build", "syslog-ng")
 HOST = "127.0.0.1"
-
-
-def guide_block(guide: str, mark: str) -> str:
-    """The code block of a guide that contains `mark`."""
-    blocks = re.findall(
-        r"^```\w*\n(.*?)^```", read_text(f"{ROOT}/docs/guides/{guide}"), re.MULTILINE | re.DOTALL
-    )
-    (block,) = (block for block in blocks if mark in block)
-    return str(block)
-
-
-def replaced(text: str, replacements: dict[str, str]) -> str:
-    for old, new in replacements.items():
-        holds(old in text, f"the guide no longer has {old}")
-        text = text.replace(old, new)
-    return text
 
 
 class SyslogNG:
@@ -137,22 +122,22 @@ class Site:
 
     def receivers(self) -> str:
         """The guide's receiver, once for each framing and transport. Each writes a file of its own."""
-        guide = replaced(
-            guide_block("sinks.md", "destination d_daybook"),
+        secure = replaced(
+            guide("destination d_daybook", "sinks"),
             {
                 "/etc/syslog-ng/tls/server": str(self.server),
                 "/etc/syslog-ng/tls/ca.pem": str(self.tls / "ca.pem"),
             },
         )
         plain = replaced(
-            re.sub(r"\n *tls\(.*?ca-file.*?\)\)", "", guide, flags=re.DOTALL), {'"tls"': '"tcp"'}
+            re.sub(r"\n *tls\(.*?ca-file.*?\)\)", "", secure, flags=re.DOTALL), {'"tls"': '"tcp"'}
         )
         lines = {"syslog(": "network(flags(syslog-protocol) "}
         variants = {
-            TLS: guide,
+            TLS: secure,
             COUNTED: plain,
             NEWLINE: replaced(plain, lines),
-            NEWLINE_TLS: replaced(guide, lines),
+            NEWLINE_TLS: replaced(secure, lines),
         }
         return "".join(
             replaced(
@@ -268,7 +253,7 @@ def ship(suite: Suite, site: Site) -> None:
     source = directory / "events.ndjson"
     source.touch()
     configuration = replaced(
-        guide_block("clients.md", "destination d_daybook"),
+        guide("destination d_daybook", "clients"),
         {
             "/var/log/app/events.ndjson": str(source),
             "https://audit.example:7400": f"http://{HOST}:{PORT}",

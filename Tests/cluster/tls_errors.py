@@ -18,7 +18,8 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from support.harness import BINARY, ROOT, Daybook, Skip, Suite, until
+from support.guides import guide
+from support.harness import BINARY, Daybook, Skip, Suite, until
 from support.ports import allocate
 from support.wire import equal, holds
 
@@ -196,13 +197,15 @@ def public(suite: Suite) -> None:
             holds("token-single" in found and "certificate-runs-out" not in found, f"{found}")
             holds("runs out" not in server.said(), server.said())
             times = dict(
-                re.findall(r"^daybook_certificate_(\w+)_timestamp_seconds\S+ (\d+)", fetch("/metrics"), re.MULTILINE)
+                re.findall(
+                    r"^daybook_certificate_(\w+)_timestamp_seconds\S+ (\d+)", fetch("/metrics"), re.MULTILINE
+                )
             )
             equal(round((int(times["expiry"]) - int(times["warning"])) / DAY, 1), 1.5, "days of warning")
     with suite.check("an overdue one is, and the guide's deploy hook replaces it"):
         issue("overdue", -5, 1)
-        guide = Path(ROOT, "docs", "guides", "tls.md").read_text()
-        hook = guide.split("<<'END'\n")[1].split("END\n")[0].replace("/etc/daybook", "own")
+        block = guide("--deploy-hook", "tls")
+        hook = block.split("<<'END'\n")[1].split("END\n")[0].replace("/etc/daybook", "own")
         # No service manager runs here; its reload is the SIGHUP below.
         script = "systemctl() { :; }\n" + hook
         subprocess.run(["sh", "-c", script], env={**os.environ, "RENEWED_LINEAGE": "overdue"}, check=True)

@@ -18,6 +18,7 @@ from opentelemetry.proto.collector.logs.v1.logs_service_pb2 import ExportLogsSer
 from standardwebhooks import Webhook
 from standardwebhooks.webhooks import WebhookVerificationError
 
+from support.guides import guide, replaced
 from support.harness import read_text, until
 
 SECRET = "whsec_AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8="
@@ -142,23 +143,20 @@ class Receiver:
 
 
 class Syslog:
-    """rsyslog, which writes what it gets by TLS into a file."""
-
-    CONFIGURATION = """
-global(workDirectory="{directory}" defaultNetstreamDriver="ossl"
-  defaultNetstreamDriverCAFile="{tls}/ca.pem" defaultNetstreamDriverCertFile="{certificate}.pem"
-  defaultNetstreamDriverKeyFile="{certificate}.key")
-module(load="imtcp" streamDriver.name="ossl" streamDriver.mode="1" streamDriver.authMode="anon")
-input(type="imtcp" port="{port}" address="127.0.0.1")
-template(name="row" type="string" string="%msg%\\n")
-action(type="omfile" file="{directory}/rows" template="row")
-"""
+    """rsyslog with the guide's configuration: it writes what it gets by TLS into a file."""
 
     def __init__(self, program: str, port: int, directory: Path, tls: Path, certificate: Path) -> None:
         self.command = [program, "-n", "-f", str(directory / "conf"), "-i", str(directory / "pid")]
         self.rows = directory / "rows"
         directory.mkdir()
-        text = self.CONFIGURATION.format(directory=directory, tls=tls, certificate=certificate, port=port)
+        paths = {
+            "global(": f'global(workDirectory="{directory}" ',
+            "/etc/rsyslog.d/tls/server": str(certificate),
+            "/etc/rsyslog.d/tls": str(tls),
+            'port="6514"': f'port="{port}" address="127.0.0.1"',
+            "/var/log/daybook.ndjson": str(self.rows),
+        }
+        text = replaced(guide("imtcp", "sinks"), paths)
         (directory / "conf").write_text(text)
         self.process: subprocess.Popen[bytes] | None = None
         self.start()

@@ -11,12 +11,12 @@ import shutil
 import socket
 import ssl
 import tempfile
-import textwrap
 import time
 from collections.abc import Iterator
 from pathlib import Path
 
-from support.harness import ROOT, Suite, until
+from support.guides import guide
+from support.harness import Suite, until
 from support.load import Load, account_for
 from support.machine import Booted, finished, own_network, run_in
 from support.wire import CREATE, JSON_TYPE, Closed, Connection, bearer, equal, event, holds
@@ -28,14 +28,6 @@ CLIENT = "10.0.0.100"
 APT = "apt-get --quiet --yes --no-install-recommends"
 ADMINISTRATOR = f"--to https://{DB2}:7400 --ca setup/ca.pem --token-file setup/admin-token"
 PROCESSES = "systemctl show --property MainPID --value daybook-node daybook-gateway"
-
-
-def guide(words: str, page: str = "cluster") -> str:
-    """The one block of code in a guide that has these words."""
-    text = Path(ROOT, "docs", "guides", f"{page}.md").read_text(encoding="utf-8")
-    blocks = [block for block in re.findall(r"(?ms)^ *```\w+\n(.*?)^ *```$", text) if words in block]
-    equal(len(blocks), 1, f"blocks with {words!r} in {page}.md")
-    return textwrap.dedent(blocks[0])
 
 
 class Secure(Connection):
@@ -200,7 +192,7 @@ def upgrade(site: Site) -> None:
 
 def back_up(site: Site) -> None:
     site.run("mkdir -p /var/lib/prometheus/node-exporter", DB3)
-    site.run(guide("daybook-backup.timer"))
+    site.run(guide("scp backup-token", "backup"))
     site.run("daybook verify /var/backups/daybook", DB3)
     metrics = site.run("runuser -u nobody cat /var/lib/prometheus/node-exporter/daybook_backup.prom", DB3)
     events = int(re.search(r"(?m)^daybook_backup_events\S* (\d+)", metrics)[1])
@@ -243,7 +235,7 @@ def lose_disk(site: Site) -> None:
 def lose_host(site: Site) -> None:
     with site.load("host", *HOSTS):
         site.run(guide("remove_data", "installing") + f"{APT} install /newer.deb", DB1)
-        site.run(guide("setup/genesis*"))
+        site.run(guide("setup/genesis*", "members"))
         join_again(site)
     # Now every majority needs the new disk.
     site.run("systemctl stop daybook-node", DB2)
@@ -252,7 +244,7 @@ def lose_host(site: Site) -> None:
 
 
 def join_again(site: Site) -> None:
-    *steps, promotion = guide("member remove").replace("\\\n", "").splitlines()
+    *steps, promotion = guide("runuser", "members").replace("\\\n", "").splitlines()
     site.run("\n".join(steps))
     site.until_done(f"{steps[0]}\n{promotion}")
     site.until_well()
