@@ -36,7 +36,7 @@ func settings(of name: String) -> [SwiftSetting] {
 let groups: [String: [String]] = [
     "System": ["CChecksum", "CCommit", "CCurl", "CIconv", "CLinux", "COpenSSL", "CZlib", "Linux"],
     "Formats": [
-        "Bytes", "Compression", "Crypto", "EventFiles", "HTTPWire", "JSON", "Records",
+        "Bytes", "Compression", "Crypto", "EventFiles", "HTTPWire", "JSON", "Records", "Tar",
         "Transparency",
     ],
     "Storage": [
@@ -76,7 +76,7 @@ let fuzzProgram: Target = program(
     imports: [
         "Bytes", "Consensus", "Crypto", "ExportVerification", "Gateway", "HTTPWire", "JSON",
         "Ledger", "Maintenance", "PeerWire", "Reading", "Records", "Replica",
-        "RevisionTables", "SegmentLog", "Simulation", "Transparency",
+        "RevisionTables", "SegmentLog", "Simulation", "Tar", "Transparency",
     ])
 
 /// libFuzzer brings its own `main`, and goes into one build alone (`tools/fuzz`). The test build
@@ -121,6 +121,7 @@ let package = Package(
         module("JSON", imports: ["Bytes"]),
         module("EventFiles", imports: ["Bytes", "CIconv", "Compression", "JSON"]),
         module("Records", imports: ["Bytes", "Crypto", "JSON"]),
+        module("Tar"),
         module("Transparency", imports: ["Bytes", "Crypto"]),
 
         // Deciders.
@@ -177,11 +178,11 @@ let package = Package(
             "Gateway",
             imports: [
                 "BugZoo", "Bytes", "ClusterClient", "Compression", "Crypto", "Delivery", "HTTPWire",
-                "JSON", "Ledger", "PeerWire", "Records", "Transparency",
+                "JSON", "Ledger", "PeerWire", "Records", "Tar", "Transparency",
             ]),
         module(
             "ExportVerification",
-            imports: ["Bytes", "Crypto", "Gateway", "JSON", "Records", "Transparency"]),
+            imports: ["Bytes", "Crypto", "Gateway", "JSON", "Records", "Tar", "Transparency"]),
 
         // Drivers.
         module("Linux", imports: ["Bytes", "CCurl", "CLinux", "COpenSSL", "SegmentLog"]),
@@ -210,7 +211,7 @@ let package = Package(
                 "Bytes", "CCommit", "Consensus", "Crypto", "EventFiles", "ExportVerification",
                 "ClusterClient", "Delivery", "RevisionTables",
                 "Gateway", "HTTPWire", "JSON", "Linux", "Maintenance", "Records", "Replica",
-                "Restoration", "SegmentInspection", "SegmentLog", "Server", "Transparency",
+                "Restoration", "SegmentInspection", "SegmentLog", "Server", "Tar", "Transparency",
                 "TreeFiles",
             ]),
         program(
@@ -231,6 +232,7 @@ let package = Package(
         tests(of: "JSON", imports: ["Bytes"]),
         tests(of: "EventFiles", imports: ["Bytes", "Compression", "JSON"]),
         tests(of: "Records", imports: ["Bytes", "Crypto", "JSON"], resources: [.copy("Golden")]),
+        tests(of: "Tar"),
         tests(of: "Transparency", imports: ["Bytes", "Crypto"]),
         tests(of: "HTTPWire", imports: ["Bytes"]),
         tests(
@@ -268,16 +270,22 @@ let package = Package(
                 "Bytes", "Crypto", "Ledger", "Records", "Replica", "SegmentInspection",
                 "SegmentLog", "Simulation",
             ]),
+        tests(of: "ClusterClient", imports: ["Bytes", "Crypto", "Ledger", "PeerWire", "Records"]),
+        tests(
+            of: "Delivery",
+            imports: [
+                "Bytes", "ClusterClient", "HTTPWire", "JSON", "Ledger", "PeerWire", "Records",
+            ]),
         tests(
             of: "Gateway",
             imports: [
                 "Bytes", "ClusterClient", "Compression", "Crypto", "Delivery", "HTTPWire", "JSON",
-                "Ledger", "PeerWire", "Records", "Transparency",
+                "Ledger", "PeerWire", "Records", "Tar", "Transparency",
             ],
             resources: [.copy("Data")]),
         tests(
             of: "ExportVerification",
-            imports: ["Bytes", "Crypto", "Gateway", "Records", "Transparency"]),
+            imports: ["Bytes", "Crypto", "Gateway", "Records", "Tar", "Transparency"]),
         tests(of: "Linux", imports: ["Bytes", "Crypto", "SegmentLog"]),
         tests(of: "ModelCheck", imports: ["Consensus", "Records"]),
         tests(
@@ -286,8 +294,8 @@ let package = Package(
         tests(
             of: "daybook",
             imports: [
-                "EventFiles", "HTTPWire", "JSON", "Linux", "Records", "Replica",
-                "SegmentInspection",
+                "Bytes", "Delivery", "EventFiles", "HTTPWire", "JSON", "Linux", "Records",
+                "Replica", "SegmentInspection",
             ]),
         tests(
             of: "Server",

@@ -2,6 +2,7 @@ import Bytes
 import ExportVerification
 import Gateway
 import Records
+import Tar
 import Transparency
 
 /// What must hold for any input to the verifier's parsers. Each function returns whether it does.
@@ -55,7 +56,7 @@ struct ProofTrial {
                 String(decoding: ownName, as: UTF8.self) == name
             else { return false }
             expected += header + contents
-            expected += [UInt8](repeating: 0, count: TarFile.padding(behind: contents.count))
+            expected += TarWriter.padding(after: contents.count)
         }
         guard (try? reader.finish()) != nil else { return true }
         return bytes.starts(with: expected) && bytes[expected.count...].allSatisfy { $0 == 0 }

@@ -2,6 +2,7 @@ import Bytes
 import Crypto
 import ExportVerification
 import Records
+import Tar
 import Transparency
 
 @testable import Gateway
@@ -181,9 +182,10 @@ struct SampleLog: TreeHashes {
     static func tar(_ members: [Member]) -> [UInt8] {
         var output: [UInt8] = []
         for member in members {
-            TarFile.append(member.bytes, named: member.name, modified: 0, to: &output)
+            TarWriter(modifiedSeconds: 0)
+                .append(member.bytes, named: member.name, mode: 0o644, to: &output)
         }
-        TarFile.end(&output)
+        output += TarWriter.end
         return output
     }
 

@@ -2,6 +2,7 @@ import Bytes
 import JSON
 import PeerWire
 import Records
+import Tar
 import Testing
 import Transparency
 
@@ -17,14 +18,13 @@ struct ProofArchiveTests {
     private func files(_ bytes: [UInt8]) throws -> [(name: String, contents: String)] {
         var files: [(String, String)] = []
         var place = 0
-        while let (name, count) = TarFile.read(
-            bytes.span.extracting(place..<(place + TarFile.blockBytes)))
-        {
-            let start = place + TarFile.blockBytes
+        while let header = TarHeader(Array(bytes[place..<(place + TarBlock.byteCount)])) {
+            let (name, count): (String, Int) = (header.name, header.byteCount)
+            let start = place + TarBlock.byteCount
             files.append((name, String(decoding: bytes[start..<(start + count)], as: UTF8.self)))
-            place = start + count + TarFile.padding(behind: count)
+            place = start + count + TarBlock.paddingBytes(after: count)
         }
-        #expect(bytes[place...] == [UInt8](repeating: 0, count: 2 * TarFile.blockBytes)[...])
+        #expect(bytes[place...] == [UInt8](repeating: 0, count: 2 * TarBlock.byteCount)[...])
         return files
     }
 
@@ -71,7 +71,7 @@ struct ProofArchiveTests {
 
     // MARK: What is asked for
 
-    private func admit(_ query: String) -> Admission {
+    private func admit(_ query: String) -> RequestPlan {
         var gateway = TestGateway()
         gateway.make(.knowOwners, at: gateway.wall)
         let request = TestRequest.get(
@@ -126,7 +126,7 @@ struct ProofArchiveTests {
 
     @Test(arguments: ["revisions=newest", "recorded_until=2099-01-01T00:00:00Z"])
     func `what cannot be proven is refused`(query: String) {
-        guard case .answer(let answer) = admit(query) else {
+        guard case .respond(let answer) = admit(query) else {
             Issue.record("\(query) was admitted")
             return
         }

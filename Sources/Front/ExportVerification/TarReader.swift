@@ -1,4 +1,4 @@
-import Gateway
+import Tar
 package import Transparency
 
 /// Appends at most `limit` bytes of a file to `bytes`; false at the end of the file.
@@ -16,11 +16,11 @@ package struct TarReader {
 
     private let source: ByteSource
     /// The next member; nil at the end of the archive.
-    private var header: (name: String, byteCount: Int)?
+    private var header: TarHeader?
 
     package init(_ source: @escaping ByteSource) throws(ProofError) {
         self.source = source
-        let block: [UInt8] = try read(upTo: TarFile.blockBytes)
+        let block: [UInt8] = try read(upTo: TarBlock.byteCount)
         guard !block.isEmpty else { throw ProofError("it is empty") }
         guard Self.begins(block) else {
             throw ProofError(
@@ -32,8 +32,7 @@ package struct TarReader {
 
     /// Whether a file that begins with these bytes is a tar.
     package static func begins(_ bytes: [UInt8]) -> Bool {
-        let block: [UInt8] = Array(bytes.prefix(TarFile.blockBytes))
-        return TarFile.read(block.span) != nil
+        TarHeader(Array(bytes.prefix(TarBlock.byteCount))) != nil
     }
 
     /// The name of the next member, if there is one.
@@ -50,10 +49,11 @@ package struct TarReader {
         }
         guard header.byteCount <= limit else { throw ProofError("\(name) is too long") }
         let contents: [UInt8] = try read(header.byteCount)
-        guard try read(TarFile.padding(behind: header.byteCount)).allSatisfy({ $0 == 0 }) else {
+        guard try read(TarBlock.paddingBytes(after: header.byteCount)).allSatisfy({ $0 == 0 })
+        else {
             throw ProofError("it has hidden bytes after \(name)")
         }
-        self.header = try Self.parse(try read(TarFile.blockBytes))
+        self.header = try Self.parse(try read(TarBlock.byteCount))
         return contents
     }
 
@@ -66,18 +66,17 @@ package struct TarReader {
         guard rest.count <= Self.trailerBytes, rest.allSatisfy({ $0 == 0 }) else {
             throw ProofError("it has hidden bytes after its end")
         }
-        guard rest.count >= TarFile.blockBytes else { throw ProofError("it ends too early") }
+        guard rest.count >= TarBlock.byteCount else { throw ProofError("it ends too early") }
     }
 
-    private static func parse(
-        _ block: [UInt8]
-    ) throws(ProofError) -> (name: String, byteCount: Int)? {
+    private static func parse(_ block: [UInt8]) throws(ProofError) -> TarHeader? {
         if block.allSatisfy({ $0 == 0 }) { return nil }
-        guard let header = TarFile.read(block.span) else {
+        guard let header = TarHeader(block) else {
             throw ProofError("it has a damaged tar header")
         }
-        guard TarFile.isPlainFile(block) else {
-            throw ProofError("its member \(quoted(header.name)) is not a plain file. \(advice)")
+        guard header.isPlainFile else {
+            let name: String = String(header.name.prefix { $0 != " " })
+            throw ProofError("its member \(quoted(name)) is not a plain file. \(advice)")
         }
         return header
     }

@@ -1,6 +1,7 @@
 import Gateway
 import Linux
 import SegmentLog
+import Tar
 
 /// Reads the tar that `backup --pipe` writes.
 ///
@@ -11,17 +12,15 @@ struct BackupTar: ~Copyable {
         let directory: String
         let name: String
         let byteCount: Int
-        let isRegular: Bool
-        let type: UInt8
+        let kind: TarHeader.Kind
 
         var isOfBackup: Bool {
-            isRegular && BackupFiles.isOwn(name)
+            kind == .file && BackupFiles.isOwn(name)
                 && !directory.split(separator: "/").suffix(1).contains { $0.hasPrefix("@") }
         }
     }
 
     private static let bufferBytes = 1 << 20
-    private static let typeOffset = 156
 
     private let path: String
     private var input: InputFile
@@ -77,10 +76,10 @@ struct BackupTar: ~Copyable {
 
     /// Skips a member. Directories are harmless, and pax headers that give no other name or size.
     private mutating func skipIsHarmless(_ member: Member) throws -> Bool {
-        let isHeader: Bool = member.type == UInt8(ascii: "x") && member.byteCount <= 4_096
+        let isHeader: Bool = member.kind == .paxHeader && member.byteCount <= 4_096
         var text: [UInt8] = []
         try read(member) { if isHeader { text += $0 } }
-        guard isHeader else { return member.isOfBackup || member.type == UInt8(ascii: "5") }
+        guard isHeader else { return member.isOfBackup || member.kind == .directory }
         return !["path=", "size=", "sparse"].contains { word in
             text.indices.contains { text[$0...].starts(with: word.utf8) }
         }
@@ -89,29 +88,26 @@ struct BackupTar: ~Copyable {
     /// The next header; nil at the end of the archive.
     private mutating func next() throws -> Member? {
         var header: [UInt8] = []
-        while header.count < TarFile.blockBytes,
-            try input.read(into: &header, limit: TarFile.blockBytes - header.count)
+        while header.count < TarBlock.byteCount,
+            try input.read(into: &header, limit: TarBlock.byteCount - header.count)
         {}
-        if header.count == TarFile.blockBytes, header.allSatisfy({ $0 == 0 }) { return nil }
-        guard let (_, byteCount) = TarFile.read(header.span) else {
+        if header.count == TarBlock.byteCount, header.allSatisfy({ $0 == 0 }) { return nil }
+        guard let parsed = TarHeader(header) else {
             throw CommandFailure(
                 malformed,
                 "\(path) is no backup directory and no complete tar. If it is compressed or "
                     + "encrypted, undo that first")
         }
-        let name = String(decoding: header.prefix(100).prefix { $0 != 0 }, as: UTF8.self)
-        let parts = name.split(separator: "/")
+        let parts: [Substring] = parsed.name.split(separator: "/")
         return Member(
             directory: parts.dropLast().joined(separator: "/"), name: String(parts.last ?? ""),
-            byteCount: byteCount,
-            isRegular: [0, UInt8(ascii: "0")].contains(header[Self.typeOffset]),
-            type: header[Self.typeOffset])
+            byteCount: parsed.byteCount, kind: parsed.kind)
     }
 
     /// Passes the member's contents to `consume` in pieces, and skips its padding.
     private mutating func read(_ member: Member, _ consume: ([UInt8]) throws -> Void) throws {
         try read(member.byteCount, consume)
-        try read(TarFile.padding(behind: member.byteCount)) { _ in }
+        try read(TarBlock.paddingBytes(after: member.byteCount)) { _ in }
     }
 
     private mutating func read(_ byteCount: Int, _ consume: ([UInt8]) throws -> Void) throws {

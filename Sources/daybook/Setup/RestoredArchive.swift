@@ -5,6 +5,7 @@ import Records
 import SegmentInspection
 import SegmentLog
 import Server
+import Tar
 
 /// `restored.tar`, which brings the log of `daybook setup --restore` to every host.
 ///
@@ -19,27 +20,26 @@ enum RestoredArchive {
     static func pack(in directory: String) throws {
         let path: String = "\(directory)/\(folder)"
         let disk: DirectoryDisk = try DirectoryDisk(path: path)
-        let tar: TarArchive = TarArchive(time: Clock.wallMicroseconds() / 1_000_000)
+        let tar: TarWriter = TarWriter(
+            modifiedSeconds: Clock.wallMicroseconds() / 1_000_000, owner: HostFiles.user)
         var output: OutputFile = try OutputFile(finishing: "\(directory)/\(fileName)")
         func write(_ bytes: [UInt8]) throws(SystemError) {
             try output.write(bytes, 0..<bytes.count)
         }
-        try write(tar.header("\(folder)/", byteCount: 0, mode: 0o700, owner: HostFiles.user))
+        try write(tar.header("\(folder)/", byteCount: 0, mode: 0o700))
         do {
             for name in try disk.list() {
                 let size: Int = try disk.byteCount(of: name) ?? 0
-                try write(
-                    tar.header(
-                        "\(folder)/\(name)", byteCount: size, mode: 0o600, owner: HostFiles.user))
+                try write(tar.header("\(folder)/\(name)", byteCount: size, mode: 0o600))
                 for offset in stride(from: 0, to: size, by: pieceBytes) {
                     try write(disk.read(name, at: offset, count: min(pieceBytes, size - offset)))
                 }
-                try write(TarArchive.padding(after: size))
+                try write(TarWriter.padding(after: size))
                 // At once, so that the disk needs room for the log only once.
                 try disk.remove(name)
             }
         } catch let error as DiskError { throw SystemError(error, in: path) }
-        try write(TarArchive.end)
+        try write(TarWriter.end)
         try output.finish()
         try Links.removeTree(path)
     }
@@ -70,8 +70,8 @@ enum RestoredArchive {
         }
         do throws(SystemError) { try Links.rename(path, to: directory) } catch {
             throw NodeFailure(
-                "\(error). \(directory) must be absent or empty, and no mount point. If a disk is "
-                    + "mounted there, move the files of \(path) into it")
+                "\(error). \(directory) must be absent or empty, and not a mount point. If a disk "
+                    + "is mounted there, move the files of \(path) into it")
         }
     }
 
@@ -95,7 +95,7 @@ enum RestoredArchive {
             throw NodeFailure("it has no manifest")
         }
         guard genesis.names(manifest) else {
-            throw NodeFailure("it is not the restore that the genesis names")
+            throw NodeFailure("it comes from a different restore than the genesis file")
         }
         var damaged: String?
         var verification: Verification<DirectoryDisk> = Verification(disk: disk, isNode: false)

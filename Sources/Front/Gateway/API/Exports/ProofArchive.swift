@@ -1,6 +1,7 @@
 import Bytes
 import JSON
 import Records
+import Tar
 
 /// The tar of an export that proves its period. A tar says how long a file is before it has it, so the events come in
 /// parts that are held until they are full.
@@ -136,8 +137,8 @@ package struct ProofArchive: Sendable {
     // MARK: Files
 
     private func append(_ contents: [UInt8], named name: String, to output: inout [UInt8]) {
-        let seconds = UInt64(max(0, origin.madeAt.microseconds / 1_000_000))
-        TarFile.append(contents, named: name, modified: seconds, to: &output)
+        TarWriter(modifiedSeconds: origin.madeAt.microseconds / 1_000_000)
+            .append(contents, named: name, mode: 0o644, to: &output)
     }
 
     private mutating func begin(_ output: inout [UInt8]) {
@@ -175,7 +176,7 @@ package struct ProofArchive: Sendable {
         begin(&output)
         if !lines.isEmpty { endPart(&output) }
         append(manifest, named: "manifest.json", to: &output)
-        TarFile.end(&output)
+        output += TarWriter.end
     }
 
     private var manifest: [UInt8] {
