@@ -131,7 +131,7 @@ import Testing
 
     private func admit(
         _ query: String, as reader: String = TestGateway.application.text, knowsOwners: Bool = true
-    ) -> Admission {
+    ) -> RequestPlan {
         var gateway = TestGateway()
         if knowsOwners { gateway.make(.knowOwners, at: gateway.wall) }
         return gateway.admit(.get("/v1/export?" + query, bearer: reader)).admission
@@ -164,7 +164,7 @@ import Testing
         ("format=tar&include_removed=true", "include_removed"), ("count_from=x", "count_from"),
     ])
     func `what cannot be exported is refused by its name`(query: String, name: String) {
-        guard case .answer(let answer) = admit(query, as: TestGateway.administrator.text) else {
+        guard case .respond(let answer) = admit(query, as: TestGateway.administrator.text) else {
             Issue.record("admitted")
             return
         }
@@ -173,7 +173,7 @@ import Testing
     }
 
     @Test func `whoever may not export gets nothing`() {
-        guard case .answer(let answer) = admit("", as: TestGateway.creator.text) else {
+        guard case .respond(let answer) = admit("", as: TestGateway.creator.text) else {
             Issue.record("admitted")
             return
         }

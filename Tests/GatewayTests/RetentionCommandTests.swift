@@ -88,7 +88,7 @@ struct RetentionCommandTests {
     @Test func `only administrators, and nothing malformed`() {
         var gateway = TestGateway()
         func code(_ request: TestRequest) -> Int? {
-            guard case .answer(let answer) = gateway.admit(request).admission else { return nil }
+            guard case .respond(let answer) = gateway.admit(request).admission else { return nil }
             return answer.status
         }
         let application = TestGateway.application.text
@@ -131,12 +131,13 @@ struct RetentionCommandTests {
     @Test(arguments: answers.indices)
     func `every end of a command has its native answer`(place: Int) {
         let (outcome, status, text) = Self.answers[place]
-        let erasure = CommandAdmission(
+        let erasure = CommandPlan(
             command: DirectoryCommand(
                 request: Identifier(high: 1, low: 1), author: TokenID(3),
                 change: .erase(uniqueID: [], reason: "")),
             record: [], surface: .native)
-        let answer = TestGateway().core.answer(outcome, erasure, requestID: "r")
+        let answer = CommandOutcomeResponse.response(
+            outcome, to: erasure, requestID: "r", TestGateway().core.state)
         #expect(answer.status == status)
         #expect(String(decoding: answer.body, as: UTF8.self).contains(text))
     }
@@ -150,8 +151,9 @@ struct RetentionCommandTests {
         ]
         let core = TestGateway().core
         func text(_ outcome: ClusterReply.Outcome) -> String {
-            String(
-                decoding: core.answer(outcome, wasSo: true, requestID: "r").body, as: UTF8.self)
+            let response: Response = ClusterResponse.response(
+                outcome, wasSo: true, requestID: "r", core.state)
+            return String(decoding: response.body, as: UTF8.self)
         }
         let row =
             "{\"first_index\":5,\"generation\":1,\"events_kept\":3,\"events_compacted\":2,"

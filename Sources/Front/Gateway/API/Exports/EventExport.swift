@@ -10,6 +10,18 @@ package struct EventExport: Sendable {
     /// Rows of events in a table: with the header and the end as many as Excel and LibreOffice take.
     static let sheetRows: UInt64 = 1_048_574
 
+    /// Of the format `json`.
+    static let schema: Schema = .object([
+        .required("events", .array(.either([EventJSON.schema, EventJSON.administration]))),
+        .required(
+            "export",
+            .object([
+                .required("rows", .integer()), .optional("first_sequence", .integer()),
+                .optional("last_sequence", .integer()), .optional("left_out", LeftOut.schema),
+                .optional("erasures_counted", .flag),
+            ])),
+    ])
+
     package let format: Format
     private let ofAdministration: Bool
     private let rowLimit: UInt64
@@ -102,7 +114,6 @@ package struct EventExport: Sendable {
     /// Has the end say what is missing. nil: the servers could not count that.
     package mutating func report(_ leftOut: LeftOut?) {
         removals = leftOut.map(Removals.counted) ?? .uncounted
-        if leftOut?.countsErasures == false { countsErasures = false }
     }
 
     /// For people; nil if no row is missing.

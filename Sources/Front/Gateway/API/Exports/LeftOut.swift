@@ -2,10 +2,12 @@ import JSON
 
 /// Removed revisions that an export has no row for, although they may have met its conditions.
 package struct LeftOut: Equatable, Sendable {
+    static let schema: Schema = .object([
+        .required("compacted", .integer()), .required("erased", .integer()),
+    ])
+
     package var compacted: UInt64
     package var erased: UInt64
-    /// As `EventExport.countsErasures`.
-    package var countsErasures: Bool = true
 
     package init(compacted: UInt64 = 0, erased: UInt64 = 0) {
         self.compacted = compacted

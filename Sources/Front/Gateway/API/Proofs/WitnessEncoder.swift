@@ -2,6 +2,13 @@ import JSON
 
 /// Witnesses in `GET /v1/cluster` and in the metrics.
 package enum WitnessEncoder {
+    /// Of one witness.
+    static let schema: Schema = .object([
+        .required("name", .text()), .required("signed_events", .integer()),
+        .required("failures", .integer()), .optional("conflict_events", .integer()),
+        .optional("error", .text()),
+    ])
+
     /// `showsErrors`: they may name addresses.
     static func append(_ witnesses: [WitnessStatus], showsErrors: Bool, to output: inout [UInt8]) {
         var array: JSONArrayWriter = JSONArrayWriter(to: &output)

@@ -12,17 +12,17 @@ struct QuotingRecord: Sendable {
 
     /// The parameters of reads, by action. Release 0.2.0 also recorded any others, which it ignored.
     private static let knownParameters: [String: Set<String>] = [
-        "events/export": names(NativeParameters.export),
-        "events/replay": names(NativeParameters.replay),
-        "cluster/backup": names(NativeParameters.files),
-        "audit_events_fmp/read": names(NativeParameters.event).union([
+        "events/export": names(ExportRoutes.export),
+        "events/replay": names(ReplayRoutes.replay),
+        "cluster/backup": names(ClusterRoutes.files),
+        "audit_events_fmp/read": names(EventRoutes.nativeRead).union([
             "view", "application", ParameterName.applicationView.text,
             ParameterName.sessionView.text,
         ]),
     ]
 
-    private static func names(_ parameters: [NativeParameter]) -> Set<String> {
-        Set(parameters.filter { $0.place == .query }.map { "\($0.name)" })
+    private static func names(_ route: Route) -> Set<String> {
+        Set(route.query.filter { $0.place == .query }.map { "\($0.name)" })
     }
 
     let sequence: Sequence

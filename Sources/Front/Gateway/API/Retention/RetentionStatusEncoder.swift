@@ -4,6 +4,16 @@ import Records
 
 /// The `retention` members of `GET /v1/cluster`.
 enum RetentionStatusEncoder {
+    static let schema: Schema = .object([
+        .required("policy", .nullable(.text())), .required("every_seconds", .nullable(.integer())),
+        .required("next_run_at", .nullable(.time)), .required("time_bound", .nullable(.time)),
+        .required("held_back", .flag), .required("segments_to_record", .integer()),
+        .optional(
+            "oldest_event",
+            .nullable(
+                .object([.required("sequence", .integer()), .required("recorded_at", .time)]))),
+    ])
+
     /// The policy in force, which is the leader's, and how far it has come.
     static func append(_ status: RetentionStatus, to output: inout [UInt8]) {
         var object: JSONObjectWriter = JSONObjectWriter(to: &output)

@@ -5,8 +5,8 @@ package import Records
 import Transparency
 
 /// An export that proves its period: what the cluster is asked before the first event is read.
-package struct PeriodAdmission: Sendable {
-    let replay: ReplayAdmission
+package struct PeriodPlan: Sendable {
+    let replay: ReplayPlan
     private let origin: ProofArchive.Origin
     /// The first events that were recorded in the period and behind it, once they are known.
     private var begin: Sequence?
@@ -18,7 +18,7 @@ package struct PeriodAdmission: Sendable {
     /// A removal or erasure record that it needs, and that the last checkpoint did not have.
     private var unsignedRecord: Sequence?
 
-    init(_ replay: ReplayAdmission, _ origin: ProofArchive.Origin) {
+    init(_ replay: ReplayPlan, _ origin: ProofArchive.Origin) {
         self.replay = replay
         self.origin = origin
     }
@@ -66,7 +66,7 @@ package struct PeriodAdmission: Sendable {
     }
 
     /// Takes what was answered to `question`. Returns what to read, once all is known.
-    package mutating func take(_ answer: [UInt8]) throws(Refusal) -> ReplayAdmission? {
+    package mutating func take(_ answer: [UInt8]) throws(Refusal) -> ReplayPlan? {
         if removals != nil {
             try removals?.search.take(path: answer)
             return completeReplay
@@ -104,7 +104,7 @@ package struct PeriodAdmission: Sendable {
     }
 
     /// Takes the response to `nextRead`. Returns what to read, once all is known.
-    package mutating func take(_ slice: Slice) throws(Refusal) -> ReplayAdmission? {
+    package mutating func take(_ slice: Slice) throws(Refusal) -> ReplayPlan? {
         do { try removals?.search.take(slice) } catch {
             // If the export waits and goes on, it begins again with a newer checkpoint.
             removals = nil
@@ -121,14 +121,14 @@ package struct PeriodAdmission: Sendable {
         return completeReplay
     }
 
-    private var completeReplay: ReplayAdmission? {
+    private var completeReplay: ReplayPlan? {
         guard let (run, search) = removals, search.nextRead == nil, search.nextPath == nil else {
             return nil
         }
         return replay(of: run, removals: search.proofs)
     }
 
-    private func replay(of run: RunProof, removals: RemovalProofs?) -> ReplayAdmission {
+    private func replay(of run: RunProof, removals: RemovalProofs?) -> ReplayPlan {
         var slice = replay.slice
         (slice.from, slice.until) = (Sequence(run.first), Sequence(run.first + run.count))
         let archive = ProofArchive(
@@ -136,7 +136,7 @@ package struct PeriodAdmission: Sendable {
             proof: Array(run.text.utf8), removals: removals)
         var form: StreamForm = StreamForm(archive)
         form.omitsNames = replay.form.omitsNames || isComplete
-        return ReplayAdmission(
+        return ReplayPlan(
             access: replay.access, slice: slice, newest: nil, form: form, follow: false,
             stale: false, after: nil)
     }

@@ -1,0 +1,74 @@
+import Ledger
+package import PeerWire
+import Records
+
+/// Turns the leader's reply to a `CommandPlan` into a response, on the surface of its request.
+package enum CommandOutcomeResponse {
+    package static func response(
+        _ outcome: CommandReply.Outcome, to command: CommandPlan, requestID: String,
+        _ state: GatewayState
+    ) -> Response {
+        let isNative: Bool = command.surface == .native
+        func refuse(_ refusal: Refusal) -> Response {
+            state.refuse(refusal, on: command.surface, requestID: requestID)
+        }
+        /// A problem on the native surface, and a refusal on the compatible one.
+        func fail(_ status: Int, _ slug: String, _ detail: String, or refusal: Refusal) -> Response
+        {
+            isNative ? .problem(status, slug, detail, requestID) : refuse(refusal)
+        }
+        switch outcome {
+        case .done(let reply):
+            return isNative
+                ? nativeSuccess(reply, command, state)
+                : CommandResponse.done(reply, command, requestID: requestID, state)
+        case .unknownToken:
+            return fail(
+                404, "not-found", "No such token.",
+                or: .judging([ParameterFault("id", .unknownID, "no such token")]))
+        case .unknownID:
+            return fail(
+                404, "not-found", "No event, or no hold, has this unique_id.",
+                or: uniqueIDError(.unknownID, "nothing has this unique_id"))
+        case .held:
+            return fail(
+                409, "held", "It is under a legal hold, which has to be removed first.",
+                or: uniqueIDError(.notAllowed, "it is under a legal hold"))
+        case .closed:
+            return fail(
+                409, "erased", "It was erased.", or: uniqueIDError(.notAllowed, "it was erased"))
+        case .full:
+            return fail(
+                409, "too-many-holds", "There are as many as there may be.",
+                or: uniqueIDError(.notAllowed, "there are too many holds"))
+        case .running:
+            return fail(
+                409, "under-way", "A run of compactions is not over.",
+                or: Refusal(.notReady, "A run of compactions is under way already."))
+        case .refused:
+            let message: String =
+                isNative
+                ? "Only an administrator's token may do this."
+                : "Only an administrator's token may do this, and not to itself."
+            return refuse(Refusal(.permissionDenied, message))
+        case .objected(let objection): return refuse(Refusal(objection))
+        case .none, .unknown:
+            return refuse(Refusal(.notReady, isOutcomeUnknown: outcome == .unknown))
+        }
+    }
+
+    private static func nativeSuccess(
+        _ reply: CommandAnswer, _ command: CommandPlan, _ state: GatewayState
+    ) -> Response {
+        if case .erased(let count) = reply, case .quotes(let page) = command.reveal {
+            return .json(page.json(erased: count, logIndex: state.erasedThrough))
+        }
+        var body: [UInt8] = []
+        RetentionJSON.append(reply, secret: nil, erasedThrough: state.erasedThrough, to: &body)
+        return .json(body)
+    }
+
+    private static func uniqueIDError(_ kind: ParameterFault.Kind, _ detail: String) -> Refusal {
+        .judging([ParameterFault("unique_id", kind, detail)])
+    }
+}

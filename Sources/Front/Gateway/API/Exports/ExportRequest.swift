@@ -1,0 +1,131 @@
+import PeerWire
+import Records
+
+/// A validated and authorized `GET /v1/export`.
+struct ExportRequest {
+    static let formats: [String] = EventExport.Format.allCases.map(\.rawValue) + ["tar"]
+
+    /// Whether the file is a tar, which proves its period.
+    let isTar: Bool
+    /// What to read and how to write it. For a tar, `PeriodPlan` adjusts the range first.
+    let replay: ReplayPlan
+
+    /// A missing permission is reported before invalid parameters.
+    init(_ request: Request, _ state: GatewayState) throws(Refusal) {
+        let query: NativeQuery = request.query
+        var faults: [ParameterFault] = []
+        let from: Sequence = query.sequence("from", &faults) ?? .zero
+        let until: Sequence? = query.sequence("until", &faults)
+        let times: TimeReading = state.times(of: request.credential.application)
+        var filter: EventFilter = Self.filter(query, times, &faults)
+        let file: FileOptions = FileOptions(query, resources: filter.resources, &faults)
+        if file.isTar { faults += Self.faults(ofFutureIn: filter, now: request.time.wall) }
+        let isComplete: Bool = query.flag("complete", &faults)
+        let omitsNames: Bool = query.flag("omit_names", &faults)
+        if isComplete {
+            faults += Self.faults(ofComplete: query, isTar: file.isTar)
+            filter.resources = .all
+        }
+        let access: EventAccess = try EventAccess(
+            request.credential, to: isComplete ? .completeExport : .export(filter.resources), state)
+        filter.reach = access.reach
+        guard faults.isEmpty else { throw Refusal.judging(faults) }
+
+        let slice: SliceRequest = SliceRequest(
+            from: from, until: until,
+            form: isComplete ? .signedEvidence : file.isTar ? .evidence : .rows,
+            byteLimit: GatewayLimits.pageBytes, filter: filter)
+        var export: EventExport = EventExport(
+            file.format, ofAdministration: filter.resources == .administration)
+        export.countsErasures = filter.reach.acceptsErased
+        var form: StreamForm = StreamForm(export)
+        form.omitsNames = omitsNames || isComplete
+        var replay: ReplayPlan = ReplayPlan(
+            access: access, slice: slice, newest: nil, form: form, follow: false, stale: false,
+            after: nil)
+        if !file.isTar {
+            replay.export = ExportRun(
+                from: from, until: until, filter: filter, revisions: file.revisions,
+                includesRemoved: file.includesRemoved, countFrom: file.countFrom)
+        }
+        isTar = file.isTar
+        self.replay = replay
+    }
+
+    private static func filter(
+        _ query: NativeQuery, _ times: TimeReading, _ faults: inout [ParameterFault]
+    ) -> EventFilter {
+        var filter: EventFilter = EventSelection.filter(query, times, &faults)
+        filter.resources = EventSelection.resources(query, &faults)
+        if filter.uniqueID?.count ?? 0 > Limits.shortStringBytes {
+            let detail: String = "\(Limits.shortStringBytes) bytes of UTF-8 at most"
+            faults.append(ParameterFault("unique_id", .tooLong, detail))
+        }
+        return filter
+    }
+
+    private static func faults(ofFutureIn filter: EventFilter, now: Timestamp) -> [ParameterFault] {
+        let bounds: [(name: String, time: Timestamp?)] = [
+            ("recorded_until", filter.recordedUntil), ("recorded_since", filter.recordedSince),
+        ]
+        return bounds.filter { $0.time ?? now > now }.map {
+            ParameterFault($0.name, .notAllowed, "nothing proves a time to come")
+        }
+    }
+
+    /// A complete export takes a period and nothing else that selects events.
+    private static func faults(ofComplete query: NativeQuery, isTar: Bool) -> [ParameterFault] {
+        var names: [StaticString] = EventCondition.all.map(\.name).filter {
+            !"\($0)".hasPrefix("recorded_")
+        }
+        names += ["search.term", "search.attributes"]
+        if query.word("resource") != "all" { names.append("resource") }
+        let faults: [ParameterFault] = names.filter { query.text($0) != nil }.map {
+            ParameterFault("\($0)", .notAllowed, "a complete export has all events of its period")
+        }
+        return isTar
+            ? faults : faults + [ParameterFault("complete", .notAllowed, "only with format=tar")]
+    }
+}
+
+/// The parameters that shape the file. An invalid one has its default, and adds an error.
+private struct FileOptions {
+    let isTar: Bool
+    /// For a tar, that of its tables.
+    let format: EventExport.Format
+    let revisions: ExportRun.Revisions
+    let includesRemoved: Bool
+    let countFrom: Sequence?
+
+    init(_ query: NativeQuery, resources: EventFilter.Resources, _ faults: inout [ParameterFault]) {
+        let name: String = query.word("format") ?? "csv"
+        isTar = name == "tar"
+        let format: EventExport.Format? = isTar ? .csv : EventExport.Format(rawValue: name)
+        if format == nil {
+            let detail: String = ExportRequest.formats.joined(separator: ", ")
+            faults.append(ParameterFault("format", .unrecognized, detail))
+        }
+        self.format = format ?? .csv
+        let revisions: ExportRun.Revisions? = .init(rawValue: query.word("revisions") ?? "all")
+        if revisions == nil {
+            faults.append(ParameterFault("revisions", .unrecognized, "all, newest or history"))
+        } else if isTar, revisions != .all {
+            faults.append(
+                ParameterFault("revisions", .notAllowed, "a period is proven with all revisions"))
+        }
+        self.revisions = revisions ?? .all
+        includesRemoved = query.flag("include_removed", &faults)
+        countFrom = query.sequence("count_from", &faults)
+        if isTar {
+            let detail: String = "a tar has a line for each sequence"
+            if includesRemoved {
+                faults.append(ParameterFault("include_removed", .notAllowed, detail))
+            }
+            if countFrom != nil { faults.append(ParameterFault("count_from", .notAllowed, detail)) }
+        }
+        if resources == .all, format == .csv, query.word("complete") != "true" {
+            let detail: String = "a table has events or administration; all go with ndjson and json"
+            faults.append(ParameterFault("resource", .notAllowed, detail))
+        }
+    }
+}

@@ -1,0 +1,45 @@
+import HTTPWire
+import PeerWire
+import Records
+
+/// Files of events for spreadsheets, other programs and auditors.
+enum ExportRoutes {
+    static let all: [Route] = [export]
+
+    /// Without HEAD, because each export is recorded.
+    static let export: Route = Route(
+        [.get], "/v1/export", summary: "Export events to a file; the export is recorded in the log",
+        permission: ("events", "export"), query: EventSelection.parameters + parameters,
+        options: .streaming,
+        response: .media("text/csv") + .media("application/x-ndjson") + .json(EventExport.schema)
+            + .media("application/x-tar")
+    ) { request, _, state, _ throws(Refusal) in
+        let export: ExportRequest = try ExportRequest(request, state)
+        let details: [UInt8] = request.query.json(without: "unique_id")
+        let origin: ProofArchive.Origin = ProofArchive.Origin(
+            version: state.settings.version, madeAt: request.time.wall,
+            madeBy: "\(request.credential.id)", request: details)
+        let plan: RequestPlan =
+            export.isTar ? .period(PeriodPlan(export.replay, origin)) : .replay(export.replay)
+        // Older log rules have no records of exports.
+        guard state.knowsOwners else { return plan }
+        let id: Identifier = request.entropy().request
+        return .command(
+            ReadAudit.command(
+                "events/export", uniqueID: export.replay.slice.filter.uniqueID ?? [],
+                details: details, by: request.credential, id: id, then: plan))
+    }
+
+    private static let parameters: [NativeParameter] = [
+        .query("format", .words(ExportRequest.formats), "the file format; csv by default"),
+        .query(
+            "revisions", .words(ExportRun.Revisions.allCases.map(\.rawValue)),
+            "each one that matches (default), the newest, or all of events whose newest matches"),
+        .sequence(
+            "count_from", "count removed revisions from this earlier sequence, to resume an export"),
+        .query(
+            "complete", .flag,
+            "with format=tar: everything of a period, and the proof that nothing is missing"),
+        .query("omit_names", .flag, "leave out written_by_name, which no proof covers"),
+    ]
+}

@@ -1,0 +1,49 @@
+import Bytes
+import HTTPWire
+import PeerWire
+import Records
+
+/// The Merkle tree over all events, served as C2SP tlog-tiles specifies.
+enum ProofRoutes {
+    static let all: [Route] = [checkpoint, key, proof, tile]
+
+    static let checkpoint: Route = Route(
+        [.get, .head], "/tlog/checkpoint", summary: "Get the newest signed checkpoint of the log",
+        permission: nil, options: .publishable, response: .media("text/plain"), extraStatuses: [404]
+    ) { _, _, _, _ in .fetch(.tree(.checkpoint), nil) }
+
+    static let key: Route = Route(
+        [.get, .head], "/tlog/vkey", summary: "Get the public key that verifies checkpoints",
+        permission: nil, options: .publishable, response: .media("text/plain"), extraStatuses: [404]
+    ) { _, _, _, _ in .fetch(.tree(.key), nil) }
+
+    static let proof: Route = Route(
+        [.get, .head], "/tlog/proof", summary: "Get the proof that an event is in the log",
+        permission: nil, query: [.sequence("sequence", "the event's sequence")],
+        options: .publishable, response: .media("text/plain"), extraStatuses: [404]
+    ) { request, bytes, _, _ throws(Refusal) in
+        // `request.query` is empty where the tree is published.
+        let query: NativeQuery = try NativeQuery(request.head.query, bytes, of: request.route)
+        var faults: [ParameterFault] = []
+        if let sequence = query.sequence("sequence", &faults) {
+            return .fetch(.tree(.inclusion(sequence)), nil)
+        }
+        if faults.isEmpty { faults = [ParameterFault("sequence", .missing, "that of an event")] }
+        throw Refusal.judging(faults)
+    }
+
+    static let tile: Route = Route(
+        [.get, .head], "/tlog/tile/{tile}", summary: "Get a tile of the tree, or its leaf entries",
+        permission: nil,
+        query: [.path("tile", "LEVEL/NUMBER or entries/NUMBER, then .p/WIDTH if it is partial")],
+        options: [.publishable, .restOfPath], response: .media("application/octet-stream"),
+        extraStatuses: [404]
+    ) { request, bytes, _, _ in
+        // Not percent-decoded: a tile has one path.
+        let path: [UInt8] = bytes.copy(request.route.path.parameter(in: request.head.path))
+        guard let tile = TreeItem(path: String(decoding: path, as: UTF8.self)) else {
+            return .respond(.notFound(request.id))
+        }
+        return .fetch(.tree(tile), nil)
+    }
+}

@@ -1,0 +1,49 @@
+import HTTPWire
+import Records
+
+/// Erasure of events, and of the administrative records that quote a text.
+enum ErasureRoutes {
+    static let all: [Route] = [compatibleErase, erase, eraseRecords]
+
+    static let compatibleErase: Route = Route(
+        compatible: "audit_events_fmp", "erase", summary: "Erase an event with all its revisions",
+        parameters: EventAndReason.parameters, options: .destructive,
+        data: RetentionJSON.erasedSchema
+    ) { request, bytes, _, _ throws(Refusal) in
+        try planErasure(&request, bytes)
+    }
+
+    static let erase: Route = Route(
+        [.post], "/v1/erasures", summary: "Erase an event with all its revisions",
+        permission: ("audit_events_fmp", "erase"), body: .parameters,
+        parameters: EventAndReason.parameters, options: .destructive,
+        response: .json(RetentionJSON.erasedSchema)
+    ) { request, bytes, _, _ throws(Refusal) in
+        try request.readBody(bytes)
+        return try planErasure(&request, bytes)
+    }
+
+    static let eraseRecords: Route = Route(
+        [.post], "/v1/erasures/records",
+        summary: "Erase the records of exports, reads and subscriptions that quote a text",
+        permission: ("audit_events_fmp", "erase"), body: .parameters,
+        parameters: [
+            .required(.searchTerm, .text(255)),
+            .optional(.reason, .text(EventAndReason.reasonBytes)), .optional(.dryRun, .flag),
+            .optional(.from, .integer),
+        ], options: .destructive, response: .json(QuotePage.schema)
+    ) { request, bytes, state, _ throws(Refusal) in
+        try request.readBody(bytes)
+        return .searchQuotes(try QuoteSearch(&request, bytes, state))
+    }
+
+    private static func planErasure(
+        _ request: inout Request, _ bytes: Span<UInt8>
+    ) throws(Refusal) -> RequestPlan {
+        let event: EventAndReason = try EventAndReason(&request.parameters)
+        return .command(
+            request.command(
+                .erase(uniqueID: event.uniqueID, reason: event.reason),
+                auditedAs: "audit_events_fmp/erase", subject: "", details: event.details, bytes))
+    }
+}

@@ -1,0 +1,165 @@
+import Bytes
+import JSON
+import Ledger
+import PeerWire
+import Records
+
+/// What a page of a `QuoteSearch` found.
+package struct QuotePage: Sendable {
+    /// Something that has the text, and keeps it.
+    private struct Holder: Sendable {
+        let kind: String
+        let name: String
+        var application: String = ""
+        var sequence: Sequence?
+        /// Whether only the log's older rules keep it.
+        var awaitsUpgrade: Bool = false
+    }
+
+    private(set) var erasable: [QuotingRecord] = []
+    private(set) var notifications: [UInt64] = []
+    private var remaining: [Holder] = []
+    /// Where the next page begins; nil after the last.
+    private(set) var next: Sequence?
+    /// Whether the log's rules allow erasing records.
+    let canErase: Bool
+
+    init(canErase: Bool) { self.canErase = canErase }
+
+    /// Takes the rows that fit into one order. `live` are the subscriptions that have the text.
+    mutating func take(
+        _ slice: Slice, _ text: TextCondition, live: [SubscriptionRow], applications: Set<String>
+    ) {
+        next = slice.head.next < slice.head.end ? slice.head.next : nil
+        var byteCount: Int = 0
+        for row in slice.rows.split(separator: 0x0A) {
+            guard
+                let record = QuotingRecord(Array(row), containing: text, applications: applications)
+            else { continue }
+            // The record of a live subscription stays as long as the subscription.
+            let isLive: Bool = live.contains {
+                $0.name == record.subject && RFC3339.text($0.createdAt) == record.recordedAt
+            }
+            if isLive { continue }
+            guard record.isErasable, canErase else {
+                remaining.append(
+                    Holder(
+                        kind: "record", name: record.action, sequence: record.sequence,
+                        awaitsUpgrade: record.isErasable))
+                continue
+            }
+            guard byteCount < RecordErasure.summaryBytes, erasable.count < RecordErasure.limit
+            else { return next = record.sequence }
+            byteCount += record.summary.utf8.count + record.subject.utf8.count
+            erasable.append(record)
+        }
+    }
+
+    /// Adds what the directory has of the text.
+    mutating func take(
+        _ directory: Directory, _ text: TextCondition, live: [SubscriptionRow], showsUsers: Bool
+    ) {
+        func has(_ texts: [String]) -> Bool { texts.contains { text.isFound(in: Array($0.utf8)) } }
+        for row in live {
+            remaining.append(
+                row.sink == nil
+                    ? Holder(kind: "subscription", name: row.name, application: row.application)
+                    : Holder(kind: "sink", name: row.name))
+        }
+        if has(Self.texts(of: directory.mail.rules)) {
+            remaining.append(Holder(kind: "alert-rules", name: "rules"))
+        }
+        // Records of release 0.2.0 lack the names of roles.
+        for role in directory.roles where has([role.slug, role.name]) {
+            remaining.append(Holder(kind: "role", name: role.slug, application: role.application))
+        }
+        for user in showsUsers ? directory.users : [] {
+            let name: String = "\(user.firstName) \(user.lastName)"
+            guard has([user.email, name, user.phone, user.companyName]) else { continue }
+            remaining.append(Holder(kind: "user", name: user.id.description))
+        }
+        let standing: Set<UInt64> = Set(directory.doubts.map(\.notification))
+        // Once a setting is fixed, only the notification's sentence has the host.
+        let settled: [UInt64] = directory.mail.notifications.filter {
+            $0.state == .wrongSetting && !standing.contains($0.id)
+                && text.isFound(in: Array($0.reason.utf8))
+        }.map(\.id)
+        let named: [UInt64] = directory.doubts.filter {
+            text.isFound(in: Array($0.doubt.host.utf8))
+        }.map(\.notification)
+        let ids: [UInt64] = (settled + named).sorted()
+        notifications = canErase ? Array(ids.prefix(RecordErasure.limit)) : []
+        remaining += ids.dropFirst(notifications.count).map {
+            Holder(kind: "notification", name: "\($0)")
+        }
+    }
+
+    /// The source of the rules, and what is quoted in it without its escapes.
+    private static func texts(of rules: MailRules) -> [String] {
+        var texts: [String] = [rules.source, rules.senderName]
+        for condition in rules.alerts.flatMap(\.conditions) {
+            switch condition {
+            case .contains(_, let sought), .equals(_, let sought): texts.append(sought.text)
+            case .longerThan, .unstopped: break
+            }
+        }
+        return texts
+    }
+
+    static let schema: Schema = .object([
+        .required("dry_run", .flag), .required("can_erase", .flag),
+        .required("records", .array(recordSchema)), .required("erased", .integer()),
+        .required("notifications", .integer()), .required("remaining", .array(holderSchema)),
+        .optional("log_index", .integer()), .optional("next", .integer()),
+    ])
+
+    private static let recordSchema: Schema = .object([
+        .required("sequence", .integer()), .required("action", .text()),
+        .required("recorded_at", .time), .optional("written_by", .text()),
+        .optional("application", .text()), .optional("subject", .text()),
+        .optional("address", .text()),
+    ])
+
+    private static let holderSchema: Schema = .object([
+        .required(
+            "kind",
+            .words([
+                "record", "subscription", "sink", "alert-rules", "notification", "role", "user",
+            ])),
+        .required("name", .text()), .optional("application", .text()),
+        .optional("sequence", .integer()), .optional("awaits_upgrade", .flag),
+    ])
+
+    /// `erased`: how many records the leader erased; nil in a dry run.
+    func json(erased: UInt64?, logIndex: LogIndex) -> [UInt8] {
+        var output: [UInt8] = []
+        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        object.member("dry_run", erased == nil, to: &output)
+        object.member("can_erase", canErase, to: &output)
+        object.name("records", to: &output)
+        output += "[\(erasable.map(\.summary).joined(separator: ","))]".utf8
+        object.member("erased", erased ?? 0, to: &output)
+        object.member("notifications", UInt64(notifications.count), to: &output)
+        object.name("remaining", to: &output)
+        var array: JSONArrayWriter = JSONArrayWriter(to: &output)
+        for holder in remaining {
+            array.element(to: &output)
+            var member: JSONObjectWriter = JSONObjectWriter(to: &output)
+            member.member("kind", holder.kind, to: &output)
+            member.member("name", holder.name, to: &output)
+            if !holder.application.isEmpty {
+                member.member("application", holder.application, to: &output)
+            }
+            if let sequence = holder.sequence {
+                member.member("sequence", sequence.value, to: &output)
+            }
+            if holder.awaitsUpgrade { member.member("awaits_upgrade", true, to: &output) }
+            member.close(to: &output)
+        }
+        array.close(to: &output)
+        if logIndex > .zero { object.member("log_index", logIndex.value, to: &output) }
+        if let next { object.member("next", next.value, to: &output) }
+        object.close(to: &output)
+        return output
+    }
+}

@@ -1,0 +1,121 @@
+import JSON
+import Ledger
+import PeerWire
+import Records
+
+/// The results of compactions, legal holds and erasures.
+enum RetentionJSON {
+    static let runSchema: Schema = .object([.required("run", .integer())])
+
+    static let erasedSchema: Schema = .object([
+        .required("erased", .constant(true)), .required("events", .integer()),
+        .optional("log_index", .integer()),
+    ])
+
+    static func heldSchema(_ isHeld: Bool) -> Schema {
+        .object([.required("held", .constant(isHeld))])
+    }
+
+    static let estimateSchema: Schema = .object([
+        .required("dry_run", .constant(true)),
+        .required(
+            "segments",
+            .array(
+                .object(
+                    [
+                        .required("first_index", .integer()), .required("generation", .integer()),
+                        .required("events_kept", .integer()),
+                    ] + CompactionJSON.figures))), .required("next", .nullable(.integer())),
+    ])
+
+    static let holdsSchema: Schema = .object([
+        .required(
+            "holds",
+            .array(
+                .object([
+                    .required("unique_id", .text()), .required("reason", .text()),
+                    .required("author", .id), .required("since", .time),
+                ]))), .required("more", .flag),
+    ])
+
+    /// What was done, as an object.
+    static func append(
+        _ reply: CommandAnswer, secret: String?, erasedThrough: LogIndex = .zero,
+        to output: inout [UInt8]
+    ) {
+        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        switch reply {
+        case .created(let id):
+            object.member("id", id.description, to: &output)
+            if let secret, secret.contains("_\(id)_") {
+                object.member("token", secret, to: &output)
+            }
+        case .revoked(let id):
+            object.member("id", id.description, to: &output)
+            object.member("revoked", true, to: &output)
+        case .compacting(let run): object.member("run", run.value, to: &output)
+        case .held: object.member("held", true, to: &output)
+        case .released: object.member("held", false, to: &output)
+        case .user(let id): object.member("id", id.description, to: &output)
+        case .session(let id): object.member("id", id.description, to: &output)
+        case .changed: object.member("changed", true, to: &output)
+        case .erased(let events):
+            object.member("erased", true, to: &output)
+            object.member("events", events, to: &output)
+            // The leader sends its status before its reply, so this is at or after the erasure.
+            if erasedThrough > .zero {
+                object.member("log_index", erasedThrough.value, to: &output)
+            }
+        }
+        object.close(to: &output)
+    }
+
+    /// A page of what a compaction would do.
+    static func response(_ estimate: CompactionEstimate) -> Response {
+        var body: [UInt8] = []
+        var object: JSONObjectWriter = JSONObjectWriter(to: &body)
+        object.member("dry_run", true, to: &body)
+        object.name("segments", to: &body)
+        var array: JSONArrayWriter = JSONArrayWriter(to: &body)
+        for row in estimate.rows {
+            array.element(to: &body)
+            var segment: JSONObjectWriter = JSONObjectWriter(to: &body)
+            segment.member("first_index", row.firstIndex.value, to: &body)
+            segment.member("generation", UInt64(row.generation), to: &body)
+            segment.member("events_kept", row.kept, to: &body)
+            CompactionJSON.append(row.figures, &segment, to: &body)
+            segment.close(to: &body)
+        }
+        array.close(to: &body)
+        object.name("next", to: &body)
+        if estimate.next == 0 {
+            JSONWriter.appendNull(to: &body)
+        } else {
+            JSONWriter.append(estimate.next, to: &body)
+        }
+        object.close(to: &body)
+        return .json(body)
+    }
+
+    /// A page of the legal holds.
+    static func response(_ page: HoldsPage) -> Response {
+        var body: [UInt8] = []
+        var object: JSONObjectWriter = JSONObjectWriter(to: &body)
+        object.name("holds", to: &body)
+        var array: JSONArrayWriter = JSONArrayWriter(to: &body)
+        for row in page.rows {
+            array.element(to: &body)
+            var hold: JSONObjectWriter = JSONObjectWriter(to: &body)
+            hold.member(
+                "unique_id", String(decoding: row.uniqueID, as: UTF8.self), to: &body)
+            hold.member("reason", row.reason, to: &body)
+            hold.member("author", row.author.description, to: &body)
+            hold.member("since", RFC3339.text(row.since), to: &body)
+            hold.close(to: &body)
+        }
+        array.close(to: &body)
+        object.member("more", page.hasMore, to: &body)
+        object.close(to: &body)
+        return .json(body)
+    }
+}
