@@ -8,6 +8,14 @@ package enum AccessStatus {
     /// Names of each kind; the others are counted.
     private static let nameLimit = 10
 
+    static let schema: Schema = .object(
+        ["administrators", "tokens_reaching_all", "roles_reaching_all", "may_register"].map {
+            .required($0, groupSchema)
+        })
+    private static let groupSchema: Schema = .object([
+        .required("count", .integer()), .required("first", .array(.text())),
+    ])
+
     /// Appends them as an object; nothing is named twice.
     package static func append(_ directory: Directory, to output: inout [UInt8]) {
         let tokens = directory.tokens.filter { $0.revokedAt == nil && $0.reach == .all }

@@ -9,6 +9,11 @@ package struct EventPage: Sendable {
     /// Seconds: a lease is good for that long when a page is asked for.
     static let longestWait: UInt64 = 30
 
+    static let schema: Schema = .object([
+        .required("events", .array(EventJSON.schema)), .optional("sequence", .integer()),
+        .required("lease", .hexadecimal(32)),
+    ])
+
     let reader: Identifier
     let size: Int
     /// Nanoseconds for which events are looked for among many others.

@@ -4,7 +4,7 @@ package import Records
 /// A position of a sink or subscription that is beyond the end of the log as this gateway knows it.
 ///
 /// The gateway may lag, so the leader is asked. If its log reaches the position, the request is
-/// admitted again. Otherwise it is refused, because the reader would skip every event up to there.
+/// planned again. Otherwise it is refused, because the reader would skip every event up to there.
 package struct PositionCheck: Sendable {
     /// The first sequence that the reader is to get.
     let position: Sequence
@@ -24,17 +24,12 @@ package struct PositionCheck: Sendable {
         let detail: String = "not beyond the end of the log, whose next sequence is \(end)"
         return Refusal.judging([ParameterFault(parameter, .notAllowed, detail)])
     }
-}
 
-extension GatewayCore {
-    /// nil if the log is known to reach `position`.
-    func check(position: Sequence, of parameter: String) -> Admission? {
-        guard position > logEnd else { return nil }
+    /// The check that a request must wait for; nil if the log is known to reach `position`.
+    static func plan(
+        for position: Sequence?, parameter: String, _ state: GatewayState
+    ) -> RequestPlan? {
+        guard let position, position > state.logEnd else { return nil }
         return .checkPosition(PositionCheck(position: position, parameter: parameter))
-    }
-
-    /// The same for the `from` of a new sink or subscription.
-    func check(from: Int64?) -> Admission? {
-        from.flatMap { check(position: Sequence(UInt64($0)), of: "from") }
     }
 }

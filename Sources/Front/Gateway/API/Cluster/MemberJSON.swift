@@ -2,41 +2,55 @@ import JSON
 import PeerWire
 import Records
 
-extension GatewayCore {
-    /// The members, as their leader has told them.
-    func answer(_ report: MemberReport, wasSo: Bool) -> Answer {
+/// The members of the cluster as JSON.
+enum MemberJSON {
+    static let reportSchema: Schema = .object([
+        .required("entry", .integer()), .required("voters", .integer()),
+        .required("members", .array(schema)),
+    ])
+
+    private static let schema: Schema = .named(
+        "Member",
+        .object([
+            .required("id", .integer()), .required("address", .text()),
+            .required("member", .words(["voter", "learner"])),
+            .required("incarnation", .nullable(.text())), .required("disk_went_back", .flag),
+            .required("reachable", .flag), .required("durable_index", .integer()),
+            .required("lag_entries", .integer()),
+        ]))
+
+    /// The members, as the leader reported them.
+    static func report(_ report: MemberReport) -> [UInt8] {
         var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
+        var object: JSONObjectWriter = JSONObjectWriter(to: &body)
         object.member("entry", report.index.value, to: &body)
         object.member("voters", UInt64(report.members.count { $0.role == .voter }), to: &body)
         object.name("members", to: &body)
-        var array = JSONArrayWriter(to: &body)
+        var array: JSONArrayWriter = JSONArrayWriter(to: &body)
         for member in report.members {
             array.element(to: &body)
-            MemberAnswer.append(member, lastIndex: report.lastIndex, to: &body)
+            append(member, lastIndex: report.lastIndex, to: &body)
         }
         array.close(to: &body)
         object.close(to: &body)
-        return Answer(status: 200, contentType: "application/json; charset=utf-8", body: body)
+        return body
     }
-}
 
-enum MemberAnswer {
-    static func append(
+    private static func append(
         _ member: NodeStatus.Member, lastIndex: LogIndex, to output: inout [UInt8]
     ) {
-        var object = JSONObjectWriter(to: &output)
+        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
         object.member("id", UInt64(member.id.value), to: &output)
         object.member("address", member.address, to: &output)
         append(member, &object, to: &output)
         object.member("reachable", member.isReachable, to: &output)
         object.member("durable_index", member.durable.value, to: &output)
-        let lag = lastIndex.value - min(member.durable.value, lastIndex.value)
+        let lag: UInt64 = lastIndex.value - min(member.durable.value, lastIndex.value)
         object.member("lag_entries", lag, to: &output)
         object.close(to: &output)
     }
 
-    /// What the status of a node has of it too.
+    /// The JSON members that a node's status has too.
     static func append(
         _ member: NodeStatus.Member, _ object: inout JSONObjectWriter, to output: inout [UInt8]
     ) {

@@ -1,0 +1,34 @@
+import Records
+
+/// A change to a sink, with the action and details of the administrative event that records it.
+struct SinkCommand {
+    private let change: DirectoryChange
+    private let action: String
+    private let details: [UInt8]
+
+    init(
+        _ change: DirectoryChange, auditedAs action: String,
+        details: [UInt8] = AuditRecord.noDetails
+    ) {
+        self.change = change
+        self.action = action
+        self.details = details
+    }
+
+    /// Sends the command, then responds with the sink.
+    func plan(for name: String, _ request: inout Request, _ bytes: Span<UInt8>) -> RequestPlan {
+        .command(
+            request.command(
+                .directory(change), auditedAs: action, subject: name, details: details, bytes,
+                then: .subscription(name, of: Sink.application)))
+    }
+
+    /// Refuses before rules 4, which have the commands for a sink's history.
+    static func requireHistories(_ state: GatewayState) throws(Refusal) {
+        guard state.logRules < .v4 else { return }
+        throw Refusal(
+            .notReady,
+            "Updating or rewinding a sink, and the list of skipped events, need "
+                + "`daybook upgrade finish` first.")
+    }
+}

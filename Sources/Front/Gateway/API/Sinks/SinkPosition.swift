@@ -1,0 +1,95 @@
+import JSON
+import Records
+
+/// Requests that decide which events a sink gets next: resuming it, and handling what it skipped.
+enum SinkPosition {
+    static func resume(
+        _ row: SubscriptionRow, _ request: inout Request, _ bytes: Span<UInt8>,
+        _ state: GatewayState
+    ) throws(Refusal) -> RequestPlan {
+        var faults: [ParameterFault] = []
+        let from: Sequence? = request.query.sequence("from", &faults)
+        guard faults.isEmpty else { throw Refusal.judging(faults) }
+        guard let from else {
+            return SinkCommand(.pauseSink(row.id, false), auditedAs: "sinks/resume")
+                .plan(for: row.name, &request, bytes)
+        }
+        try SinkCommand.requireHistories(state)
+        if let check = PositionCheck.plan(for: from, parameter: "from", state) { return check }
+        if from > row.position, row.sink?.history.isFull ?? false {
+            let detail: String = "the list of skipped events is full: resend or dismiss them first"
+            throw Refusal.judging([ParameterFault("from", .notAllowed, detail)])
+        }
+        var details: [UInt8] = []
+        var object: JSONObjectWriter = JSONObjectWriter(to: &details)
+        object.member("from", from.value, to: &details)
+        object.member("next_sequence_before", row.position.value, to: &details)
+        object.close(to: &details)
+        let change: DirectoryChange = .changeSink(row.id, .resume(from: from))
+        return SinkCommand(change, auditedAs: "sinks/resume", details: details)
+            .plan(for: row.name, &request, bytes)
+    }
+
+    /// Resends each skipped range that overlaps the requested one.
+    static func resendSkipped(
+        _ row: SubscriptionRow, _ request: inout Request, _ bytes: Span<UInt8>,
+        _ state: GatewayState
+    ) throws(Refusal) -> RequestPlan {
+        try SinkCommand.requireHistories(state)
+        let sequences: Range<Sequence> = try requestedRange(request.query)
+        let skipped: [SkippedRange] = row.sink?.history.skipped ?? []
+        let details: [UInt8] = details(of: skipped.filter { $0.sequences.overlaps(sequences) })
+        let change: DirectoryChange = .changeSink(row.id, .resend(sequences))
+        return SinkCommand(change, auditedAs: "sinks/resend", details: details)
+            .plan(for: row.name, &request, bytes)
+    }
+
+    /// Dismisses the skipped ranges within the requested one. Refuses to dismiss part of a range.
+    static func dismissSkipped(
+        _ row: SubscriptionRow, _ request: inout Request, _ bytes: Span<UInt8>,
+        _ state: GatewayState
+    ) throws(Refusal) -> RequestPlan {
+        try SinkCommand.requireHistories(state)
+        let requested: Range<Sequence> = try requestedRange(request.query)
+        let from: Sequence = requested.lowerBound
+        // Events that are skipped while the command is on its way are not dismissed unseen.
+        let sequences: Range<Sequence> = from..<max(from, min(requested.upperBound, row.position))
+        let skipped: [SkippedRange] = row.sink?.history.skipped ?? []
+        let split: SkippedRange? = skipped.first {
+            $0.sequences.overlaps(sequences) && !$0.isWithin(sequences)
+        }
+        if let split {
+            let first: Sequence = split.sequences.lowerBound
+            let detail: String = "the entry of \(first) to \(split.last) goes only as a whole"
+            throw Refusal.judging([
+                ParameterFault(first < from ? "from" : "until", .notAllowed, detail)
+            ])
+        }
+        let details: [UInt8] = details(of: skipped.filter { $0.isWithin(sequences) })
+        let change: DirectoryChange = .changeSink(row.id, .dismiss(sequences))
+        return SinkCommand(change, auditedAs: "sinks/dismiss", details: details)
+            .plan(for: row.name, &request, bytes)
+    }
+
+    private static func requestedRange(_ query: NativeQuery) throws(Refusal) -> Range<Sequence> {
+        var faults: [ParameterFault] = []
+        let from: Sequence = query.sequence("from", &faults) ?? .zero
+        let until: Sequence = query.sequence("until", &faults) ?? .greatest
+        if until < from { faults.append(ParameterFault("until", .notAllowed, "not before from")) }
+        guard faults.isEmpty else { throw Refusal.judging(faults) }
+        return from..<until
+    }
+
+    /// The details of the administrative event: how many events the ranges hold, and where.
+    private static func details(of ranges: [SkippedRange]) -> [UInt8] {
+        var output: [UInt8] = []
+        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        object.member("count", ranges.reduce(UInt64(0)) { $0 + $1.count }, to: &output)
+        if let first = ranges.first, let last = ranges.last {
+            object.member("first_sequence", first.sequences.lowerBound.value, to: &output)
+            object.member("last_sequence", last.last.value, to: &output)
+        }
+        object.close(to: &output)
+        return output
+    }
+}

@@ -1,0 +1,139 @@
+import Delivery
+import JSON
+import Ledger
+import Records
+
+/// Requests that set a sink's address, filters and options.
+enum SinkSettings {
+    /// Creating the same sink again changes nothing, so the request is safe to repeat.
+    static func create(
+        _ request: inout Request, _ bytes: Span<UInt8>, _ state: GatewayState
+    ) throws(Refusal) -> RequestPlan {
+        try request.readBody(bytes)
+        let name: String = SubscriptionCreation.name(&request.parameters)
+        let sink: Sink = readSink(&request.parameters, rules: state.logRules)
+        let filter: SubscriptionFilter = SubscriptionFilter(&request, bytes, state)
+        let from: Sequence? = SubscriptionCreation.start(&request.parameters, bytes)
+        let existing: SubscriptionRow? = state.directory?.sink(name)
+        if let existing, !(existing.hasSettings(of: sink) && filter.isThat(of: existing)) {
+            request.parameters.fault(.name, .conflict, "there is another one of this name")
+        }
+        try request.parameters.validateInDeclaredOrder()
+        if existing != nil { return .subscription(name, of: Sink.application) }
+        if let check = PositionCheck.plan(for: from, parameter: "from", state) { return check }
+        let row: SubscriptionRow = SubscriptionRow(
+            name: name, application: Sink.application, reach: .all, filters: filter.filters,
+            term: filter.term, maker: String(decoding: request.credential.writtenBy, as: UTF8.self),
+            position: from ?? .greatest, sink: sink)
+        var details: [UInt8] = []
+        SinkJSON.append(settingsOf: row, to: &details)
+        return SinkCommand(.createSubscription(row), auditedAs: "sinks/create", details: details)
+            .plan(for: name, &request, bytes)
+    }
+
+    static func update(
+        _ row: SubscriptionRow, _ request: inout Request, _ bytes: Span<UInt8>,
+        _ state: GatewayState
+    ) throws(Refusal) -> RequestPlan {
+        try SinkCommand.requireHistories(state)
+        try request.readBody(bytes)
+        var update: SinkUpdate = readUpdate(
+            &request.parameters, kind: row.sink?.kind, rules: state.logRules)
+        let filter: SubscriptionFilter = SubscriptionFilter(&request, bytes, state)
+        if request.parameters.set[.filters] != .absent { update.filters = filter.filters }
+        if request.parameters.set[.searchTerm] != .absent { update.term = filter.term }
+        try request.parameters.validateInDeclaredOrder()
+        guard update != SinkUpdate() else { return .subscription(row.name, of: Sink.application) }
+        let change: DirectoryChange = .changeSink(row.id, .update(update))
+        return SinkCommand(change, auditedAs: "sinks/update", details: details(of: update))
+            .plan(for: row.name, &request, bytes)
+    }
+
+    /// Reads the kind, address and options of a new sink. The result is valid only without errors.
+    private static func readSink(_ parameters: inout ParameterReader, rules: LogRules) -> Sink {
+        let slug: String? = parameters.text(.kind)
+        let kind: Sink.Kind? = Sink.Kind.allCases.first { $0.slug == slug }
+        if slug != nil, kind == nil {
+            let names: String = Sink.Kind.allCases.map(\.slug).joined(separator: ", ")
+            parameters.fault(.kind, .unrecognized, names)
+        }
+        let hasSecretURL: Bool = kind?.hasSecretURL ?? false
+        if hasSecretURL, rules < .v4 {
+            parameters.fault(.kind, .notAllowed, "only after `daybook upgrade finish`")
+        }
+        let address: String = parameters.text(.address) ?? ""
+        if !address.isEmpty {
+            if let error = kind?.addressError(address) {
+                parameters.fault(.address, .unrecognized, error)
+            }
+        } else if !hasSecretURL, parameters.set[.address] == .absent {
+            parameters.fault(.address, .missing, "it is required")
+        } else if !hasSecretURL, parameters.set.isEmpty(.address) {
+            parameters.fault(.address, .empty, "at least one character")
+        }
+        var options: Sink.Options = []
+        for (name, option) in Sink.Options.named where parameters.flag(name) ?? false {
+            options.insert(option)
+        }
+        validate(options, of: kind, rules: rules, &parameters)
+        return Sink(kind ?? .webhook, address: address, options: options)
+    }
+
+    /// Reads the address and options of an update.
+    private static func readUpdate(
+        _ parameters: inout ParameterReader, kind: Sink.Kind?, rules: LogRules
+    ) -> SinkUpdate {
+        var update: SinkUpdate = SinkUpdate()
+        update.address = parameters.text(.address)
+        if let address = update.address, let error = kind?.addressError(address) {
+            parameters.fault(.address, .unrecognized, error)
+        } else if parameters.set.isEmpty(.address) {
+            parameters.fault(.address, .empty, "at least one character")
+        }
+        for (name, option) in Sink.Options.named {
+            guard let isOn = parameters.flag(name) else { continue }
+            if isOn { update.enabled.insert(option) } else { update.disabled.insert(option) }
+        }
+        validate(update.enabled, of: kind, rules: rules, &parameters)
+        return update
+    }
+
+    /// Adds an error for each option that does not fit the kind or the log's rules.
+    private static func validate(
+        _ options: Sink.Options, of kind: Sink.Kind?, rules: LogRules,
+        _ parameters: inout ParameterReader
+    ) {
+        if options.contains(.batches), kind != .webhook, kind != .json {
+            parameters.fault(
+                .batch, .notAllowed, "of the kinds webhook and json; others take batches anyway")
+        }
+        if options.contains(.newlineFraming), kind != .syslog {
+            parameters.fault(.newlineFraming, .notAllowed, "only for a syslog sink")
+        } else if options.contains(.newlineFraming), rules < .v4 {
+            // Older gateways would send the other framing.
+            parameters.fault(.newlineFraming, .notAllowed, "only after `daybook upgrade finish`")
+        }
+    }
+
+    /// What an update sets, as a JSON object.
+    private static func details(of update: SinkUpdate) -> [UInt8] {
+        var output: [UInt8] = []
+        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        if let address = update.address { object.member("address", address, to: &output) }
+        if let filters = update.filters { object.member("filters", filters, to: &output) }
+        if let term = update.term { object.member("search.term", term, to: &output) }
+        let changed: Sink.Options = update.enabled.union(update.disabled)
+        for (name, option) in Sink.Options.named where changed.contains(option) {
+            object.name(name.text, to: &output)
+            JSONWriter.append(update.enabled.contains(option), to: &output)
+        }
+        object.close(to: &output)
+        return output
+    }
+}
+
+extension SubscriptionRow {
+    fileprivate func hasSettings(of other: Sink) -> Bool {
+        sink?.kind == other.kind && sink?.address == other.address && sink?.options == other.options
+    }
+}

@@ -1,0 +1,55 @@
+import Ledger
+import Records
+
+/// The request for a new subscription. Sinks read their name and start the same way.
+enum SubscriptionCreation {
+    /// Creating the same subscription again changes nothing, so the request is safe to repeat.
+    static func plan(
+        _ request: inout Request, _ bytes: Span<UInt8>, _ state: GatewayState
+    ) throws(Refusal) -> RequestPlan {
+        try request.readBody(bytes)
+        let credential: Credential = request.credential
+        let name: String = name(&request.parameters)
+        let filter: SubscriptionFilter = SubscriptionFilter(&request, bytes, state)
+        let from: Sequence? = start(&request.parameters, bytes)
+        let existing: SubscriptionRow? = state.directory?.subscription(
+            name, of: credential.application)
+        if let existing, !filter.isThat(of: existing) {
+            request.parameters.fault(.name, .conflict, "there is another one of this name")
+        }
+        try request.parameters.validateInDeclaredOrder()
+        let response: RequestPlan = .subscription(name, of: credential.application)
+        if existing != nil { return response }
+        if let check = PositionCheck.plan(for: from, parameter: "from", state) { return check }
+        let row: SubscriptionRow = SubscriptionRow(
+            name: name, application: credential.application,
+            reach: credential.authority.reach("events", "subscribe") ?? .own,
+            filters: filter.filters, term: filter.term,
+            maker: String(decoding: credential.writtenBy, as: UTF8.self),
+            position: from ?? .greatest)
+        var details: [UInt8] = []
+        SubscriptionJSON.append(conditionsOf: row, to: &details)
+        return .command(
+            request.command(
+                .directory(.createSubscription(row)), auditedAs: "subscriptions/create",
+                subject: name, details: details, bytes, then: response))
+    }
+
+    static func name(_ parameters: inout ParameterReader) -> String {
+        let name: String = parameters.text(.name) ?? ""
+        let isValid: Bool = name.utf8.allSatisfy { byte in
+            (0x61...0x7A).contains(byte) || (0x30...0x39).contains(byte) || byte == 0x2D
+        }
+        if !isValid {
+            parameters.fault(.name, .notAllowed, "lower-case letters, digits and hyphens")
+        }
+        return name
+    }
+
+    /// The parameter `from`; nil to start at the end of the log.
+    static func start(_ parameters: inout ParameterReader, _ bytes: Span<UInt8>) -> Sequence? {
+        parameters.number(.from, in: 0...Int64(Sequence.greatest.value), bytes).map {
+            Sequence(UInt64($0))
+        }
+    }
+}

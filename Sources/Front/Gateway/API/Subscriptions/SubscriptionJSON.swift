@@ -1,0 +1,76 @@
+import JSON
+import Records
+
+/// Subscriptions as JSON.
+enum SubscriptionJSON {
+    static let schema: Schema = .object([
+        .required("name", .text()), .required("application", .text()),
+        .required("filters", .array(.text())), .optional("search.term", .text()),
+        .required("reach", .reach), .required("made_by", .text()), .required("created_at", .time),
+        .required("next_sequence", .integer()), .optional("read_until", .time),
+        .optional("behind", .integer()),
+    ])
+
+    static let listSchema: Schema = .object([.required("subscriptions", .array(schema))])
+
+    static func list(
+        _ rows: [SubscriptionRow], logEnd: Sequence? = nil, at time: Timestamp
+    ) -> [UInt8] {
+        var output: [UInt8] = []
+        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        object.name("subscriptions", to: &output)
+        var array: JSONArrayWriter = JSONArrayWriter(to: &output)
+        for row in rows {
+            array.element(to: &output)
+            append(row, logEnd: logEnd, at: time, to: &output)
+        }
+        array.close(to: &output)
+        object.close(to: &output)
+        return output
+    }
+
+    /// With `logEnd` the object has `behind`, which only administrators see.
+    static func append(
+        _ row: SubscriptionRow, logEnd: Sequence? = nil, at time: Timestamp,
+        to output: inout [UInt8]
+    ) {
+        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        object.member("name", row.name, to: &output)
+        object.member("application", row.application, to: &output)
+        append(conditionsOf: row, in: &object, to: &output)
+        object.member("reach", row.reach.slug, to: &output)
+        object.member("made_by", row.maker, to: &output)
+        object.member("created_at", RFC3339.text(row.createdAt), to: &output)
+        object.member("next_sequence", row.position.value, to: &output)
+        if let logEnd { object.member("behind", row.behind(logEnd), to: &output) }
+        if let end = row.readUntil(at: time) {
+            object.member("read_until", RFC3339.text(end), to: &output)
+        }
+        object.close(to: &output)
+    }
+
+    static func append(conditionsOf row: SubscriptionRow, to output: inout [UInt8]) {
+        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        append(conditionsOf: row, in: &object, to: &output)
+        object.close(to: &output)
+    }
+
+    static func append(
+        conditionsOf row: SubscriptionRow, in object: inout JSONObjectWriter,
+        to output: inout [UInt8]
+    ) {
+        object.name("filters", to: &output)
+        var array: JSONArrayWriter = JSONArrayWriter(to: &output)
+        for filter in row.filters {
+            array.element(to: &output)
+            JSONWriter.append(filter, to: &output)
+        }
+        array.close(to: &output)
+        if !row.term.isEmpty { object.member("search.term", row.term, to: &output) }
+    }
+}
+
+extension SubscriptionRow {
+    /// How many sequences its reader has not acknowledged yet.
+    func behind(_ logEnd: Sequence) -> UInt64 { max(logEnd, position).value - position.value }
+}

@@ -1,0 +1,118 @@
+import Bytes
+import Crypto
+import Ledger
+import PeerWire
+import Records
+
+/// Reading and acknowledging a subscription's events. Both need its lease.
+enum SubscriptionReading {
+    /// `Retry-After` while another reader has a lease whose end only the leader knows.
+    private static let leasePollSeconds: Int64 = 5
+
+    /// Claims or renews the lease, then reads a page. After a claim the request is planned again.
+    static func read(
+        _ row: SubscriptionRow, _ request: Request, _ state: GatewayState,
+        _ uses: inout WaitingSubscriptionUses
+    ) throws(Refusal) -> RequestPlan {
+        let page: EventPage = try requestedPage(request, state)
+        let access: EventAccess = try EventAccess(
+            request.credential, to: .subscription(row.reach), state)
+        let use: LeaseChange = row.lease.change(.hold, by: page.reader)
+        guard row.reader == page.reader else {
+            guard row.readUntil <= request.time.wall else { return inUse(row, request) }
+            return try record(use, request, &uses)
+        }
+        uses.renew(use, at: request.time.wall, state)
+        var filter: EventFilter = SubscriptionFilter.filter(of: row, state)
+        filter.reach = access.reach
+        let slice: SliceRequest = SliceRequest(
+            from: row.position, until: nil, form: .rows, byteLimit: GatewayLimits.pageBytes,
+            filter: filter)
+        return .replay(
+            ReplayPlan(
+                access: access, slice: slice, newest: nil, form: StreamForm(page), follow: true,
+                stale: false, after: nil))
+    }
+
+    static func acknowledge(
+        _ row: SubscriptionRow, _ request: inout Request, _ bytes: Span<UInt8>,
+        _ state: GatewayState,
+        _ uses: inout WaitingSubscriptionUses
+    ) throws(Refusal) -> RequestPlan {
+        _ = try EventAccess(request.credential, to: .subscription(row.reach), state)
+        try request.readBody(bytes)
+        let reader: Identifier? = request.parameters.text(.lease).flatMap { Identifier($0) }
+        if reader == nil { request.parameters.fault(.lease, .unrecognized, "that of the page") }
+        let last: Int64? = request.parameters.number(
+            .sequence, in: 0...Int64(Sequence.greatest.value - 1), bytes)
+        if last == nil {
+            request.parameters.fault(.sequence, .missing, "that of the page, or of an event in it")
+        }
+        try request.parameters.validateInDeclaredOrder()
+        guard let reader, let last, row.reader == reader else { return inUse(row, request) }
+        let position: Sequence = Sequence(UInt64(last) + 1)
+        guard position > row.position else { return .subscription(row.name, of: row.application) }
+        if let check = PositionCheck.plan(for: position, parameter: "sequence", state) {
+            return check
+        }
+        return try record(row.lease.change(.hold, by: reader, position: position), request, &uses)
+    }
+
+    /// An empty page as `lease`, `limit` and `wait` ask for it.
+    private static func requestedPage(
+        _ request: Request, _ state: GatewayState
+    ) throws(Refusal) -> EventPage {
+        var faults: [ParameterFault] = []
+        let lease: String? = request.query.word("lease")
+        let reader: Identifier? = lease.flatMap { Identifier($0) }
+        if lease != nil, reader == nil {
+            faults.append(ParameterFault("lease", .unrecognized, "that of the last page"))
+        }
+        let size: Int? = request.query.sequence("limit", &faults).map { Int(clamping: $0.value) }
+        if let size, !(1...EventPage.largestSize).contains(size) {
+            faults.append(ParameterFault("limit", .notAllowed, "1 to \(EventPage.largestSize)"))
+        }
+        let seconds: UInt64 = request.query.sequence("wait", &faults)?.value ?? 0
+        if seconds > EventPage.longestWait {
+            faults.append(ParameterFault("wait", .notAllowed, "0 to \(EventPage.longestWait)"))
+        }
+        guard faults.isEmpty else { throw Refusal.judging(faults) }
+        return EventPage(
+            reader: reader ?? newReader(request, state), size: size ?? EventPage.largestSize,
+            waiting: seconds * 1_000_000_000, now: request.time.now)
+    }
+
+    /// Derived from the request's id, so that it is the same when the request is planned again.
+    private static func newReader(_ request: Request, _ state: GatewayState) -> Identifier {
+        Identifier(state.hash.hash(request.credential.text + Array(request.id.utf8)).span, at: 0)
+    }
+
+    /// Makes the request wait until the directory shows the use.
+    private static func record(
+        _ use: LeaseChange, _ request: Request, _ uses: inout WaitingSubscriptionUses
+    ) throws(Refusal) -> RequestPlan {
+        guard uses.add(use) else {
+            throw Refusal(
+                .notReady, "Too many subscriptions are read at the moment. Send it again.")
+        }
+        return .awaitUse(request.credential.id)
+    }
+
+    /// The 409 for a request without the subscription's lease.
+    private static func inUse(_ row: SubscriptionRow, _ request: Request) -> RequestPlan {
+        let now: Timestamp = request.time.wall
+        let hint: String = "If that was you, send the `lease` of its last page."
+        var detail: String = "This is not the `lease` of its last page. Read a page to get one."
+        var seconds: Int64 = 1
+        if row.readUntil == .untilReleased {
+            detail = "Another reader has it until a minute after its last request. \(hint)"
+            seconds = leasePollSeconds
+        } else if row.readUntil > now {
+            detail = "Another reader has it until \(RFC3339.text(row.readUntil)). \(hint)"
+            seconds = (row.readUntil.microseconds - now.microseconds) / 1_000_000 + 1
+        }
+        var response: Response = .problem(409, "subscription-in-use", detail, request.id)
+        response.headers = [("Retry-After", "\(seconds)")]
+        return .respond(response)
+    }
+}

@@ -1,0 +1,25 @@
+import Ledger
+package import Records
+
+/// Responses that subscriptions and sinks share.
+package enum SubscriptionResponse {
+    static let deleted: Response = .json(Array("{\"deleted\":true}".utf8))
+    static let deletedSchema: Schema = .object([.required("deleted", .constant(true))])
+
+    /// The subscription or sink as the directory has it now.
+    package static func current(
+        _ name: String, of application: String, at time: Timestamp, requestID: String,
+        _ state: GatewayState
+    ) -> Response {
+        guard let row = state.directory?.subscription(name, of: application) else {
+            return .problem(404, "no-such-subscription", "It was deleted meanwhile.", requestID)
+        }
+        var body: [UInt8] = []
+        if row.sink == nil {
+            SubscriptionJSON.append(row, at: time, to: &body)
+        } else {
+            SinkJSON.append(row, logEnd: state.logEnd, at: time, to: &body)
+        }
+        return .json(body)
+    }
+}

@@ -1,0 +1,109 @@
+import HTTPWire
+import Ledger
+import Records
+
+/// Routes of subscriptions: the log remembers which events a reader has acknowledged.
+enum SubscriptionRoutes {
+    static let all: [Route] = [create, index, delete, read, acknowledge, indexAll]
+
+    static let create: Route = Route(
+        [.post], "/v1/subscriptions",
+        summary: "Create a subscription, which remembers a reader's position",
+        permission: ("events", "subscribe"), body: .parameters,
+        parameters: [
+            .required(.name, .slug), .optional(.filters, .texts), .optional(.searchTerm, .name),
+            .optional(.from, .integer),
+        ], response: .json(SubscriptionJSON.schema)
+    ) { request, bytes, state, _ throws(Refusal) in
+        try requireOwners(state)
+        return try SubscriptionCreation.plan(&request, bytes, state)
+    }
+
+    static let index: Route = Route(
+        [.get, .head], "/v1/subscriptions", summary: "List the application's subscriptions",
+        permission: ("events", "subscribe"), response: .json(SubscriptionJSON.listSchema)
+    ) { request, _, state, _ throws(Refusal) in
+        try requireOwners(state)
+        let application: String = request.credential.application
+        let rows: [SubscriptionRow] = (state.directory?.subscriptions ?? []).filter {
+            $0.application == application
+        }
+        return .respond(.json(SubscriptionJSON.list(rows, at: request.time.wall)))
+    }
+
+    static let delete: Route = Route(
+        [.delete], "/v1/subscriptions/{name}", summary: "Delete a subscription",
+        permission: ("events", "subscribe"), query: [name],
+        response: .json(SubscriptionResponse.deletedSchema),
+        handler: withSubscription { row, request, bytes, _, _ throws(Refusal) in
+            .command(
+                request.command(
+                    .directory(.deleteSubscription(row.id)), auditedAs: "subscriptions/delete",
+                    subject: row.name, bytes, then: .respond(SubscriptionResponse.deleted)))
+        })
+
+    static let read: Route = Route(
+        [.get], "/v1/subscriptions/{name}/events", summary: "Read a subscription's next events",
+        permission: ("events", "subscribe"),
+        query: [
+            name, .query("lease", .text, "the lease of the previous page, to continue reading"),
+            .query(
+                "limit", .number(UInt64(EventPage.largestSize)),
+                "the most events to return; 1000 by default"),
+            .query("wait", .number(EventPage.longestWait), "seconds to wait if there is no event"),
+        ], response: .json(EventPage.schema),
+        handler: withSubscription { row, request, _, state, uses throws(Refusal) in
+            try SubscriptionReading.read(row, request, state, &uses)
+        })
+
+    static let acknowledge: Route = Route(
+        [.post], "/v1/subscriptions/{name}/acknowledge",
+        summary: "Acknowledge a subscription's events through a sequence",
+        permission: ("events", "subscribe"), query: [name], body: .parameters,
+        parameters: [.required(.sequence, .integer), .required(.lease, .slug)],
+        response: .json(SubscriptionJSON.schema),
+        handler: withSubscription(SubscriptionReading.acknowledge))
+
+    /// Sorted by application and name. Sinks have their own list.
+    static let indexAll: Route = Route(
+        [.get, .head], "/v1/cluster/subscriptions",
+        summary: "List all subscriptions and how far each is behind",
+        permission: ("cluster", "subscriptions"), response: .json(SubscriptionJSON.listSchema)
+    ) { request, _, state, _ throws(Refusal) in
+        var rows: [SubscriptionRow] = (state.directory?.subscriptions ?? []).filter {
+            $0.sink == nil
+        }
+        rows.sort { ($0.application, $0.name) < ($1.application, $1.name) }
+        return .respond(
+            .json(SubscriptionJSON.list(rows, logEnd: state.logEnd, at: request.time.wall)))
+    }
+
+    // MARK: What the routes share
+
+    private static let name: NativeParameter = .path("name", "the subscription's name")
+
+    private typealias SubscriptionHandler =
+        @Sendable (
+            SubscriptionRow, inout Request, Span<UInt8>, GatewayState, inout WaitingSubscriptionUses
+        ) throws(Refusal) -> RequestPlan
+
+    /// Calls `handler` with the subscription that the path names, or responds with 404.
+    private static func withSubscription(_ handler: @escaping SubscriptionHandler) -> Route.Handler
+    {
+        { request, bytes, state, features throws(Refusal) in
+            try requireOwners(state)
+            let name: String = String(decoding: try request.pathParameter(bytes), as: UTF8.self)
+            guard let row = state.directory?.subscription(name, of: request.credential.application)
+            else {
+                return request.problem(404, "no-such-subscription", "There is none of this name.")
+            }
+            return try handler(row, &request, bytes, state, &features.subscriptionUses)
+        }
+    }
+
+    private static func requireOwners(_ state: GatewayState) throws(Refusal) {
+        guard state.knowsOwners else {
+            throw Refusal(.notReady, "Subscriptions need `daybook upgrade finish` first.")
+        }
+    }
+}
