@@ -14,7 +14,7 @@ struct ClusterTopologyTests {
     private func topology(
         reaching nodes: [UInt32] = [1, 2, 3], _ change: (inout NodeStatus) -> Void = { _ in }
     ) -> ClusterTopology {
-        var cluster = ScriptedCluster(open: nodes)
+        var client: ClusterClient = .connected(to: nodes)
         for node in nodes {
             var status = NodeStatus(node: NodeID(node))
             status.role = node == 1 ? .leader : .follower
@@ -31,9 +31,9 @@ struct ClusterTopologyTests {
                     Connectivity.Peer(id: $0, silentMilliseconds: 900)
                 })
             change(&status)
-            cluster.client.heard(status)
+            client.heard(status)
         }
-        return ClusterTopology(cluster.client.nodes)
+        return ClusterTopology(client.nodes)
     }
 
     @Test func `links between older followers are unknown, and those to the leader known`() {

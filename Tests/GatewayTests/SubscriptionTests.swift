@@ -8,8 +8,8 @@ import Testing
 @testable import Gateway
 
 /// Events that the log remembers a reader to have taken.
-@Suite struct SubscriptionAdmissionTests {
-    private struct Unexpected: Error { let admission: Admission }
+@Suite struct SubscriptionTests {
+    private struct Unexpected: Error { let admission: RequestPlan }
 
     private static let token = TestGateway.application.text
 
@@ -33,7 +33,7 @@ import Testing
 
     private func read(
         _ gateway: inout TestGateway, _ query: String = ""
-    ) throws -> ReplayAdmission {
+    ) throws -> ReplayPlan {
         let request = TestRequest.get("/v1/subscriptions/siem/events" + query, bearer: Self.token)
         var admission = gateway.admit(request).admission
         if case .awaitUse = admission {
@@ -46,9 +46,9 @@ import Testing
 
     /// The leader writes down what readers did.
     private func record(in gateway: inout TestGateway) {
-        let uses = gateway.core.takeSubscriptionUses(
-            at: Moment(now: gateway.now, wall: gateway.wall))
-        guard gateway.core.logRules < .v4 else {
+        let uses = gateway.core.features.subscriptionUses.take(
+            at: Moment(now: gateway.now, wall: gateway.wall), gateway.core.state)
+        guard gateway.core.state.logRules < .v4 else {
             gateway.make(.leases(uses.map(\.change)), at: gateway.wall)
             return
         }
@@ -60,14 +60,14 @@ import Testing
         gateway.make(.useSubscriptions(older), at: gateway.wall)
     }
 
-    private func told(_ admission: Admission) -> (status: Int, body: String)? {
-        guard case .answer(let answer) = admission else { return nil }
+    private func told(_ admission: RequestPlan) -> (status: Int, body: String)? {
+        guard case .respond(let answer) = admission else { return nil }
         return (answer.status, String(decoding: answer.body, as: UTF8.self))
     }
 
     @Test func `a reader gets the lease, then events from the position on`() throws {
         var gateway = Self.gateway()
-        gateway.core.logRules = .v3
+        gateway.core.state.logRules = .v3
         let replay = try read(&gateway, "?limit=2")
         #expect(replay.slice.from == Sequence(7) && replay.follow)
         #expect(replay.slice.filter.hostName == Array("fms-01".utf8))
@@ -87,16 +87,18 @@ import Testing
 
     @Test func `each read renews the lease, which no wall clock ends under rules 4`() throws {
         var gateway = Self.gateway()
-        gateway.core.logRules = .v4
+        gateway.core.state.logRules = .v4
         let own: String = "?lease=" + String(repeating: "cd", count: 16)
         _ = try read(&gateway, own)
         for _ in 0..<3 {
             gateway.now = gateway.now.advanced(byNanoseconds: 2_000_000_000)
-            gateway.core.heardAt = gateway.now
+            gateway.core.state.heardAt = gateway.now
             let moment: Moment = Moment(now: gateway.now, wall: gateway.wall)
-            let idle: [LeaseRequest] = gateway.core.takeSubscriptionUses(at: moment)
+            let idle: [LeaseRequest] = gateway.core.features.subscriptionUses.take(
+                at: moment, gateway.core.state)
             _ = try read(&gateway, own)
-            let renewals: [LeaseRequest] = gateway.core.takeSubscriptionUses(at: moment)
+            let renewals: [LeaseRequest] = gateway.core.features.subscriptionUses.take(
+                at: moment, gateway.core.state)
             #expect(idle.isEmpty && renewals.map(\.change.action) == [.hold])
         }
         gateway.wall = gateway.wall.advanced(byMicroseconds: 10 * SubscriptionRow.lease)
@@ -109,10 +111,10 @@ import Testing
         rules: LogRules
     ) throws {
         var gateway = Self.gateway()
-        gateway.core.logRules = rules
+        gateway.core.state.logRules = rules
         _ = try read(&gateway)
         let reader = try #require(
-            gateway.core.directory?.subscription("siem", of: "planox2")?.reader)
+            gateway.core.state.directory?.subscription("siem", of: "planox2")?.reader)
         func request(_ sequence: Int, _ lease: String) -> TestRequest {
             Self.post(
                 "/v1/subscriptions/siem/acknowledge",
@@ -125,7 +127,7 @@ import Testing
         }
         #expect(check.refusal(logEnd: Sequence(11)) != nil)
         #expect(check.refusal(logEnd: Sequence(12)) == nil)
-        gateway.core.logEnd = Sequence(12)
+        gateway.core.state.logEnd = Sequence(12)
         guard case .awaitUse = gateway.admit(request(11, "\(reader)")).admission else {
             Issue.record("answered before it is recorded")
             return
@@ -139,7 +141,8 @@ import Testing
             return
         }
         #expect(
-            gateway.core.directory?.subscription("siem", of: "planox2")?.position == Sequence(12))
+            gateway.core.state.directory?.subscription("siem", of: "planox2")?.position
+                == Sequence(12))
         let stranger = String(repeating: "ab", count: 16)
         #expect(told(gateway.admit(request(20, stranger)).admission)?.status == 409)
         #expect(try read(&gateway, "?lease=\(reader)").slice.from == Sequence(12))

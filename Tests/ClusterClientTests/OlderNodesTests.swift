@@ -3,7 +3,6 @@ import Records
 import Testing
 
 @testable import ClusterClient
-@testable import Gateway
 
 /// What nodes are asked that know no slices. Goes with them.
 struct OlderNodesTests {

@@ -1,7 +1,6 @@
 import Testing
 
 @testable import ClusterClient
-@testable import Gateway
 
 struct BulkWindowTests {
     /// The sizes of windows over a line with a latency of 100 ms.

@@ -3,7 +3,6 @@ import Records
 import Testing
 
 @testable import ClusterClient
-@testable import Gateway
 
 @Suite struct KnownMembersTests {
     private func members(_ list: [UInt32: String]) -> [Member] {

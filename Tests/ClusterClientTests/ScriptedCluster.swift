@@ -6,7 +6,6 @@ import Records
 import Testing
 
 @testable import ClusterClient
-@testable import Gateway
 
 /// A cluster client and the nodes that it talks to, which do what the test says.
 struct ScriptedCluster {

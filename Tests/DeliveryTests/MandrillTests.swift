@@ -7,7 +7,6 @@ import Testing
 
 @testable import ClusterClient
 @testable import Delivery
-@testable import Gateway
 
 @Suite struct MandrillTests {
     private static func foreign(_ status: Int, _ kind: MailFailure.Kind) -> MailFailure {
@@ -81,28 +80,5 @@ import Testing
         let found = Mandrill.refusal(
             status: status, body: Array(body.utf8), key: Array("KEY".utf8), recipient: "a@b.c")
         #expect(found == expected)
-    }
-
-    @Test func `a late answer has all the data, in the order of the contract`() throws {
-        var gateway = TestGateway()
-        let (admission, _) = gateway.admit(.create())
-        guard case .append(let event) = admission else {
-            Issue.record("not admitted: \(admission)")
-            return
-        }
-        var receipt = Receipt(verdict: .appended, revision: Revision(1))
-        receipt.recordedAt = Timestamp(microseconds: 5)
-        let answer = try TestAnswer(
-            GatewayCore.answer(receipt, event, isMailLate: true, requestID: "r-1"))
-        #expect(answer.code == 500 && answer.string("status") == "mandrill-email-failed")
-        #expect(
-            answer.text.hasPrefix(
-                "{\"code\":500,\"status\":\"mandrill-email-failed\",\"message\":\"It is done, "))
-        #expect(answer.node("data", "sequence") != nil && answer.node("data", "salt") != nil)
-        var line: [UInt8] = []
-        GatewayCore.appendLine(receipt, uniqueID: [65], isMailLate: true, to: &line)
-        #expect(
-            String(decoding: line, as: UTF8.self).hasPrefix(
-                "{\"code\":500,\"status\":\"mandrill-email-failed\""))
     }
 }

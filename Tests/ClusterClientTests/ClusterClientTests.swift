@@ -4,7 +4,6 @@ import Records
 import Testing
 
 @testable import ClusterClient
-@testable import Gateway
 
 @Suite struct ClusterClientTests {
     @Test func `events wait for a leader and go to it in one frame a turn`() throws {

@@ -3,7 +3,6 @@ import Records
 import Testing
 
 @testable import Delivery
-@testable import Gateway
 
 /// Mail as SMTP servers take it.
 @Suite struct MailLetterTests {

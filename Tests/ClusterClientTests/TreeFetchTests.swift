@@ -3,7 +3,6 @@ import Records
 import Testing
 
 @testable import ClusterClient
-@testable import Gateway
 
 @Suite struct TreeFetchTests {
     private static let leader = NodeID(1)

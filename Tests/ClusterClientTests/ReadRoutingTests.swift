@@ -3,7 +3,6 @@ import Records
 import Testing
 
 @testable import ClusterClient
-@testable import Gateway
 
 @Suite struct ReadRoutingTests {
     /// The nodes that a new stale read goes to.

@@ -3,7 +3,6 @@ import Records
 import Testing
 
 @testable import ClusterClient
-@testable import Gateway
 
 struct StalledSlicesTests {
     @Test(arguments: [(UInt16(5), UInt64(9), UInt64(2)), (5, 7, 7), (6, 9, 9)])

@@ -5,7 +5,6 @@ import Records
 import Testing
 
 @testable import Delivery
-@testable import Gateway
 @testable import Ledger
 
 @Suite struct ChatEncoderTests {
@@ -152,19 +151,6 @@ import Testing
             }
             #expect(error?.reason.contains("T0psecret") == false)
         }
-    }
-}
-
-@Suite struct ChatRouteTests {
-    @Test func `rules with a chat target need rules 4, and the refusal says so`() throws {
-        var gateway: TestGateway = TestGateway()
-        let rules: String = "\"alert = longer than 1 s -> slack:ops\""
-        gateway.core.logRules = .v3
-        let refused = try TestAnswer(gateway.answer(.post("alerts/update", ["rules": rules])))
-        #expect(refused.code == 400 && refused.text.contains("daybook upgrade finish"))
-        gateway.core.logRules = .v4
-        let taken = try TestAnswer(gateway.answer(.post("alerts/update", ["rules": rules])))
-        #expect(taken.code == 200 && taken.text.contains("[\"slack:ops\"]"), "\(taken.text)")
     }
 }
 

@@ -4,7 +4,6 @@ import Records
 import Testing
 
 @testable import Delivery
-@testable import Gateway
 
 /// What receivers of sinks get, and what their answers mean.
 @Suite struct SinkEncoderTests {

@@ -3,7 +3,6 @@ import Records
 import Testing
 
 @testable import ClusterClient
-@testable import Gateway
 
 struct ReadQuarantineTests {
     private static func read(host: String, from: UInt64 = 0) -> Query.Subject {
