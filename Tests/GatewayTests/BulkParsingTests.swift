@@ -117,9 +117,10 @@ import Testing
     }
 
     @Test func `the elements of an array are judged like lines`() throws {
-        let body =
-            "[ \(event("a")), 7, [], {},\n\(event("b", ",\"notes\":[1]")), {\"unique_id\":null},"
-            + " \(event("c", ",\"stop_time\":\"2026-11-23\""))]"
+        let noted: String = event("b", ",\"notes\":[1]")
+        let reversed: String = event("c", ",\"stop_time\":\"2026-11-23\"")
+        let body: String =
+            "[ " + event("a") + ", 7, [], {},\n\(noted), {\"unique_id\":null}, \(reversed)]"
         #expect(
             try read(body, isArray: true) == [
                 "a", "no-params-decoded", "no-params-decoded", "no-params-decoded", "b",
