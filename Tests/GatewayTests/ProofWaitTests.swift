@@ -98,9 +98,7 @@ import Transparency
     @Test func `an export continues in any case, and does not wait twice`() throws {
         var gateway: TestGateway = TestGateway()
         let plan: RequestPlan = gateway.admit(.get("/v1/export?format=tar")).admission
-        guard case .command(let record) = plan, case .period(let period) = record.then else {
-            throw Unexpected(plan: plan)
-        }
+        guard case .period(let period) = plan else { throw Unexpected(plan: plan) }
         var driver: Driver = Driver(.export(period))
         var late: Driver = driver
         driver.tick(signed: 8)
