@@ -30,6 +30,7 @@ PORT = allocate(20)
 GATEWAY, RECEIVER = PORT + 10, PORT + 11
 TIMEOUT = 120
 SECRETS = {"hook": receivers.SECRET, "filtered": receivers.SECRET, "hec": receivers.TOKEN, "otlp": ""}
+SECRETS |= {"until": receivers.SECRET, "since": receivers.SECRET}
 # Status and body.
 Response = tuple[int, bytes]
 TAKEN: Response = (200, b"")
@@ -275,6 +276,19 @@ def remove(suite: Suite, scene: Scene) -> None:
         equal(
             [row["subscription"] for row in scene.unread("subscription-compacted")], ["slow"], "subscriptions"
         )
+    for name, year in (("until", 2020), ("since", 2090)):
+        with suite.check(f"a sink with recorded_{name} hears of erasures outside that period"):
+            condition = f"recorded_{name}:{year}-01-01"
+            scene.create(
+                name, "webhook", f"/{name}", "--administration", "--from", "0", "--filter", condition
+            )
+            scene.wait(name, behind=0)
+            rows = receiver.taken.get(f"/{name}", [])
+            scene.run("sink", "delete", name)
+            actions = [row.get("action") for row in rows]
+            holds("audit_events_fmp/erase" in actions, f"the erasure in the archive: {actions}")
+            holds(any(row.get("subject") == name for row in rows), "its own creation, in the open segment")
+            holds(None not in actions, "the condition still selects events")
 
 
 def restart(suite: Suite, scene: Scene) -> None:

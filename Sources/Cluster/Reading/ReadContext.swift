@@ -192,7 +192,7 @@ package struct ReadContext {
 
     /// The part of the stretch that can have been recorded at the times that a filter asks for.
     private func window(_ stretch: Range<Sequence>, _ filter: EventFilter) -> Range<Sequence> {
-        guard !stretch.isEmpty else { return stretch }
+        guard !stretch.isEmpty, !filter.wantsAllAdministration else { return stretch }
         let start = filter.recordedSince.map { edges(of: $0).before } ?? stretch.lowerBound
         let end = filter.recordedUntil.map { edges(of: $0).after } ?? stretch.upperBound
         let lower = min(max(start, stretch.lowerBound), stretch.upperBound)

@@ -153,6 +153,7 @@ struct SliceReading {
                 return summary.compactedCount > 0 || summary.erasedCount > 0
                     || job.hidden.contains(where: range.contains)
             }
+            if filter.wantsAllAdministration, summary.administrationCount > 0 { return true }
             return summary.mayBeRecorded(for: filter) && (!passes || summary.mayMatch(filter))
         } catch { throw Damage(reason: "\(error)") }
     }
@@ -166,7 +167,7 @@ struct SliceReading {
             return try read(records, of: entry(holding: sequence, places, manifest), &leaf)
         }
         if let since = filter.recordedSince, !isFalling, !rest.isEmpty,
-            !job.request.form.isEvidence
+            !job.request.form.isEvidence, !filter.wantsAllAdministration
         {
             // Entries in front of it are passed by unread.
             let start = max(rest.lowerBound, places.sequence(before: since))
@@ -274,7 +275,8 @@ struct SliceReading {
         case .removalRecords: return try takeRemovalRecord(stored, of: entry, sequence, recordedAt)
         case .count, .places, .rows, .summaries, .sums, .moments, .listings, .export: break
         }
-        guard filter.accepts(recordedAt: recordedAt) else { return }
+        let isExempt: Bool = filter.wantsAllAdministration && stored.resource == .administration
+        guard isExempt || filter.accepts(recordedAt: recordedAt) else { return }
         if job.request.form == .moments {
             return keep(sequence, startedAt: recordedAt, rowFrom: found.rows.count)
         }

@@ -63,6 +63,10 @@ package struct EventFilter: Equatable, Sendable {
         (recordedSince.map { $0 <= time } ?? true) && (recordedUntil.map { time < $0 } ?? true)
     }
 
+    /// Whether administrative events are wanted at any time, so that no part of the log can be
+    /// skipped for its times alone.
+    package var wantsAllAdministration: Bool { resources == .allAdministration }
+
     /// Whether `record` (in `bytes`) is wanted, whenever it was recorded.
     package func accepts(_ record: RecordView, in bytes: Span<UInt8>) -> Bool {
         switch resources {
