@@ -51,6 +51,13 @@ import Testing
         #expect(driver.query?.slice == asked)
     }
 
+    @Test func `damage that lasts aborts a followed stream`() throws {
+        var driver: ReplayDriver = try replay(in: .streaming, "&follow=true")
+        #expect(driver.replyWithDamage() == ["log segment 3", "query"])
+        driver.wait(Replay.stallNanoseconds)
+        #expect(driver.replyWithDamage() == ["log segment 3", "cancel", "abort"])
+    }
+
     @Test(arguments: phases)
     func `a read that crashed its node is never sent again`(phase: Replay.Phase) throws {
         var driver: ReplayDriver = try replay(in: phase, "&follow=true")

@@ -147,13 +147,14 @@ package struct Replay: Sendable {
     private mutating func take(
         _ slice: Slice, _ context: Context, _ state: GatewayState, _ actions: inout [ExchangeAction]
     ) {
-        (isAsking, stalledSince) = (false, nil)
+        isAsking = false
         guard slice.head.outcome == .found else {
             let location: String = String(decoding: slice.rows, as: UTF8.self)
             actions.append(.log(.damage(location: location)))
             let detail: String = "What is stored there is damaged: \(location)"
             return retry(or: Refusal(.applicationCrash, detail), context, &actions)
         }
+        stalledSince = nil
         if phase != .streaming, let refusal = refusalOfPosition(slice.head) {
             return fail(refusal, &actions)
         }
