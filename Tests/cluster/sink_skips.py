@@ -266,7 +266,9 @@ def remove(suite: Suite, scene: Scene) -> None:
     with suite.check("a compaction warns of the readers that it overtakes, and notifies of them"):
         scene.call("POST", "/v1/subscriptions", {"name": "slow"})
         scene.post("revised", notes=["error"])
-        scene.post("revised", notes=["fine"])
+        (last,) = scene.post("revised", notes=["fine"])
+        # `behind` alone is also 0 before the gateway has heard of that event.
+        until(lambda: scene.sink("filtered")["next_sequence"] > last, TIMEOUT, "the sink passes it")
         scene.wait("filtered", behind=0)
         for flag in ("--dry-run", "--wait"):
             said = scene.run("compact", flag)
