@@ -3,7 +3,7 @@ import Linux
 
 // Health and metrics, as nodes and gateways both answer them.
 
-extension Answer {
+extension Response {
     /// A line of text, and one for each reason.
     init(
         _ status: Int, _ line: String, _ reasons: [String] = [],
@@ -18,7 +18,7 @@ extension Answer {
     init(metrics: [UInt8]) {
         self.init(
             status: 200, contentType: "text/plain; version=0.0.4; charset=utf-8", body: metrics,
-            isPackable: true)
+            isCompressible: true)
     }
 }
 

@@ -102,7 +102,7 @@ struct RecoveryTests {
     @Test func `values that are no events lose none on their line`() throws {
         #expect(
             try ReadFile("[{\"a\":1},null,{\"a\":2},7]").lines.map { $0.prefix(9) }
-                == ["1 {\"a\":1}", "1 ! no ev", "1 {\"a\":2}", "1 ! no ev"])
+                == ["1 {\"a\":1}", "1 ! expec", "1 {\"a\":2}", "1 ! expec"])
         #expect(try ReadFile("{}\n// {\"a\":1},{\"a\":2}\r{}\n").events.count == 2)
     }
 

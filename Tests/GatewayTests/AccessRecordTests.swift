@@ -70,7 +70,7 @@ import Testing
                 endedAt: Instant(nanoseconds: 2_500_000), isWhole: false, to: &line)
             let text = String(decoding: line, as: UTF8.self)
             #expect(!text.contains("dbk_") && text.hasSuffix("\n"))
-            let answer = try TestAnswer(Answer(status: 200, contentType: nil, body: line))
+            let answer = try TestAnswer(Response(status: 200, contentType: nil, body: line))
             #expect(answer.string("address") == "127.0.0.1")
             #expect(answer.node("microseconds").map(answer.raw) == "2500")
             #expect(answer.node("broken_off").map(answer.raw) == "true")

@@ -15,8 +15,8 @@ import Testing
         return gateway
     }
 
-    private static func get(_ path: String, _ gateway: inout TestGateway) -> Answer? {
-        guard case .answer(let answer) = gateway.admit(.get(path, bearer: "")).admission else {
+    private static func get(_ path: String, _ gateway: inout TestGateway) -> Response? {
+        guard case .respond(let answer) = gateway.admit(.get(path, bearer: "")).admission else {
             return nil
         }
         return answer

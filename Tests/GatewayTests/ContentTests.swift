@@ -31,16 +31,18 @@ import Testing
         let connection = connection(request)
         let moment = Moment(now: gateway.now, wall: gateway.wall)
         guard
-            let unpacking = gateway.core.unpacking(connection, isIdentified: false, at: moment)
+            let unpacking = gateway.core.decompression(connection, isIdentified: false, at: moment)
         else { return try TestAnswer(gateway.answer(request)) }
-        var progress = BodyUnpacking.Progress.unfinished
+        var progress = BodyDecompression.Progress.unfinished
         while progress == .unfinished {
             progress = unpacking.advance(connection.bytes.span, connection.body)
         }
         var unpacked = request
         switch progress {
         case .malformed:
-            return try TestAnswer(gateway.core.refuseMalformed(unpacking, requestID: "r-1"))
+            return try TestAnswer(
+                gateway.core.state.refuse(
+                    BodyDecompression.malformed, on: unpacking.surface, requestID: "r-1"))
         case .tooLarge: unpacked.isOversized = true
         default: unpacked.body = Array(unpacking.takeBuffer()[connection.body.lowerBound...])
         }
@@ -121,7 +123,7 @@ import Testing
         var request = TestRequest.create()
         request.body = [UInt8](repeating: 0x20, count: 50_000_000)
         let connection = Self.connection(Self.packed(request))
-        let begun = gateway.core.unpacking(
+        let begun = gateway.core.decompression(
             connection, isIdentified: true, at: Moment(now: .zero, wall: gateway.wall))
         let unpacking = try #require(begun)
         while unpacking.advance(connection.bytes.span, connection.body) == .unfinished {}
@@ -134,7 +136,7 @@ import Testing
         let member = Self.gzip([])
         request.body = (0..<20_000).flatMap { _ in member }
         let connection = Self.connection(request)
-        let begun = gateway.core.unpacking(
+        let begun = gateway.core.decompression(
             connection, isIdentified: true, at: Moment(now: .zero, wall: gateway.wall))
         let unpacking = try #require(begun)
         var steps = 1
@@ -164,13 +166,13 @@ import Testing
         var gateway = TestGateway()
         let manager = TestGateway.manager.text
         let list = gateway.answer(.post("users/index", token: manager))
-        #expect(list.isPackable)
+        #expect(list.isCompressible)
         let session = gateway.answer(
             .post("users/index", ["session_view": "\"summary\""], token: manager))
         #expect(String(decoding: session.body, as: UTF8.self).contains(manager))
-        #expect(!session.isPackable)
-        #expect(!gateway.answer(.post("sessions/read", token: manager)).isPackable)
-        #expect(!gateway.answer(.post("tokens/create", ["kind": "\"admin\""])).isPackable)
+        #expect(!session.isCompressible)
+        #expect(!gateway.answer(.post("sessions/read", token: manager)).isCompressible)
+        #expect(!gateway.answer(.post("tokens/create", ["kind": "\"admin\""])).isCompressible)
     }
 
     // MARK: Text

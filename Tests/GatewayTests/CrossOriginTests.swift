@@ -33,9 +33,9 @@ import Testing
         func preflight(
             _ method: String, _ path: String,
             _ headers: [String] = ["Access-Control-Request-Method: POST"]
-        ) -> Answer? {
+        ) -> Response? {
             let connection = head(method, path, headers)
-            return CrossOrigin.preflight(connection.head, connection.bytes.span)
+            return CrossOrigin.preflight(connection.head, connection.bytes.span, .standard)
         }
         let answer = try #require(preflight("OPTIONS", "/api/v1/audit_events_fmp/create"))
         #expect(answer.status == 204)

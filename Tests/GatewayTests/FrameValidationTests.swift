@@ -8,20 +8,20 @@ import Testing
 @Suite struct FrameValidationTests {
     private static let long = String(repeating: "a", count: Limits.shortStringBytes + 1)
 
-    private func command(_ change: DirectoryCommand.Change, then: Admission? = nil) throws
-        -> Admission
+    private func command(_ change: DirectoryCommand.Change, then: RequestPlan? = nil) throws
+        -> RequestPlan
     {
         let record = RecordEncoder.administration(
             action: "a", subject: "", details: Array("{}".utf8), application: "", writtenBy: "w")
         return .command(
-            CommandAdmission(
+            CommandPlan(
                 command: DirectoryCommand(request: .unknown, author: TokenID(1), change: change),
                 record: try #require(record), surface: .native, then: then))
     }
 
     @Test func `a request whose frame a node would reject is refused by the gateway`() throws {
-        let tile = Admission.fetch(.tree(.tile(level: 0, number: 0, width: 257)), nil)
-        let rejected: [Admission] = [
+        let tile = RequestPlan.fetch(.tree(.tile(level: 0, number: 0, width: 257)), nil)
+        let rejected: [RequestPlan] = [
             try command(.look(at: Array(Self.long.utf8))),
             try command(.directory(.mail(.rules(String(repeating: "#", count: 1 << 17))))),
             try command(.compact(CompactionOrder(policy: .erasures, sealsFirst: true))),

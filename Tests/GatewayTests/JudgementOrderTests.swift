@@ -153,10 +153,10 @@ import Testing
         let row = TokenRow(
             id: TokenID(9), kind: .application, application: "planox2", name: "",
             permissions: ["*"], secretDigest: SHA256().hash(secret), createdAt: TestGateway.start)
-        gateway.core.directory?.insert(row)
+        gateway.core.state.directory?.insert(row)
         let token = TokenText(kind: .application, id: row.id, secret: secret).text
         let ofEvents = ["create", "read", "history", "index", "replay", "export", "subscribe"]
-        let routes = RouteTable.routes.filter { route in
+        let routes = Router.standard.routes.filter { route in
             guard route.access == .credential, let (resource, action) = route.permission else {
                 return false
             }
@@ -166,10 +166,13 @@ import Testing
         #expect(routes.count > 30)
         for route in routes {
             var request = TestRequest(
-                method: RouteTable.name(route.methods[0]), target: "\(route.path)",
+                method: route.methods[0].name,
+                target: String(decoding: route.path.prefix, as: UTF8.self),
                 headers: [("Authorization", "Bearer \(token)")], body: Array("{\"x\":1}".utf8))
-            if request.target.hasSuffix("/") { request.target += "u\(route.pathEnd)" }
-            guard case .answer(let answer) = gateway.admit(request).admission else {
+            if request.target.hasSuffix("/") {
+                request.target += "u" + String(decoding: route.path.suffix, as: UTF8.self)
+            }
+            guard case .respond(let answer) = gateway.admit(request).admission else {
                 Issue.record("\(route.label) is admitted")
                 continue
             }
@@ -184,7 +187,7 @@ import Testing
     {
         var gateway = TestGateway()
         func code(_ request: TestRequest) -> Int? {
-            guard case .answer(let answer) = gateway.admit(request).admission else { return nil }
+            guard case .respond(let answer) = gateway.admit(request).admission else { return nil }
             #expect(answer.contentType.map { "\($0)" } == "application/problem+json")
             return answer.status
         }
@@ -228,7 +231,7 @@ import Testing
         var gateway = TestGateway()
         let refused = gateway.answer(.get("/v1/events", bearer: nil))
         #expect(refused.headers.contains { "\($0.0)" == "WWW-Authenticate" })
-        let unready = gateway.core.refuse(
+        let unready = gateway.core.state.refuse(
             Refusal(.notReady, isOutcomeUnknown: true), on: .compatible, requestID: "r")
         #expect(unready.status == 503)
         #expect(unready.headers.contains { "\($0.0)" == "Retry-After" && $0.1 == "1" })
@@ -240,7 +243,7 @@ import Testing
             var gateway = TestGateway(hasDirectory: hasDirectory)
             for path in ["/health/live", "/health/ready", "/health/ready?verbose", "/metrics"] {
                 let (admission, _) = gateway.admit(.get(path, bearer: nil))
-                if case .answer(let answer) = admission {
+                if case .respond(let answer) = admission {
                     Issue.record("\(path) is answered with \(answer.status)")
                 }
             }

@@ -41,6 +41,7 @@ struct OpenAPITests {
     @Test func `it is served without a token, and knows the program's version`() throws {
         var gateway = TestGateway()
         gateway.core = GatewayCore(
+            router: .standard,
             settings: { () -> GatewaySettings in
                 var settings = GatewaySettings()
                 settings.version = "1.2.3"
@@ -54,14 +55,15 @@ struct OpenAPITests {
     }
 
     @Test func `every method of every route of the table is in it, with all its statuses`() throws {
-        let document = try Document(OpenAPIDocument.json(version: "1"))
+        let document = try Document(
+            OpenAPIDocument.json(version: "1", routes: Router.standard.routes))
         var operations = 0
-        for route in RouteTable.routes {
-            let takesSegment = "\(route.path)".hasSuffix("/")
+        for route in Router.standard.routes {
+            let takesSegment = String(decoding: route.path.prefix, as: UTF8.self).hasSuffix("/")
             #expect(takesSegment == route.query.contains { $0.place == .path }, "\(route.label)")
             for method in route.methods {
                 operations += 1
-                let names = ["paths", route.template, RouteTable.name(method).lowercased()]
+                let names = ["paths", route.path.template, method.name.lowercased()]
                 #expect(document.node(names + ["operationId"]) != nil, "\(route.label)")
                 for code in route.codes {
                     #expect(document.node(names + ["responses", "\(code)"]) != nil)
@@ -74,10 +76,11 @@ struct OpenAPITests {
     }
 
     @Test func `parameters of bodies are in it, and the token need not be among them`() throws {
-        let document = try Document(OpenAPIDocument.json(version: "1"))
-        for route in RouteTable.routes where route.form == .parameters {
+        let document = try Document(
+            OpenAPIDocument.json(version: "1", routes: Router.standard.routes))
+        for route in Router.standard.routes where route.body == .parameters {
             let schema = [
-                "paths", route.template, "post", "requestBody", "content", "application/json",
+                "paths", route.path.template, "post", "requestBody", "content", "application/json",
                 "schema",
             ]
             for parameter in route.parameters {
@@ -92,22 +95,58 @@ struct OpenAPITests {
         }
     }
 
-    @Test func `an action without a schema of its own answers with some object`() throws {
-        let known = try #require(RouteTable.routes.first { $0.action == .readEvent })
-        let stranger = Route(
-            action: .openAPI, surface: .compatible, methods: [.post], path: "/api/v1/new/act",
-            form: .parameters, permission: ("new", "act"), access: .credential,
-            parameters: known.parameters, query: [], label: "new/act")
-        let document = try Document(OpenAPIDocument.json(version: "1", routes: [stranger]))
-        let data = [
-            "paths", "/api/v1/new/act", "post", "responses", "200", "content", "application/json",
-            "schema", "properties", "data",
-        ]
-        #expect(document.text(data) == "{\"type\":\"object\"}")
+    @Test func `one declaration is enough to serve, guard and document a route`() throws {
+        let route = Route(
+            [.get], "/v1/greetings/{name}", summary: "Greet", permission: ("greetings", "read"),
+            query: [.path("name", "whom to greet")],
+            response: .json(.named("Greeting", .object([.required("hello", .text())])))
+        ) { request, bytes, _, _ throws(Refusal) in
+            .respond(.json(try request.pathParameter(bytes)))
+        }
+        var gateway = TestGateway()
+        let directory = gateway.core.state.directory
+        gateway.core = GatewayCore(router: Router([[route]]), settings: GatewaySettings(), seed: 1)
+        gateway.core.state.directory = directory
+        let greeted = gateway.answer(
+            .get("/v1/greetings/a%20b", bearer: TestGateway.administrator.text))
+        #expect(greeted.body == Array("a b".utf8))
+        #expect(gateway.answer(.get("/v1/greetings/a")).status == 403)
+        #expect(gateway.core.state.router.permissions.contains("greetings/read"))
+        let document = try Document(OpenAPIDocument.json(version: "1", routes: [route]))
+        #expect(document.node(["paths", "/v1/greetings/{name}", "get"]) != nil)
+        #expect(document.node(["components", "schemas", "Greeting", "properties", "hello"]) != nil)
+    }
+
+    @Test func `no two routes share a method and a path, and no two schemas a name`() {
+        let routes = Router.standard.routes
+        let targets = routes.flatMap { route in
+            route.methods.map { "\($0.name) \(route.path.template)" }
+        }
+        #expect(Set(targets).count == targets.count)
+        var schemas: [String: [UInt8]] = [:]
+        for (name, schema) in routes.flatMap(\.response.types).compactMap(\.schema).flatMap(
+            \.components)
+        {
+            var json: [UInt8] = []
+            schema.append(to: &json)
+            #expect(schemas.updateValue(json, forKey: name) ?? json == json, "\(name)")
+        }
+    }
+
+    @Test func `a path parameter is described, and a route that deletes is tagged`() {
+        for route in Router.standard.routes {
+            let described = route.query.filter { $0.place == .path }.map { "{\($0.name)}" }
+            #expect(described.count == (route.path.hasParameter ? 1 : 0), "\(route.label)")
+            #expect(described.allSatisfy { route.path.template.contains($0) }, "\(route.label)")
+            if ["delete", "erase", "revoke", "withdraw"].contains(route.permission?.action ?? "") {
+                #expect(route.options.contains(.destructive), "\(route.label)")
+            }
+        }
     }
 
     @Test func `what takes something away is tagged, and what comes in pieces`() {
-        let destructive = RouteTable.routes.filter(RouteWords.isDestructive).map(\.label)
+        let destructive = Router.standard.routes.filter { $0.options.contains(.destructive) }.map(
+            \.label)
         for label in [
             "audit_events_fmp/erase", "tokens/revoke", "users/delete", "services/withdraw",
             "POST /v1/erasures", "POST /v1/compactions", "DELETE /v1/holds/",
@@ -116,7 +155,7 @@ struct OpenAPITests {
             #expect(destructive.contains(label), "\(label)")
         }
         #expect(!destructive.contains("audit_events_fmp/create"))
-        let streaming = RouteTable.routes.filter { RouteWords.isStreaming($0.action) }
+        let streaming = Router.standard.routes.filter { $0.options.contains(.streaming) }
         #expect(
             streaming.map(\.label) == [
                 "POST /v1/events", "POST /v1/events/dry-run", "GET /v1/events", "GET /v1/export",

@@ -54,9 +54,9 @@ import Testing
         var settings = GatewaySettings()
         settings.requestsPerSecondPerAddress = address
         settings.requestsPerSecondPerToken = token
-        let directory = gateway.core.directory
-        gateway.core = GatewayCore(settings: settings, seed: 1)
-        gateway.core.directory = directory
+        let directory = gateway.core.state.directory
+        gateway.core = GatewayCore(router: .standard, settings: settings, seed: 1)
+        gateway.core.state.directory = directory
         gateway.source = RequestSource(
             address: ClientAddress(high: 0, low: 0xFFFF_0A00_0001), isForwarded: false)
         return gateway
@@ -88,7 +88,7 @@ import Testing
         #expect(gateway.answer(expired).status == 429)
         for _ in 0..<5 { #expect(gateway.answer(wrong).status == 401) }
         #expect(gateway.answer(.create()).status == 200)
-        #expect(gateway.core.rateRefusals.tokens == 1)
+        #expect(gateway.core.features.rateLimits.refused.tokens == 1)
     }
 
     @Test func `processes of this machine are not limited, unless a proxy speaks for others`() {

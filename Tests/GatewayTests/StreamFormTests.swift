@@ -64,7 +64,7 @@ import Testing
 
     private func replay(
         _ query: String, _ headers: [(String, String)] = []
-    ) throws -> ReplayAdmission? {
+    ) throws -> ReplayPlan? {
         var gateway = TestGateway()
         var request = TestRequest.get("/v1/events?" + query)
         request.headers += headers

@@ -21,7 +21,7 @@ struct StrictRequestTests {
     }
 
     @Test func `no route lists a parameter twice, which the quick test relies on`() {
-        for route in RouteTable.routes {
+        for route in Router.standard.routes {
             let names: [ParameterName] = route.parameters.map(\.name)
             #expect(Set(names).count == names.count, "\(route.label)")
         }
@@ -121,7 +121,7 @@ struct StrictRequestTests {
     func `a bulk post's status is that of its worst line`(_ lines: [Status], _ status: Int) {
         var response: StrictBulkResponse = StrictBulkResponse()
         for line in lines { response.add([0x0A], line, isMemoryShort: false) }
-        let answer: Answer = response.answer(headers: [], retryAfterSeconds: 1)
+        let answer: Response = response.answer(headers: [], retryAfterSeconds: 1)
         #expect(answer.status == status && answer.body.count == lines.count)
     }
 
@@ -131,7 +131,7 @@ struct StrictRequestTests {
         response.add(line, .actionSuccessful, isMemoryShort: true)
         response.add([0x0A], .actionSuccessful, isMemoryShort: true)
         response.add([0x0A], .notReady, isMemoryShort: false)
-        let answer: Answer = response.answer(headers: [], retryAfterSeconds: 7)
+        let answer: Response = response.answer(headers: [], retryAfterSeconds: 7)
         #expect(answer.status == 503 && answer.body == line)
         #expect(
             answer.headers.map(\.1) == [

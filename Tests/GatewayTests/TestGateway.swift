@@ -67,7 +67,7 @@ struct TestGateway {
 
     /// Carries out a change of the directory, which must fit.
     mutating func make(_ change: DirectoryChange, at time: Timestamp) {
-        let fits = core.directory?.apply(.directory(change), at: time) ?? false
+        let fits = core.state.directory?.apply(.directory(change), at: time) ?? false
         precondition(fits, "\(change)")
     }
 
@@ -91,13 +91,14 @@ struct TestGateway {
     }
 
     init(hasDirectory: Bool = true) {
-        core = GatewayCore(settings: GatewaySettings(), zones: .forTests, seed: 1)
+        core = GatewayCore(
+            router: .standard, settings: GatewaySettings(), zones: .forTests, seed: 1)
         guard hasDirectory else { return }
         var directory = Directory()
         for token in [Self.application, Self.creator, Self.administrator, Self.revoked] {
             directory.insert(token.row)
         }
-        core.directory = directory
+        core.state.directory = directory
         for change in Self.people() { make(change, at: Self.start) }
         for session in [Self.employee, Self.newcomer, Self.manager] {
             make(.createSession(session.row), at: Self.start)
@@ -108,7 +109,7 @@ struct TestGateway {
     }
 
     /// Judges `request` as the server does.
-    mutating func admit(_ request: TestRequest) -> (admission: Admission, route: Route?) {
+    mutating func admit(_ request: TestRequest) -> (admission: RequestPlan, route: Route?) {
         var connection = HTTPConnection(now: 0)
         connection.receive(request.bytes.span, now: 0)
         let head = connection.advance(now: 0)
@@ -118,30 +119,31 @@ struct TestGateway {
         precondition(whole == .request, "\(whole)")
         let refusal = core.refusalOfAddress(
             connection.head, in: connection.bytes.span, from: source, requestID: "r-1", at: now)
-        if let refusal { return (.answer(refusal), nil) }
-        return core.admit(
-            connection.head, body: connection.body, isOversized: request.isOversized,
-            in: connection.bytes.span, requestID: "r-1", from: source,
-            at: Moment(now: now, wall: wall),
-            entropy: { [UInt8](repeating: entropyByte, count: Entropy.byteCount) })
+        if let refusal { return (.respond(refusal), nil) }
+        let random = [UInt8](repeating: entropyByte, count: Entropy.byteCount)
+        let incoming = IncomingRequest(
+            head: connection.head, body: connection.body, isOversized: request.isOversized,
+            id: "r-1", source: source, time: Moment(now: now, wall: wall), randomBytes: { random })
+        let (plan, route) = core.plan(incoming, in: connection.bytes.span)
+        return (plan, route)
     }
 
     /// What is said of an event that was decided.
-    func answer(_ receipt: Receipt, _ event: EventAdmission) -> Answer {
+    func answer(_ receipt: Receipt, _ event: EventPlan) -> Response {
         do throws(Refusal) {
-            return try GatewayCore.answer(receipt, event, requestID: "r-1")
+            return try ReceiptResponse.response(receipt, event, requestID: "r-1")
         } catch {
-            return core.refuse(error, on: .compatible, requestID: "r-1")
+            return core.state.refuse(error, on: .compatible, requestID: "r-1")
         }
     }
 
     /// The whole answer; events go to the ledger as to a leader.
-    mutating func answer(_ request: TestRequest) -> Answer {
+    mutating func answer(_ request: TestRequest) -> Response {
         entropyByte &+= 1
         var (admission, _) = admit(request)
         while true {
             switch admission {
-            case .answer(let answer): return answer
+            case .respond(let answer): return answer
             case .append(let event):
                 return answer(decide(event), event)
             case .hash(let work):
@@ -149,13 +151,15 @@ struct TestGateway {
                     Scrypt.hash(
                         work.password, salt: work.salt, logN: work.cost.logN, r: work.cost.r,
                         p: work.cost.p, byteCount: PasswordHash.digestByteCount) ?? []
-                admission = core.resume(
-                    work, digest: digest, at: Moment(now: now, wall: wall), requestID: "r-1")
+                admission = work.resume(
+                    digest: digest, at: Moment(now: now, wall: wall), requestID: "r-1", core.state,
+                    &core.features.rateLimits)
             case .command(let command):
                 let outcome = carryOut(command)
-                return core.answer(outcome, command, requestID: "r-1")
+                return CommandOutcomeResponse.response(
+                    outcome, to: command, requestID: "r-1", core.state)
             case .awaitUse:
-                make(.useSessions(core.takeUses(now: now)), at: wall)
+                make(.useSessions(core.sessionUses.take(now: now, core.state)), at: wall)
                 (admission, _) = admit(request)
             default: preconditionFailure("\(request.target) is no event: \(admission)")
             }
@@ -163,9 +167,9 @@ struct TestGateway {
     }
 
     /// What the leader would say.
-    private mutating func carryOut(_ admitted: CommandAdmission) -> CommandReply.Outcome {
+    private mutating func carryOut(_ admitted: CommandPlan) -> CommandReply.Outcome {
         let command = admitted.command
-        guard let directory = core.directory else { return .none }
+        guard let directory = core.state.directory else { return .none }
         let request = CommandRequest(id: 1, record: admitted.record, command: command)
         do throws(DirectoryObjection) {
             try directory.judge(
@@ -173,7 +177,7 @@ struct TestGateway {
         } catch {
             return error == .permission || error == .credential ? .refused : .objected(error)
         }
-        let fits = core.directory?.apply(command.change, at: wall) ?? false
+        let fits = core.state.directory?.apply(command.change, at: wall) ?? false
         precondition(fits, "\(command.change)")
         switch command.change {
         case .createToken(let row): return .done(.created(row.id))
@@ -187,8 +191,8 @@ struct TestGateway {
     }
 
     /// What the leader says of the event whose draft is there.
-    mutating func decide(_ event: EventAdmission) -> Receipt {
-        let draft = core.draft
+    mutating func decide(_ event: EventPlan) -> Receipt {
+        let draft = core.features.events.draft
         let bytes = draft.span
         let sequence = nextSequence
         guard let record = try? RecordView(decoding: bytes, at: 0, end: bytes.count) else {
@@ -267,7 +271,7 @@ struct TestRequest {
         var request = TestRequest(target: "/api/v1/\(route)")
         request.body = Array(
             ("{" + values.map { "\"\($0.0)\":\($0.1)" }.joined(separator: ",") + "}").utf8)
-        guard RouteTable.routes.contains(where: { $0.label == route && $0.form == .sensitive })
+        guard Router.standard.routes.contains(where: { $0.label == route && $0.body == .sensitive })
         else { return request }
         request.contentType = "text/plain"
         request.body = Array(Base64.encode(request.body).utf8)
@@ -289,7 +293,7 @@ struct TestAnswer {
     private let bytes: [UInt8]
     private var document = JSONDocument()
 
-    init(_ answer: Answer) throws {
+    init(_ answer: Response) throws {
         code = answer.status
         bytes = answer.body
         text = String(decoding: answer.body, as: UTF8.self)

@@ -8,7 +8,7 @@ package enum GatewayLimits {
     /// longer one is `payload-too-large`.
     package static let unidentifiedBodyBytes = 128 * 1_024
     /// Bytes of an answer that is packed. A shorter one is not.
-    package static let packedAnswerBytes = 1_024
+    package static let compressedResponseBytes = 1_024
     /// Bytes that connections hold above which further answers are not packed: packing needs memory.
     package static let packingBytesHeld = 128 * 1_024 * 1_024
     /// JSON values in a body, or in one event of a bulk body. A body with more is `invalid-encoded-params`:

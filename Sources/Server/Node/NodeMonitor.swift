@@ -41,24 +41,24 @@ package final class NodeMonitor: Sendable {
 
     func note(absence: String) { condition.withLock { $0.absence = absence } }
 
-    fileprivate func answer(_ method: HTTPMethod, _ path: String, now: Instant) -> Answer {
+    fileprivate func answer(_ method: HTTPMethod, _ path: String, now: Instant) -> Response {
         guard method == .get || method == .head else {
-            return Answer(405, "only GET and HEAD", headers: [("Allow", "GET, HEAD")])
+            return Response(405, "only GET and HEAD", headers: [("Allow", "GET, HEAD")])
         }
         let condition = condition.withLock { $0 }
         switch path {
-        case "/health/live": return Answer(200, "live")
+        case "/health/live": return Response(200, "live")
         case "/health", "/health/ready":
             let troubles = condition.troubles(now: now)
-            return troubles.isEmpty ? Answer(200, "ready") : Answer(503, "not ready", troubles)
+            return troubles.isEmpty ? Response(200, "ready") : Response(503, "not ready", troubles)
         case "/metrics":
             var body = condition.metrics(
                 version: version, residentBytes: Process.residentBytes,
                 processorNanoseconds: Process.processorNanoseconds, now: now)
             let certificates = (web.withLock { $0 }?.certificates ?? []) + security.certificates
             [CertificateRow](certificates).appendMetric(to: &body)
-            return Answer(metrics: body)
-        default: return Answer(404, "a node serves /health and /metrics; gateways serve the rest")
+            return Response(metrics: body)
+        default: return Response(404, "a node serves /health and /metrics; gateways serve the rest")
         }
     }
 }
