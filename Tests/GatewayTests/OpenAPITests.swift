@@ -1,5 +1,6 @@
 import HTTPWire
 import JSON
+import Records
 import Testing
 
 @testable import Gateway
@@ -131,6 +132,16 @@ struct OpenAPITests {
             schema.append(to: &json)
             #expect(schemas.updateValue(json, forKey: name) ?? json == json, "\(name)")
         }
+    }
+
+    /// A new resource belongs here or in `Permission.isOfCluster`: somebody has to decide.
+    @Test func `an application's administrator holds only the resources that are meant for it`() {
+        let held = Router.standard.routes.compactMap(\.permission)
+            .filter { !Permission.isOfCluster($0.resource, $0.action) }
+        #expect(
+            Set(held.map(\.resource)) == [
+                "applications", "audit_events_fmp", "events", "roles", "tokens", "users",
+            ])
     }
 
     @Test func `a path parameter is described, and a route that deletes is tagged`() {

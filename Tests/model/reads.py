@@ -55,10 +55,10 @@ class Read(NamedTuple):
         if self.route.method == "POST":
             # The compatible surface refuses a request without parameters.
             return "POST", path, {"application_view": "none"} | rest
-        if "{unique_id}" in path:
-            path = path.format(unique_id=quote(rest.pop("unique_id") or "unknown"))
-        elif "{tile}" in path:
-            path = path.format(tile=rest.pop("tile"))
+        if "{" in path:
+            name = path.partition("{")[2].partition("}")[0]
+            value = rest.pop(name)
+            path = path.format(**{name: value if name == "tile" else quote(value or "unknown")})
         return "GET", target(path, rest), None
 
     def send(self, world, **options):

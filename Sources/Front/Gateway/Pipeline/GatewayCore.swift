@@ -197,13 +197,19 @@ package struct GatewayCore {
             try StrictRequests.validateCompatible(
                 route, head, raw, parameters, parsedFrom: bytes, &handling)
         }
-        // Probes and public tiles are served even if their query string is malformed.
-        let parsesQuery: Bool = isNative && credential != .anonymous
+        var query: NativeQuery = NativeQuery(emptyFor: route)
+        if isNative {
+            do throws(Refusal) {
+                query = try NativeQuery(head.query, raw, of: route)
+            } catch {
+                // Probes and public tiles are served even if their query string is malformed.
+                if credential != .anonymous { throw error }
+            }
+        }
         var request: Request = Request(
             route: route, incoming: incoming, credential: credential,
             source: credentialID == nil || incoming.source.isExempt ? incoming.source : .local,
-            query: try NativeQuery(parsesQuery ? head.query : nil, raw, of: route), hash: state.hash
-        )
+            query: query, hash: state.hash)
         // The handler of a sensitive route does not get the bytes that the id is derived from.
         if route.body == .sensitive, route.needsToken { _ = request.commandID(raw) }
         swap(&request.parameters.set, &parameters)

@@ -93,6 +93,9 @@ package final class Route: Sendable {
         parameters: [RouteParameter] = [], options: Options = [], response: ResponseContent,
         extraStatuses: [Int] = [], handler: @escaping Handler
     ) {
+        precondition(
+            permission == nil || access == .credential,
+            "nothing would check the permission of \(path)")
         surface = .native
         self.methods = methods
         self.path = RoutePath(path, takesSlashes: options.contains(.restOfPath))

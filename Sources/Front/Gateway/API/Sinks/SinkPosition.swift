@@ -11,10 +11,10 @@ enum SinkPosition {
         let from: Sequence? = request.query.sequence("from", &faults)
         guard faults.isEmpty else { throw Refusal.judging(faults) }
         guard let from else {
-            return SinkCommand(.pauseSink(row.id, false), auditedAs: "sinks/resume")
+            return SinkChangeRequest(.pauseSink(row.id, false), auditedAs: "sinks/resume")
                 .plan(for: row.name, &request, bytes)
         }
-        try SinkCommand.requireHistories(state)
+        try SinkChangeRequest.requireHistories(state)
         if let check = PositionCheck.plan(for: from, parameter: "from", state) { return check }
         if from > row.position, row.sink?.history.isFull ?? false {
             let detail: String = "the list of skipped events is full: resend or dismiss them first"
@@ -26,7 +26,7 @@ enum SinkPosition {
         object.member("next_sequence_before", row.position.value, to: &details)
         object.close(to: &details)
         let change: DirectoryChange = .changeSink(row.id, .resume(from: from))
-        return SinkCommand(change, auditedAs: "sinks/resume", details: details)
+        return SinkChangeRequest(change, auditedAs: "sinks/resume", details: details)
             .plan(for: row.name, &request, bytes)
     }
 
@@ -35,12 +35,12 @@ enum SinkPosition {
         _ row: SubscriptionRow, _ request: inout Request, _ bytes: Span<UInt8>,
         _ state: GatewayState
     ) throws(Refusal) -> RequestPlan {
-        try SinkCommand.requireHistories(state)
+        try SinkChangeRequest.requireHistories(state)
         let sequences: Range<Sequence> = try requestedRange(request.query)
         let skipped: [SkippedRange] = row.sink?.history.skipped ?? []
         let details: [UInt8] = details(of: skipped.filter { $0.sequences.overlaps(sequences) })
         let change: DirectoryChange = .changeSink(row.id, .resend(sequences))
-        return SinkCommand(change, auditedAs: "sinks/resend", details: details)
+        return SinkChangeRequest(change, auditedAs: "sinks/resend", details: details)
             .plan(for: row.name, &request, bytes)
     }
 
@@ -49,7 +49,7 @@ enum SinkPosition {
         _ row: SubscriptionRow, _ request: inout Request, _ bytes: Span<UInt8>,
         _ state: GatewayState
     ) throws(Refusal) -> RequestPlan {
-        try SinkCommand.requireHistories(state)
+        try SinkChangeRequest.requireHistories(state)
         let requested: Range<Sequence> = try requestedRange(request.query)
         let from: Sequence = requested.lowerBound
         // Events that are skipped while the command is on its way are not dismissed unseen.
@@ -67,7 +67,7 @@ enum SinkPosition {
         }
         let details: [UInt8] = details(of: skipped.filter { $0.isWithin(sequences) })
         let change: DirectoryChange = .changeSink(row.id, .dismiss(sequences))
-        return SinkCommand(change, auditedAs: "sinks/dismiss", details: details)
+        return SinkChangeRequest(change, auditedAs: "sinks/dismiss", details: details)
             .plan(for: row.name, &request, bytes)
     }
 

@@ -44,7 +44,7 @@ enum SinkRoutes {
         [.post], "/v1/sinks/{name}/pause", summary: "Pause delivery to a sink",
         permission: ("sinks", "update"), query: [name], response: .json(SinkJSON.schema),
         handler: withSink { row, request, bytes, _ throws(Refusal) in
-            SinkCommand(.pauseSink(row.id, true), auditedAs: "sinks/pause")
+            SinkChangeRequest(.pauseSink(row.id, true), auditedAs: "sinks/pause")
                 .plan(for: row.name, &request, bytes)
         })
 
@@ -65,7 +65,7 @@ enum SinkRoutes {
         summary: "List the events that a sink has skipped",
         permission: ("sinks", "index"), query: [name], response: .json(SkippedEventsJSON.schema),
         handler: withSink { row, _, _, state throws(Refusal) in
-            try SinkCommand.requireHistories(state)
+            try SinkChangeRequest.requireHistories(state)
             return .respond(.json(SkippedEventsJSON.list(row.sink?.history.skipped ?? [])))
         })
 

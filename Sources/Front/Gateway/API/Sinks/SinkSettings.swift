@@ -27,15 +27,17 @@ enum SinkSettings {
             position: from ?? .greatest, sink: sink)
         var details: [UInt8] = []
         SinkJSON.append(settingsOf: row, to: &details)
-        return SinkCommand(.createSubscription(row), auditedAs: "sinks/create", details: details)
-            .plan(for: name, &request, bytes)
+        return SinkChangeRequest(
+            .createSubscription(row), auditedAs: "sinks/create", details: details
+        )
+        .plan(for: name, &request, bytes)
     }
 
     static func update(
         _ row: SubscriptionRow, _ request: inout Request, _ bytes: Span<UInt8>,
         _ state: GatewayState
     ) throws(Refusal) -> RequestPlan {
-        try SinkCommand.requireHistories(state)
+        try SinkChangeRequest.requireHistories(state)
         try request.readBody(bytes)
         var update: SinkUpdate = readUpdate(
             &request.parameters, kind: row.sink?.kind, rules: state.logRules)
@@ -45,7 +47,7 @@ enum SinkSettings {
         try request.parameters.validateInDeclaredOrder()
         guard update != SinkUpdate() else { return .subscription(row.name, of: Sink.application) }
         let change: DirectoryChange = .changeSink(row.id, .update(update))
-        return SinkCommand(change, auditedAs: "sinks/update", details: details(of: update))
+        return SinkChangeRequest(change, auditedAs: "sinks/update", details: details(of: update))
             .plan(for: row.name, &request, bytes)
     }
 

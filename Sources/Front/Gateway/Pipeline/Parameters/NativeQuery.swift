@@ -2,11 +2,13 @@ import HTTPWire
 import JSON
 import Records
 
-/// The query string of a native request. Nothing can be asked of it that the route's table does not
-/// have.
+/// The query string of a native request. A handler asks only for parameters that its route
+/// declares.
 struct NativeQuery {
     private var query = QueryParameters()
     private let route: Route
+
+    init(emptyFor route: Route) { self.route = route }
 
     init(_ range: Range<Int>?, _ bytes: Span<UInt8>, of route: Route) throws(Refusal) {
         self.route = route
@@ -25,7 +27,8 @@ struct NativeQuery {
 
     /// The value of a parameter; nil when it is absent or empty.
     func text(_ name: StaticString) -> [UInt8]? {
-        precondition(knows(name), "\(route.label) does not know \(name)")
+        // Only builds for tests stop here: a missing declaration must not end a server.
+        assert(knows(name), "\(route.label) does not declare \(name)")
         guard let range = query.value(name), !range.isEmpty else { return nil }
         return Array(query.text[range])
     }

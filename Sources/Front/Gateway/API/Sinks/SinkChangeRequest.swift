@@ -1,7 +1,7 @@
 import Records
 
 /// A change to a sink, with the action and details of the administrative event that records it.
-struct SinkCommand {
+struct SinkChangeRequest {
     private let change: DirectoryChange
     private let action: String
     private let details: [UInt8]
