@@ -128,6 +128,14 @@ def erasures(suite: Suite, cluster: Cluster) -> None:
         )
         holds("nothing was erased" in said, said)
         equal(len(replay(cluster.base, cluster.token, "search.term=ada")), 250, "revisions that are there")
+    with suite.check("flags that seem to limit the erasure of one event are refused, not ignored"):
+        for flag, value in (("--attribute", "notes"), ("--at-most", "0")):
+            one = ("erase", names[0], flag, value, "--reason", "r")
+            _, said = daybook(*one, *to, expected=2, environment=environment)
+            holds(flag in said, said)
+        equal(len(replay(cluster.base, cluster.token, "search.term=ada")), 250, "revisions that are there")
+        _, said = daybook("erase", "--search", "", "--dry-run", *to, environment=environment)
+        holds("matches every event" in said, said)
     with suite.check("they are erased together; one under a legal hold stays and is named"):
         daybook("hold", "add", names[7], "--reason", "r", *to, environment=environment)
         begun = time.monotonic()

@@ -47,6 +47,14 @@ enum EraseCommand {
                 throw UsageError(
                     "UNIQUE_ID cannot be combined with --search, --filter or --dry-run")
             }
+            guard arguments.value("attribute") == nil else {
+                throw UsageError(
+                    "--attribute only limits --search. A single attribute cannot be erased: "
+                        + "without --attribute, the whole event is")
+            }
+            guard arguments.value("at-most").flatMap({ UInt64($0) }) != 0 else {
+                throw UsageError("--at-most 0 allows no erasure, so nothing was erased")
+            }
             return try eraseOne(id, arguments)
         }
         guard selects else {
@@ -164,6 +172,9 @@ enum EraseCommand {
         var query: ReplayQuery = try ReplayQuery(arguments)
         query.conditions.append(("purpose", "erasure"))
         warnIfReasonHasText(arguments)
+        if arguments.value("search") == "" {
+            StandardStream.error.write("warning: --search is empty, and matches every event\n")
+        }
         var replay = ReplayRun(
             client: client, query: query, output: MatchedRows(matched),
             patience: Patience(
