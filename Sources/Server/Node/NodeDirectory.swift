@@ -125,7 +125,9 @@ package enum NodeDirectory {
     ) -> NodeFailure {
         switch failure {
         case .notInitialized:
-            NodeFailure("\(path) is not initialized: run `daybook init node`")
+            NodeFailure(
+                "\(path) is not initialized: run `daybook init node`"
+                    + ", or `daybook restore` if it is a backup")
         case .corrupt(let file, let offset, let defect):
             NodeFailure(
                 "\(path)/\(file) is damaged at offset \(offset): \(defect). Nothing was changed. "

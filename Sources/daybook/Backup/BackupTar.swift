@@ -69,7 +69,8 @@ struct BackupTar: ~Copyable {
         }
         let required = [BackupMarker.name, FileName.manifest(0)]
         if let absent = required.first(where: { !SmallFile.exists("\(directory)/\($0)") }) {
-            throw CommandFailure(malformed, "\(path) is no tar of a backup: it has no `\(absent)`")
+            throw CommandFailure(
+                malformed, "\(path) is not a backup: the tar file lacks `\(absent)`")
         }
         return foreignCount
     }
@@ -95,7 +96,7 @@ struct BackupTar: ~Copyable {
         guard let parsed = TarHeader(header) else {
             throw CommandFailure(
                 malformed,
-                "\(path) is no backup directory and no complete tar. If it is compressed or "
+                "\(path) is neither a backup directory nor a complete tar file. If it is compressed or "
                     + "encrypted, undo that first")
         }
         let parts: [Substring] = parsed.name.split(separator: "/")

@@ -49,7 +49,10 @@ enum RestoreCommand {
         let target = try create(data)
         let (file, files) = try founding(arguments, data)
         guard file.genesis.members.contains(where: { $0.id == node }) else {
-            throw CommandFailure(.local, "node \(node) is not a member in the genesis file")
+            throw CommandFailure(
+                .local,
+                "node \(node) is not a member of the new cluster. Without --genesis, its only node is 1"
+            )
         }
         let restored = try source.restore(into: target, founding: file.entry)
         let genesisPath = files?.genesis ?? arguments.value("genesis") ?? ""

@@ -1,5 +1,6 @@
 import Linux
 import Records
+import SegmentLog
 
 /// From words to a command and its end.
 enum CommandLineProgram {
@@ -9,7 +10,8 @@ enum CommandLineProgram {
         } catch {
             let code = exitCode(of: error)
             let text =
-                "daybook: \(Printable.text("\(error)"))\n" + (code == .usage ? hint(words) : "")
+                "daybook: \(Printable.text(message(of: error)))\n"
+                + (code == .usage ? hint(words) : "")
             let servers = ServerCommandTable.commands.map(\.words)
             if servers.contains(Array(words.prefix(1))) {
                 // A server ends, whether somebody reads why or not.
@@ -19,6 +21,11 @@ enum CommandLineProgram {
             }
             return code
         }
+    }
+
+    private static func message(of error: any Error) -> String {
+        guard let disk = error as? DiskError else { return "\(error)" }
+        return "\(SystemError(call: "\(disk.operation) \(disk.file)", code: disk.code))"
     }
 
     private static func dispatch(_ words: [String]) throws -> ExitCode {

@@ -314,7 +314,7 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
             query.isFollowing || query.from != nil && !query.isExport
             ? "A restored log reuses sequences, starting at its cluster-restored event: replay "
                 + "from that event, or from 0"
-            : "Run the command again"
+            : "Run the command again, without --log if you gave it"
         return CommandFailure(.refused, "\(refusal.failure) \(advice)")
     }
 

@@ -15,7 +15,7 @@ enum ReportCommand {
                 """,
             flags: Flag.connection + [
                 .filter, .value("search", "TEXT", "only events that contain this text"),
-                .value("limit", "N", "number of rows (default: 20)"),
+                .value("limit", "N", "number of rows, except for hours and days (default: 20)"),
                 .value(
                     "time-zone", "ZONE", "time zone for hours and days (default: the application's)"
                 ), .json,

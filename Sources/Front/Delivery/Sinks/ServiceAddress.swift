@@ -56,7 +56,10 @@ package struct ServiceAddress: Equatable, Sendable, CustomStringConvertible {
         }
         let hasValidPort: Bool = url.port.map { UInt16($0) ?? 0 > 0 } ?? true
         guard isPlain, !url.host.isEmpty, hasValidPort else {
-            throw Defect(description: "\(shown) is no URL of a service: no user and no fragment")
+            throw Defect(
+                description:
+                    "\(shown) is no URL of a service: it needs a host, a port from 1 to 65535 if any, "
+                    + "and no user, fragment, space or non-ASCII character")
         }
         let takesPath = scheme == .http || scheme == .https
         guard takesPath || url.target.isEmpty else {
