@@ -61,7 +61,7 @@ import Testing
             let connection = connection(target, ["Authorization: Bearer \(secret)"])
             var record = AccessRecord(
                 requestID: "r-1", time: TestGateway.start, startedAt: .zero, source: .local,
-                head: connection.head, in: connection.bytes.span)
+                head: connection.head, in: connection.bytes.span, router: .standard)
             record.credential = TestGateway.application.row.id
             record.status = 200
             record.answerBytes = 12

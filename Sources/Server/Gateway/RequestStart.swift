@@ -18,7 +18,7 @@ extension GatewayServer {
         if accessLog != nil {
             connection.access = AccessRecord(
                 requestID: connection.requestID, time: Self.wall, startedAt: now,
-                source: connection.source, head: head, in: bytes.span)
+                source: connection.source, head: head, in: bytes.span, router: core.state.router)
         }
         let refusal = core.refusalOfAddress(
             head, in: bytes.span, from: connection.source, requestID: connection.requestID,
@@ -46,7 +46,7 @@ extension GatewayServer {
             connection.access = AccessRecord(
                 requestID: requestID, time: Self.wall, startedAt: now,
                 source: RequestSource(address: connection.peer, isForwarded: false), head: nil,
-                in: bytes.span)
+                in: bytes.span, router: core.state.router)
         }
         connection.access?.status = status
         writeAccess(connection, isWhole: true, now: now)

@@ -27,7 +27,7 @@ package struct AccessRecord: Sendable {
 
     package init(
         requestID: String, time: Timestamp, startedAt: Instant, source: RequestSource,
-        head: HTTPHead?, in bytes: Span<UInt8>
+        head: HTTPHead?, in bytes: Span<UInt8>, router: Router
     ) {
         self.requestID = requestID
         self.time = time
@@ -36,7 +36,7 @@ package struct AccessRecord: Sendable {
         method = head.map { $0.method.name } ?? "?"
         var label: String?
         if let head,
-            case .route(let route) = Router.standard.match(head.method, path: head.path, in: bytes)
+            case .route(let route) = router.match(head.method, path: head.path, in: bytes)
         {
             label = route.label
         }
