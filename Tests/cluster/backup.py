@@ -268,7 +268,7 @@ def refused(suite, cluster, directory, place):
         holds("not a data directory" in said, said)
         _, said = daybook("restore", cluster.data(1), "--data", os.path.join(place, "none"),
                           expected=4)
-        holds("is neither a complete backup" in said, said)
+        holds("is in use by a running node" in said, said)
         _, said = daybook("restore", directory, "--data", other, expected=4)
         holds("is not empty" in said, said)
         _, said = daybook("restore", directory, "--data", os.path.join(place, "far"),

@@ -206,7 +206,7 @@ def check_oauth(suite: Suite, tls: Certificate, directory: Path) -> None:
     with suite.check("OAuth flags that would expose the secret or have no effect are refused"):
         for more, message in (
             (flags("http://127.0.0.1:1/token"), "takes https://"),
-            ([*flags("https://127.0.0.1:1/token"), INSECURE], "excludes"),
+            ([*flags("https://127.0.0.1:1/token"), INSECURE], "cannot be used with"),
             (["--smtp-oauth-scope", "x"], "requires --smtp-oauth-file"),
         ):
             data = ("--data", str(directory / "data"), "--listen", "127.0.0.1:0")
