@@ -247,6 +247,8 @@ def check_guards(suite: Suite, site: Site) -> None:
         token = json.loads(site.administer("token", "create", *flags))["token"]
         rules = {"token": token, "rules": 'alert = notes contains "x" -> slack:ops'}
         equal(post(PORT, "/api/v1/alerts/update", rules).status, 403, "setting rules")
+        # The token was made through another gateway, and this one hears of it a moment later.
+        until(lambda: ask(CHAT, "GET", "/v1/self", b"", bearer(token)).status == 200, 60, "the token arrives")
         for path, body in (("", {"name": "ops", "kind": "slack"}), ("/slack-sink/test", {})):
             headers = [*bearer(token), ("Content-Type", "application/json")]
             equal(ask(CHAT, "POST", f"/v1/sinks{path}", json.dumps(body).encode(), headers).status, 403, path)
