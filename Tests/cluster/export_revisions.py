@@ -137,6 +137,13 @@ def check_erased(suite: Suite, server: Server) -> None:
                 rows, left_out = export(server, **parameters)
                 equal((names(rows).count("erased"), left_out["erased"]), (erased_rows, counted), parameters)
                 holds(all(row.get("unique_id") != "b" for row in rows), rows)
+    with suite.check("a table of administrative events marks removed rows if it was asked for them"):
+        table = run(server, "export", "--resource", "administration", "--include-removed").stdout
+        *rows, _ = csv.DictReader(io.StringIO(table))
+        equal([row.get("removed") for row in rows if not row["action"]], ["erased"] * 2, "the marks")
+        equal({row["removed"] for row in rows if row["action"]}, {""}, "the other rows")
+        table = run(server, "export", "--resource", "administration").stdout
+        holds(table.splitlines()[0].endswith(",leaf_hash"), table)
     with suite.check("another application learns nothing of them"):
         flags = ("--application", "planoorder", "--reach", "own", "--json")
         token = json.loads(run(server, "token", "create", *flags).stdout)["token"]

@@ -80,7 +80,8 @@ enum ExportCommand {
                     + "that have not finished, add --revisions newest or --revisions history\n")
         }
         let files = try ExportFiles(
-            path, format, ofAdministration: query.resource == "administration")
+            path, format, ofAdministration: query.resource == "administration",
+            includesRemoved: query.includesRemoved)
         var run = ReplayRun(
             client: try HTTPClient(arguments), query: query, output: files,
             patience: Patience(seconds: wait, now: Clock.monotonicNanoseconds()))
@@ -133,7 +134,7 @@ struct ExportFiles: ~Copyable, RowOutput {
 
     /// `path`: nil for standard output, which takes all.
     init(
-        _ path: String?, _ format: EventExport.Format, ofAdministration: Bool
+        _ path: String?, _ format: EventExport.Format, ofAdministration: Bool, includesRemoved: Bool
     ) throws(SystemError) {
         self.path = path
         if let path {
@@ -142,7 +143,8 @@ struct ExportFiles: ~Copyable, RowOutput {
             file = try OutputFile()
         }
         export = EventExport(
-            format, ofAdministration: ofAdministration, rowLimit: path == nil ? .max : nil)
+            format, ofAdministration: ofAdministration, includesRemoved: includesRemoved,
+            rowLimit: path == nil ? .max : nil)
     }
 
     mutating func expect(until: UInt64) { span = span ?? (nil, until) }

@@ -24,6 +24,7 @@ package struct EventExport: Sendable {
 
     package let format: Format
     private let ofAdministration: Bool
+    private let includesRemoved: Bool
     private let rowLimit: UInt64
     private var sheet: EventSheet
     private var hasBegun = false
@@ -43,16 +44,22 @@ package struct EventExport: Sendable {
         case counted(LeftOut)
     }
 
-    package init(_ format: Format, ofAdministration: Bool, rowLimit: UInt64? = nil) {
+    package init(
+        _ format: Format, ofAdministration: Bool, includesRemoved: Bool = false,
+        rowLimit: UInt64? = nil
+    ) {
+        self.includesRemoved = includesRemoved
         self.format = format
         self.ofAdministration = ofAdministration
         self.rowLimit = rowLimit ?? (format == .csv ? Self.sheetRows : .max)
-        sheet = EventSheet(ofAdministration: ofAdministration)
+        sheet = EventSheet(ofAdministration: ofAdministration, includesRemoved: includesRemoved)
     }
 
     /// A file like this one for the rows that had no room.
     package var following: EventExport {
-        EventExport(format, ofAdministration: ofAdministration, rowLimit: rowLimit)
+        EventExport(
+            format, ofAdministration: ofAdministration, includesRemoved: includesRemoved,
+            rowLimit: rowLimit)
     }
 
     package var contentType: StaticString {

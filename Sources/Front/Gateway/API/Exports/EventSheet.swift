@@ -38,8 +38,11 @@ struct EventSheet {
     /// Room for one text.
     private var text: [UInt8] = []
 
-    init(ofAdministration: Bool) {
-        columns = ofAdministration ? Self.administration : Self.events
+    /// The table of events always has the column `removed`. That of administrative events has it
+    /// last and only with `includesRemoved`, because tars are verified against the one without.
+    init(ofAdministration: Bool, includesRemoved: Bool) {
+        let removed: [Column] = includesRemoved ? [("removed", "", .removal)] : []
+        columns = ofAdministration ? Self.administration + removed : Self.events
     }
 
     /// A mark by which Excel knows UTF-8, and the columns' names.

@@ -36,7 +36,8 @@ struct ExportRequest {
             form: isComplete ? .signedEvidence : file.isTar ? .evidence : .rows,
             byteLimit: GatewayLimits.pageBytes, filter: filter)
         var export: EventExport = EventExport(
-            file.format, ofAdministration: filter.resources == .administration)
+            file.format, ofAdministration: filter.resources == .administration,
+            includesRemoved: file.includesRemoved)
         export.countsErasures = filter.reach.acceptsErased
         var form: StreamForm = StreamForm(export)
         form.omitsNames = omitsNames || isComplete
