@@ -15,7 +15,6 @@ package struct EventIngest {
     private var bulkParameters: ParameterSet = ParameterSet()
     /// Resolves the `application` that an event of a bulk body names.
     private var authenticator: Authenticator = Authenticator()
-    private var authenticatorGeneration: UInt64 = 0
 
     init() {}
 
@@ -78,10 +77,6 @@ package struct EventIngest {
     private mutating func acting(
         _ credential: Credential, _ state: GatewayState
     ) throws(Refusal) -> Credential {
-        if authenticatorGeneration != state.directoryGeneration {
-            authenticatorGeneration = state.directoryGeneration
-            authenticator = Authenticator()
-        }
         let acting: Credential = try authenticator.acting(credential, bulkParameters, state)
         if acting.application != credential.application {
             try Authorization.authorize(acting.authority, ("audit_events_fmp", "create"))

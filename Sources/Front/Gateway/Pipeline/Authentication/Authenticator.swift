@@ -32,11 +32,7 @@ struct Authenticator {
     mutating func identify(
         _ text: [UInt8], at time: Moment, _ state: GatewayState
     ) throws(Refusal) -> Credential {
-        if directoryGeneration != state.directoryGeneration {
-            directoryGeneration = state.directoryGeneration
-            checkedTokens.forget()
-            lastActing = nil
-        }
+        forgetIfOutdated(state)
         if let known = checkedTokens.credential(text) { return known }
         guard let token = TokenText(parsing: text.span), let directory = state.directory,
             let authority = directory.authority(of: token.id, application: ""),
@@ -53,7 +49,7 @@ struct Authenticator {
         return credential
     }
 
-    /// The credential as it acts for the application that the parameters name. Call `identify` first.
+    /// The credential as it acts for the application that the parameters name.
     mutating func acting(
         _ credential: Credential, _ set: ParameterSet, _ state: GatewayState
     ) throws(Refusal) -> Credential {
@@ -63,6 +59,7 @@ struct Authenticator {
         case .text(let range):
             let isOwn = set.text.span.equals(credential.applicationBytes.span, in: range)
             if range.isEmpty || isOwn { return credential }
+            forgetIfOutdated(state)
             if let lastActing, lastActing.id == credential.id,
                 set.text.span.equals(lastActing.applicationBytes.span, in: range)
             {
@@ -77,5 +74,12 @@ struct Authenticator {
             lastActing = acting
             return acting
         }
+    }
+
+    private mutating func forgetIfOutdated(_ state: GatewayState) {
+        guard directoryGeneration != state.directoryGeneration else { return }
+        directoryGeneration = state.directoryGeneration
+        checkedTokens.forget()
+        lastActing = nil
     }
 }
