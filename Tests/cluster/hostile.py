@@ -252,9 +252,11 @@ class Beside:
 
     def judge(self, attack, busy, quiet, done):
         peak = peak_bytes(self.server.pid)
-        median = at(busy.all, .5) / at(quiet.all, .5)
+        # The host of a virtual machine takes processors away more often the busier the machine is.
+        median = at(busy.undisturbed, .5) / at(quiet.undisturbed, .5)
         self.suite.note(
-            f"p50 {median:.1f} times the quiet one, p99 {at(busy.all, .99) / at(quiet.all, .99):.1f} times, "
+            f"p50 {at(busy.all, .5) / at(quiet.all, .5):.1f} times the quiet one, "
+            f"p99 {at(busy.all, .99) / at(quiet.all, .99):.1f} times, {median:.1f} and "
             f"{at(busy.undisturbed, .99) / at(quiet.undisturbed, .99):.1f} without the "
             f"{100 - 100 * len(busy.undisturbed) / len(busy.all):.1f} % during which the host took a processor "
             f"({1000 * at(quiet.all, .5):.1f} and {1000 * at(quiet.all, .99):.1f} ms); {done[0]:,.0f} connections and "
