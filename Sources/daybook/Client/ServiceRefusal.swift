@@ -69,12 +69,18 @@ struct ServiceRefusal: Equatable, Sendable {
         }
     }
 
+    /// Whether a read has met damaged storage. Gateways of all releases say so in these words.
+    var isDamage: Bool {
+        slug == "application-crash" && message.hasPrefix("What is stored there is damaged")
+    }
+
     var description: String {
         let reasons = faults.isEmpty ? message : faults.joined(separator: "; ")
         return reasons.isEmpty ? slug : "\(slug): \(reasons)"
     }
 
     var failure: CommandFailure {
-        CommandFailure(isTransient ? .notReady : .refused, Printable.text(description))
+        if isDamage { return CommandFailure(damage: description) }
+        return CommandFailure(isTransient ? .notReady : .refused, Printable.text(description))
     }
 }

@@ -107,16 +107,29 @@ enum StatusCommand {
         return "too little room on the disk of node \(full.joined(separator: ", "))"
     }
 
-    /// One line for each node with altered files, or with damaged entries.
+    /// Lines for nodes with altered files or damaged entries.
     private static func damage(_ answer: JSONAnswer) -> String {
-        let lines = answer.elements("nodes", answer.document.root).compactMap { node -> String? in
-            if answer.member("alteration", node) != nil {
-                return "node \(answer.text("id", node)) has ALTERED FILES that are not repaired: "
-                    + answer.text("alteration", node)
+        let nodes: [Int] = answer.elements("nodes", answer.document.root)
+        let damage: [EntryRanges] = nodes.filter { answer.isTrue("reachable", $0) }
+            .map { EntryRanges(answer.text("damaged_entries", $0)) }
+        var lines: [String] = []
+        for node in nodes {
+            let name: String = "node \(answer.text("id", node))"
+            let isAltered: Bool = answer.member("alteration", node) != nil
+            if isAltered {
+                lines.append(
+                    "\(name) has ALTERED FILES that are not repaired: "
+                        + answer.text("alteration", node))
             }
-            let entries = answer.text("damaged_entries", node)
-            guard !entries.isEmpty, entries != "-" else { return nil }
-            return "node \(answer.text("id", node)) gets damaged entries from its peers: \(entries)"
+            let entries: String = answer.text("damaged_entries", node)
+            guard !entries.isEmpty, entries != "-" else { continue }
+            if damage.allSatisfy(EntryRanges(entries).overlaps) {
+                lines.append(
+                    "\(name) has DAMAGED ENTRIES, and no reachable node has an intact copy: "
+                        + "\(entries); run `daybook doctor`")
+            } else if !isAltered {
+                lines.append("\(name) gets damaged entries from its peers: \(entries)")
+            }
         }
         return lines.map { Printable.text($0) + "\n" }.joined()
     }

@@ -20,6 +20,7 @@ struct ProofDownload {
     /// Of the attempt that got furthest. The same bytes once more are no progress.
     var mostByteCount = 0
     var isComplete: Bool = false
+    var damage: DamageWatch = DamageWatch()
 
     mutating func carryOut() throws {
         var attempts: UInt64 = 0
@@ -37,6 +38,7 @@ struct ProofDownload {
                 let pause = patience.pause(
                     now: Clock.monotonicNanoseconds(), retryAfterSeconds: seconds)
                 guard let pause else {
+                    if let failure = damage.failure(asking: client) { throw failure }
                     throw CommandFailure(
                         .notReady,
                         Printable.text("no progress for too long (\(interruption.reason))"))
@@ -51,6 +53,7 @@ struct ProofDownload {
     }
 
     private mutating func fetch() throws -> Int {
+        var hasBegun: Bool = false
         do {
             let seconds: UInt64 = Self.signingSeconds + (isComplete ? Self.searchSeconds : 0)
             let head = try client.send(
@@ -60,6 +63,7 @@ struct ProofDownload {
                 let body = try client.collectBody(limit: HTTPClient.answerLimit)
                 let refusal = ServiceRefusal(head, body)
                 guard refusal.isTransient else { throw refusal.failure }
+                damage.noteFailure(refusal)
                 throw Interruption(
                     reason: refusal.description, retryAfterSeconds: refusal.retryAfterSeconds)
             }
@@ -71,6 +75,7 @@ struct ProofDownload {
                         + "upgrade it"
                 )
             }
+            hasBegun = true
             var file = try OutputFile(finishing: path)
             var byteCount = 0
             var bytes: [UInt8] = []
@@ -80,11 +85,13 @@ struct ProofDownload {
                 bytes.removeAll(keepingCapacity: true)
                 guard byteCount > mostByteCount else { continue }
                 mostByteCount = byteCount
+                damage.noteProgress()
                 patience.progress(now: Clock.monotonicNanoseconds())
             }
             try file.finish()
             return byteCount
         } catch let failure as HTTPFailure {
+            if hasBegun { damage.noteBreak() } else { damage.noteFailure(nil) }
             throw Interruption(reason: "\(failure)")
         } catch let error as SystemError {
             throw CommandFailure(.local, "\(error)")

@@ -178,6 +178,7 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
     private var isWhole = false
     private var hasWarned: Bool = false
     private var warnings = Warnings()
+    private var damage: DamageWatch = DamageWatch()
 
     init(
         client: HTTPClient, query: ReplayQuery, output: consuming Output, patience: Patience
@@ -212,6 +213,7 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
     private mutating func printRows() throws -> Interruption? {
         let idle = query.isFollowing ? Self.followNanoseconds : HTTPClient.idleNanoseconds
         var bytes: [UInt8] = []
+        var hasBegun: Bool = false
         do {
             let head = try client.send(HTTPRequest(target: query.target))
             guard head.status == 200 else {
@@ -219,9 +221,11 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
                 let refusal = ServiceRefusal(head, body)
                 if refusal.isOtherLog { throw otherLogFailure(refusal) }
                 guard refusal.isTransient else { throw refusal.failure }
+                damage.noteFailure(refusal)
                 return Interruption(
                     reason: refusal.description, retryAfterSeconds: refusal.retryAfterSeconds)
             }
+            hasBegun = true
             if query.isExport, let until = head.value("daybook-until").flatMap({ UInt64($0) }) {
                 query.until = until
                 output.expect(until: until)
@@ -237,8 +241,10 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
                 try printWhole(&bytes)
             }
         } catch let failure as HTTPFailure {
+            if hasBegun { damage.noteBreak() } else { damage.noteFailure(nil) }
             return Interruption(reason: "\(failure)")
         }
+        damage.noteProgress()
         guard bytes.isEmpty else { return Interruption(reason: "the last row is incomplete") }
         guard !query.isExport || isWhole else {
             return Interruption(reason: "the export's last line is missing")
@@ -251,7 +257,10 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
     private mutating func printWhole(_ bytes: inout [UInt8]) throws {
         // An empty line says that the search goes on.
         let signs = bytes.prefix { $0 == 0x0A }.count
-        if signs > 0 { patience.progress(now: Clock.monotonicNanoseconds()) }
+        if signs > 0 {
+            patience.progress(now: Clock.monotonicNanoseconds())
+            damage.noteProgress()
+        }
         bytes.removeFirst(signs)
         guard let feed = bytes.lastIndex(of: 0x0A) else {
             guard bytes.count <= Self.rowLimit else { throw HTTPFailure.tooLong(Self.rowLimit) }
@@ -280,6 +289,7 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
             if query.isExport { query.countFrom = query.countFrom ?? query.from ?? 0 }
             query.from = next
             query.newest = nil
+            damage.noteProgress()
         }
         bytes.removeSubrange(0...feed)
         patience.progress(now: Clock.monotonicNanoseconds())
@@ -319,12 +329,19 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
     }
 
     private func giveUp(_ reason: String) -> CommandFailure {
-        CommandFailure(.notReady, Printable.text("no progress for too long (\(reason))\(place)"))
+        if let failure = damage.failure(asking: client) {
+            let next: String = resumingFlags.map { ". After the repair, continue with \($0)" } ?? ""
+            return CommandFailure(failure.code, "\(failure)\(next)")
+        }
+        return CommandFailure(
+            .notReady, Printable.text("no progress for too long (\(reason))\(place)"))
     }
 
     /// Where a later run goes on.
-    private var place: String {
-        guard let from = query.from, !query.isExport else { return "" }
-        return "; go on with --from \(from)" + (client.log.map { " --log \($0)" } ?? "")
+    private var place: String { resumingFlags.map { "; go on with \($0)" } ?? "" }
+
+    private var resumingFlags: String? {
+        guard let from = query.from, !query.isExport else { return nil }
+        return "--from \(from)" + (client.log.map { " --log \($0)" } ?? "")
     }
 }

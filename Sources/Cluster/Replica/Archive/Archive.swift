@@ -30,6 +30,8 @@ struct Archive {
     var parkedReads: [ParkedRead] = []
     /// Chunks that were mended since the start.
     var repairedChunks: UInt64 = 0
+    /// Segments that could not be read while the node had no peers to repair them from.
+    var unreadable: [SegmentDescriptor] = []
     /// When a segment that no peer can repair may be searched for edits again.
     var editSearchDue: [LogIndex: Instant] = [:]
     /// Until then no archive is fetched: the last one contradicted the tree.
@@ -97,11 +99,14 @@ struct Archive {
         case .foundFetched(let sizes):
             pendingResumes -= 1
             if pendingResumes == 0 { plan.found(sizes, &fetches) }
-        case .scrubbed(let segment, let chunk, let byteCount, let isGood, _):
+        case .scrubbed(let segment, let chunk, let byteCount, let isGood, let result):
             scrub.advance(
                 through: chunk, of: segment, byteCount: byteCount, log.catalogue.archive,
                 wall: turn.wall)
             if !isGood { log.note(damaged: segment.firstIndex) }
+            if case .audited(let audit) = result, audit.matchesManifest {
+                unreadable.removeAll { $0 == segment }
+            }
         case .installed: turn.wantsReopening = true
         case .refusedFetched: endRefusedTransfer(log, &turn)
         case .merging:

@@ -11,6 +11,8 @@ import SegmentLog
 //   file good
 // - a read that met the damage waits for that, or is answered `damaged`; nothing else is served in its
 //   place
+// - a segment that a read met without peers is reported as damaged until the scrubber finds it whole, a
+//   compaction replaces it, or its repair begins
 
 /// A read that waits until a segment is mended.
 struct ParkedRead {
@@ -49,6 +51,7 @@ extension Archive {
 
     /// Begins the repairs and the scrubbing that are due.
     mutating func repair(_ log: inout ReplicatedLog, _ turn: inout Turn) {
+        reviewUnreadable(&log)
         for first in log.damaged where repair(of: first) == nil {
             guard let place = log.catalogue.archive.place(holding: first),
                 repair(log.catalogue.archive.segments[place], &log, &turn)
@@ -62,6 +65,28 @@ extension Archive {
         if isSettled, let step = scrub.step(log.catalogue.archive, now: turn.now) {
             turn.maintenance.append(step)
         }
+    }
+
+    /// Forgets replaced segments, and has the others repaired once the node has peers.
+    private mutating func reviewUnreadable(_ log: inout ReplicatedLog) {
+        guard !unreadable.isEmpty else { return }
+        let archive: Manifest = log.catalogue.archive
+        unreadable.removeAll { !archive.names($0) }
+        guard !log.peers.isEmpty else { return }
+        for segment in unreadable { log.note(damaged: segment.firstIndex) }
+        unreadable = []
+    }
+
+    /// Begins the repair of a segment that could not be read. False without peers: then it is only reported.
+    mutating func repair(
+        unreadable segment: SegmentDescriptor, _ log: inout ReplicatedLog, _ turn: inout Turn
+    ) -> Bool {
+        if repair(segment, &log, &turn) { return true }
+        if !unreadable.contains(segment) {
+            unreadable.append(segment)
+            turn.hasNews = true
+        }
+        return false
     }
 
     /// Asks the peers for what is damaged of the segment. False when there are none.
@@ -151,7 +176,7 @@ extension Archive {
             turn.reads.append(job)
             return
         }
-        let isRepairable = repair(segment, &log, &turn)
+        let isRepairable = repair(unreadable: segment, &log, &turn)
         var progressedAt = turn.now
         if let place = repair(of: segment.firstIndex),
             case .damage(let time) = fetches[place].cause

@@ -168,7 +168,8 @@ function tasks(cluster) {
       text: `Node ${node.id} had other events than the majority from entry ${node.differed_from.toLocaleString("en")} on, and has replaced its log. What only this node had is gone. Its files were changed, or restored from another backup.` });
     if (node.disk_went_back) found.push({ state: "bad", text: `The disk of node ${node.id} was set back to an earlier state: the node does not count.`, command: "daybook doctor", runbook: "a-disk-was-set-back" });
     if (node.disk_low) found.push({ state: "bad", text: `The disk of node ${node.id} is full: it takes no events.`, command: "daybook compact --dry-run", runbook: "a-full-disk" });
-    if (node.damaged_entries) found.push({ state: "warn", text: `Node ${node.id} repairs damaged entries from its peers.`, runbook: "damaged-files" });
+    if (node.damaged_entries && cluster.nodes.length === 1) found.push({ state: "bad", text: `Node ${node.id} has damaged entries, and no other node has a copy. Reading these events fails.`, command: "daybook doctor", runbook: "damaged-files" });
+    else if (node.damaged_entries) found.push({ state: "warn", text: `Node ${node.id} repairs damaged entries from its peers.`, runbook: "damaged-files" });
     if (Math.abs(node.clock_ahead_ms ?? 0) >= 1000) found.push({ state: "warn", text: `The clock of node ${node.id} is wrong by ${Math.round(Math.abs(node.clock_ahead_ms) / 1000)} s.`, runbook: "a-wrong-clock" });
   }
   for (const sink of cluster.sinks ?? []) {

@@ -102,7 +102,7 @@ enum NodeMetrics {
             "daybook_repair_entries_total", "Entries of the log's end that came from peers.",
             type: "counter"
         ) { $0.care.repairedEntries }
-        text.metric("daybook_damaged_segments", "Archived segments that are being repaired.") {
+        text.metric("daybook_damaged_segments", "Archived segments that need repair.") {
             UInt64($0.care.damaged.count)
         }
     }
