@@ -4,6 +4,8 @@ package struct TarHeader: Sendable {
 
     /// Without the field `prefix`, in which some programs put the start of a long path.
     package let name: String
+    /// With that prefix: where `tar` unpacks the member.
+    package let path: String
     package let byteCount: Int
     package let kind: Kind
     /// Whether every `tar` program sees a regular file of this name and size: no link, extension or
@@ -17,6 +19,10 @@ package struct TarHeader: Sendable {
             UInt64(Self.digits(block[TarBlock.checksum]), radix: 8) == TarBlock.sum(of: block)
         else { return nil }
         name = String(decoding: block[TarBlock.name].prefix { $0 != 0 }, as: UTF8.self)
+        // GNU headers have other fields there.
+        let isPOSIX: Bool = block[TarBlock.magic].starts(with: "ustar\u{0}".utf8)
+        let start: ArraySlice<UInt8> = isPOSIX ? block[TarBlock.prefix].prefix { $0 != 0 } : []
+        path = start.isEmpty ? name : "\(String(decoding: start, as: UTF8.self))/\(name)"
         byteCount = size
         kind =
             switch block[TarBlock.type] {

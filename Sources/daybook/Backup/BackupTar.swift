@@ -75,12 +75,15 @@ struct BackupTar: ~Copyable {
         return foreignCount
     }
 
-    /// Skips a member. Directories are harmless, and pax headers that give no other name or size.
+    /// Skips a member. Directories without contents are harmless, and pax headers that give no other name or size.
     private mutating func skipIsHarmless(_ member: Member) throws -> Bool {
         let isHeader: Bool = member.kind == .paxHeader && member.byteCount <= 4_096
         var text: [UInt8] = []
         try read(member) { if isHeader { text += $0 } }
-        guard isHeader else { return member.isOfBackup || member.kind == .directory }
+        // `tar` reads the contents of a directory as further members.
+        guard isHeader else {
+            return member.byteCount == 0 && (member.isOfBackup || member.kind == .directory)
+        }
         return !["path=", "size=", "sparse"].contains { word in
             text.indices.contains { text[$0...].starts(with: word.utf8) }
         }
@@ -99,7 +102,7 @@ struct BackupTar: ~Copyable {
                 "\(path) is neither a backup directory nor a complete tar file. If it is compressed or "
                     + "encrypted, undo that first")
         }
-        let parts: [Substring] = parsed.name.split(separator: "/")
+        let parts: [Substring] = parsed.path.split(separator: "/")
         return Member(
             directory: parts.dropLast().joined(separator: "/"), name: String(parts.last ?? ""),
             byteCount: parsed.byteCount, kind: parsed.kind)

@@ -132,7 +132,7 @@ enum RestoreCommand {
         _ arguments: Arguments, _ data: String
     ) throws -> (GenesisFile, (genesis: String, token: String)?) {
         if let path = arguments.value("genesis") { return (try GenesisFile(reading: path), nil) }
-        let members = try Founding.members(arguments.value("members") ?? "1=127.0.0.1:7401")
+        let members = try Founding.founders(arguments.value("members") ?? "1=127.0.0.1:7401")
         let genesis = data + "/genesis"
         let token = arguments.value("admin-token-file") ?? data + "/admin-token"
         guard !SmallFile.exists(token) else {

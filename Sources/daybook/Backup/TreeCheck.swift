@@ -55,7 +55,21 @@ enum TreeCheck {
         let given: String? = arguments.value("checkpoint")
         let path: String = given ?? "\(tree.filesPath)/\(checkpointName)"
         let name: String = given ?? "\(tree.name)/\(tree.directory.prefix)\(checkpointName)"
+        guard SmallFile.exists(path) else { throw missingCheckpoint(given, tree) }
         return (name, try SmallFile.read(path, limit: Checkpoint.longestNote))
+    }
+
+    private static func missingCheckpoint(_ given: String?, _ tree: OpenedBackup) -> any Error {
+        if let given { return CommandFailure(.local, "--checkpoint: there is no file \(given)") }
+        let advice: String =
+            "Give a backup with --tree DIR, or a copy of /tlog/checkpoint with --checkpoint FILE"
+        guard SmallFile.exists("\(tree.filesPath)/\(FileName.identity)") else {
+            return CommandFailure(
+                .local, "the backup \(tree.name) has no checkpoint to verify with --key. \(advice)")
+        }
+        return UsageError(
+            "--key needs a signed checkpoint, and the data directory \(tree.name) has none. \(advice)"
+        )
     }
 
     /// Says which events of `directory` keep it from leading to `root`. The leaves of `tree` serve only
@@ -105,7 +119,11 @@ extension LogKey {
     /// The value of `--key`.
     init(flag text: String) throws(UsageError) {
         guard let key = LogKey(text) else {
-            throw UsageError("--key takes the log's public key from /tlog/vkey, not \"\(text)\"")
+            let hint: String =
+                SmallFile.exists(text)
+                ? ". To read it from that file, use --key \"$(cat \(ShellWord.quoted(text)))\"" : ""
+            throw UsageError(
+                "--key takes the log's public key from /tlog/vkey, not \"\(text)\"\(hint)")
         }
         self = key
     }

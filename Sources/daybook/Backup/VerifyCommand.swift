@@ -38,6 +38,7 @@ enum VerifyCommand {
         if let code = try FileVerification.run(path, arguments) { return code }
         try VerifyFlags.refusePeriod(arguments)
         let hasKeys = arguments.value("key") != nil || !arguments.all("witness").isEmpty
+        if !hasKeys { try VerifyFlags.refuseCheckpointWithoutKey(arguments) }
         let keys = hasKeys ? try VerifyFlags.keys(arguments) : nil
         let backup = try open(path)
         defer { backup.close() }

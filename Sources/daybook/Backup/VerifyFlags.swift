@@ -55,6 +55,13 @@ enum VerifyFlags {
         }
     }
 
+    /// Without a key nothing is compared with a checkpoint, and nothing may seem to have been.
+    static func refuseCheckpointWithoutKey(_ arguments: Arguments) throws(UsageError) {
+        for name in ["checkpoint", "tree"] where arguments.value(name) != nil {
+            throw UsageError("--\(name) requires --key: the log's public key, from /tlog/vkey")
+        }
+    }
+
     /// Only an export has a period, and no other file may seem to have passed that check.
     static func refusePeriod(_ arguments: Arguments) throws(UsageError) {
         for name in ["recorded-since", "recorded-until"] where arguments.value(name) != nil {

@@ -1,7 +1,6 @@
 import Crypto
 import Linux
 import Records
-import Server
 
 /// Making clusters and nodes: what `daybook init` does.
 enum Founding {
@@ -48,19 +47,37 @@ enum Founding {
         var members: [Member] = []
         for part in text.split(separator: ",") {
             let sides = part.split(separator: "=", maxSplits: 1)
-            guard sides.count == 2, let number = UInt32(sides[0]), number > 0,
-                !members.contains(where: { $0.id == NodeID(number) })
-            else {
-                throw NodeFailure(
-                    "\"\(part)\" is not a valid member: expected ID=HOST:PORT with a unique ID of "
-                        + "1 or more")
+            guard sides.count == 2, let number = UInt32(sides[0]) else {
+                throw UsageError(
+                    "\"\(part)\" is not a valid member: expected ID=HOST:PORT, such as 1=db1:7401")
+            }
+            guard number > 0 else {
+                throw UsageError("\"\(part)\" is not a valid member: node IDs start at 1, not 0")
+            }
+            guard !members.contains(where: { $0.id == NodeID(number) }) else {
+                throw UsageError("node \(number) is listed twice: each member needs its own ID")
             }
             members.append(Member(id: NodeID(number), address: String(sides[1])))
         }
         guard !members.isEmpty, members.count <= Limits.members else {
-            throw NodeFailure("a cluster must have 1 to \(Limits.members) members")
+            throw UsageError("a cluster must have 1 to \(Limits.members) members")
         }
         return members
+    }
+
+    /// Reads the members of a new cluster. Its genesis keeps their addresses, so each needs a port.
+    static func founders(_ text: String) throws -> [Member] {
+        let founders: [Member] = try members(text)
+        for founder in founders {
+            let parts: [Substring] = founder.address.split(
+                separator: ":", omittingEmptySubsequences: false)
+            guard parts.count >= 2, let port = UInt16(parts[parts.count - 1]), port > 0 else {
+                throw UsageError(
+                    "the address of node \(founder.id) must be HOST:PORT with a port from 1 to "
+                        + "65535, not \"\(founder.address)\"")
+            }
+        }
+        return founders
     }
 
     static var now: Timestamp { Timestamp(microseconds: Clock.wallMicroseconds()) }

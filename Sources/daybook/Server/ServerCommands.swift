@@ -24,7 +24,7 @@ enum ServerCommands {
             throw NodeFailure(
                 "\(path) already exists: choose another path for the new cluster")
         }
-        let members = try Founding.members(try required(arguments, "members"))
+        let members = try Founding.founders(try required(arguments, "members"))
         let entry = try Founding.writeCluster(members, genesis: genesisPath, token: tokenPath)
         let genesis = try Genesis(entry)
         let keyPath: String = LogKeyFile.path(beside: genesisPath)
@@ -46,7 +46,7 @@ enum ServerCommands {
         let file = try GenesisFile(reading: genesisPath)
         let (entry, genesis) = (file.entry, file.genesis)
         guard let number = UInt32(try required(arguments, "node")), number > 0 else {
-            throw NodeFailure("--node takes a positive number")
+            throw UsageError("--node takes a node ID: a number from 1")
         }
         let isJoining = arguments.isSet("join")
         if !isJoining { try file.requireEmptyStart(genesisPath) }
