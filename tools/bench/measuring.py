@@ -3,6 +3,7 @@
 import json
 import os
 import subprocess
+import time
 from collections.abc import Callable, Iterable
 from pathlib import Path
 from typing import Any
@@ -40,6 +41,22 @@ def processor_seconds(pids: Iterable[int]) -> float:
         # With those of children that have ended.
         ticks += sum(map(int, fields[11:15]))
     return ticks / os.sysconf("SC_CLK_TCK")
+
+
+def process_nanoseconds(pid: int) -> int:
+    """Processor time of a process, with its threads that have ended. /proc has that only in ticks."""
+    # The clock that clock_getcpuclockid(3) names, which Python does not offer.
+    return time.clock_gettime_ns(~pid << 3 | 2)
+
+
+def written_bytes(pid: int, thread: str | None = None) -> int:
+    """Bytes that a process, or its threads of that name, passed to write calls. Sockets use other calls."""
+    tasks = [Path(f"/proc/{pid}")]
+    if thread:
+        tasks = [task for task in threads(pid) if read_proc(task / "comm") == thread + "\n"]
+    lines = [line for task in tasks for line in (task / "io").read_text().splitlines()]
+    # `write_bytes` counts a whole folio, which can have megabytes, for each small write.
+    return sum(int(line.split()[1]) for line in lines if line.startswith("wchar:"))
 
 
 def thread_nanoseconds(pid: int, name: str) -> int:
