@@ -90,7 +90,7 @@ import Testing
     // MARK: Cells
 
     private func cell(_ text: String) -> (text: String, isCut: Bool, cells: SheetCells) {
-        var cells = SheetCells()
+        var cells = SheetCells(guardsInnerSigns: true)
         var output: [UInt8] = []
         let isCut = cells.append(text: Array(text.utf8), to: &output)
         return (String(decoding: output, as: UTF8.self), isCut, cells)
@@ -98,9 +98,11 @@ import Testing
 
     @Test(arguments: [
         ("=1+1", "'=1+1"), ("+49 40", "'+49 40"), ("-x", "'-x"), ("@SUM(A1)", "'@SUM(A1)"),
-        ("\t=1", "'\t=1"), ("\r=1", "'\n=1"), ("\n=1", "'\n=1"), ("\0=1", "' =1"),
+        ("\t=1", "'\t'=1"), ("\r=1", "'\n'=1"), ("\n=1", "'\n'=1"), ("\0=1", "' =1"),
         ("\u{FF1D}1", "'\u{FF1D}1"), ("\u{FF0B}1", "'\u{FF0B}1"), ("\u{FF0D}1", "'\u{FF0D}1"),
-        ("\u{FF20}1", "'\u{FF20}1"), ("a\r\nb\rc", "a\nb\nc"),
+        ("\u{FF20}1", "'\u{FF20}1"), ("a\r\nb\rc", "a\nb\nc"), (" =1", " '=1"),
+        ("a;=1;+1;-1;@1", "a;'=1;'+1;'-1;'@1"), ("a; \"=1", "a; \"\"'=1"), ("a;\u{1}=1", "a; '=1"),
+        ("a\t\u{A0}\u{FF1D}1", "a\t\u{A0}'\u{FF1D}1"), ("=1;;=1", "'=1;;'=1"),
     ])
     func `what a spreadsheet would calculate or change is defused and counted`(
         sent: String, written: String
@@ -110,7 +112,7 @@ import Testing
         #expect(found.cells.changedCount == 1 && found.cells.cutCount == 0)
     }
 
-    @Test(arguments: ["", "a=1", "\u{FF21}", "a\nb", " =1", "00123", "日本語 🙂"])
+    @Test(arguments: ["", "a=1", "\u{FF21}", "a\nb", "00123", "日本語 🙂", "a,=1", "a; b-c;", "a;'=1"])
     func `other texts stay as they are`(text: String) {
         let found = cell(text)
         #expect(found.text == "\"\(text)\"" && found.cells.changedCount == 0)
@@ -125,6 +127,23 @@ import Testing
         // A smiley has two places, of which one alone is left.
         let odd = String(repeating: "a", count: limit - 1)
         #expect(cell(odd + "🙂").text == "\"\(odd)\"")
+    }
+
+    @Test func `apostrophes count towards the limit of a cell`() {
+        let found = cell(String(repeating: ";=", count: SheetCells.characterLimit / 2))
+        #expect(found.isCut && found.text.count == SheetCells.characterLimit + 2)
+    }
+
+    @Test func `indented JSON stays JSON`() {
+        let row: String = "{\"notes\":[\t\t-1,\t\"-a\",\t\";=b\"],\"sequence\":3}"
+        #expect(file([row], .csv).contains(#","[  -1, ""-a"", "";'=b""]","#))
+    }
+
+    @Test func `the table of a tar guards only the start of a text`() {
+        let row: [UInt8] = Array(#"{"script_name":"=a;=1","host_name":" =1","sequence":3}"#.utf8)
+        let line: [UInt8] = row + [0x0A]
+        let table: [UInt8] = ProofArchive.table(of: line.span, ofAdministration: false)
+        #expect(String(decoding: table, as: UTF8.self).contains(#","'=a;=1"," =1","#))
     }
 
     // MARK: What is asked for

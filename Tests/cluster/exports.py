@@ -69,7 +69,8 @@ def table(path: Path) -> tuple[list[dict[str, str]], str]:
 def shown(text: str) -> str:
     """A text as the table has it."""
     text = text.replace("\r\n", "\n").replace("\r", "\n")
-    return f"'{text}" if text[:1] and text[0] in "=+-@\t\n" else text
+    inner = re.sub(r'(^ +|[;\t\n][ "]*)(?=[=+@-])', r"\1'", text)
+    return f"'{inner}" if text[:1] and text[0] in "=+-@\t\n" else inner
 
 
 def compare(found: list[dict[str, str]], rows: list[Row]) -> None:

@@ -3,6 +3,7 @@
 import csv
 import io
 import json
+import re
 import tarfile
 
 import proofs
@@ -155,6 +156,11 @@ def left_out_bounds(model, read, query, resource, required) -> dict[str, tuple[i
     }
 
 
+def table_cell(text: str) -> str:
+    """A text without control characters, with an apostrophe wherever a formula could begin."""
+    return re.sub(r'(^ *|;[ "]*)(?=[=+@-])', r"\1'", text)
+
+
 def check_table(model, body, required, optional, left_out):
     *rows, last = csv.DictReader(io.StringIO(body.decode("utf-8-sig"), newline=""))
     compare_sequences([int(row["sequence"]) for row in rows], required, optional)
@@ -167,7 +173,8 @@ def check_table(model, body, required, optional, left_out):
     for row in rows:
         entry = model.log[int(row["sequence"])]
         for name in TABLE_COLUMNS:
-            expect(row.get(name, ""), entry.visible_row().get(name, ""), f"a table has a wrong `{name}`")
+            cell: str = table_cell(entry.visible_row().get(name, ""))
+            expect(row.get(name, ""), cell, f"a table has a wrong `{name}`")
         expect(row.get("removed") or "live", entry.state, "a table has a wrong `removed`")
 
 

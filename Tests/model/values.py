@@ -9,7 +9,7 @@ COMPOSED, DECOMPOSED = "\u00fc", "u\u0308"
 WORDS = {
     "script_name": ("Import", "import", "Nightly export", "Müller Straße"),
     "host_name": ("fms01", "fms02", "FMS01.example"),
-    "file_name": ("Orders.fmp12", "Zürich, old.fmp12"),
+    "file_name": ("Orders.fmp12", "Zürich, old.fmp12", "=Sums; -old.fmp12"),
     "updated_in": ("client", "server"),
     "application": APPLICATIONS,
 }
@@ -117,7 +117,7 @@ def moment(world, name):
 
 def term(world):
     if is_edge(world):
-        return world.random.choice(("", "x" * 255, "x" * 256, "STRASSE", "Zu", "u\u0308", '"rows": 1200'))
+        return world.random.choice(("", "x" * 1024, "x" * 1025, "STRASSE", "Zu", "u\u0308", '"rows": 1200'))
     name = world.random.choice((*WORDS, "unique_id", "notes"))
     whole = world.random.choice(("error", "ok", "rows")) if name == "notes" else text(world, name)[:40]
     start = world.random.randrange(len(whole) // 2 + 1)

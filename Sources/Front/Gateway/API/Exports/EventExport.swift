@@ -52,7 +52,18 @@ package struct EventExport: Sendable {
         self.format = format
         self.ofAdministration = ofAdministration
         self.rowLimit = rowLimit ?? (format == .csv ? Self.sheetRows : .max)
-        sheet = EventSheet(ofAdministration: ofAdministration, includesRemoved: includesRemoved)
+        sheet = EventSheet(
+            ofAdministration: ofAdministration, includesRemoved: includesRemoved,
+            guardsInnerSigns: true)
+    }
+
+    /// A table inside a tar. Verifiers, also released ones, rebuild it and compare the bytes, so its
+    /// cells never change: only the start of a text is guarded against formulas.
+    static func proofTable(ofAdministration: Bool) -> EventExport {
+        var table: EventExport = EventExport(.csv, ofAdministration: ofAdministration)
+        table.sheet = EventSheet(
+            ofAdministration: ofAdministration, includesRemoved: false, guardsInnerSigns: false)
+        return table
     }
 
     /// A file like this one for the rows that had no room.

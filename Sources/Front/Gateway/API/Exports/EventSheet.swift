@@ -33,14 +33,15 @@ struct EventSheet {
     ]
 
     private let columns: [Column]
-    private(set) var cells = SheetCells()
+    private(set) var cells: SheetCells
     private var document = JSONDocument()
     /// Room for one text.
     private var text: [UInt8] = []
 
     /// The table of events always has the column `removed`. That of administrative events has it
     /// last and only with `includesRemoved`, because tars are verified against the one without.
-    init(ofAdministration: Bool, includesRemoved: Bool) {
+    init(ofAdministration: Bool, includesRemoved: Bool, guardsInnerSigns: Bool) {
+        cells = SheetCells(guardsInnerSigns: guardsInnerSigns)
         let removed: [Column] = includesRemoved ? [("removed", "", .removal)] : []
         columns = ofAdministration ? Self.administration + removed : Self.events
     }
@@ -102,12 +103,13 @@ struct EventSheet {
             SheetCells.append(time: row.extracting(document[node].content), to: &output)
         case .time, .text, .long:
             text.removeAll(keepingCapacity: true)
-            if document.kind(node) == .string {
-                document.appendUnescaped(node, from: row, to: &text)
-            } else {
+            let isJSON: Bool = document.kind(node) != .string
+            if isJSON {
                 appendJSON(node, row)
+            } else {
+                document.appendUnescaped(node, from: row, to: &text)
             }
-            let isCut = cells.append(text: text, to: &output)
+            let isCut = cells.append(text: text, isJSON: isJSON, to: &output)
             guard column.content == .long else { return }
             JSONWriter.appendRaw(isCut ? ",1" : ",", to: &output)
         case .removal: break

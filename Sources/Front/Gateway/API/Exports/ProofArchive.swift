@@ -31,7 +31,7 @@ package struct ProofArchive: Sendable {
     private var leftOut: [EvidenceRow.Reason: UInt64] = [:]
     /// Only a complete export has these, and a second table for administrative events.
     private var removals: RemovalProofs?
-    private var administrationSheet: EventExport = EventExport(.csv, ofAdministration: true)
+    private var administrationSheet: EventExport = EventExport.proofTable(ofAdministration: true)
     private var administrationTable: [UInt8] = []
     /// An event of a complete export that was removed after `removals` were collected. The tar
     /// cannot be finished then.
@@ -44,7 +44,7 @@ package struct ProofArchive: Sendable {
         self.origin = origin
         self.ofAdministration = ofAdministration
         self.proof = proof
-        sheet = EventExport(.csv, ofAdministration: ofAdministration)
+        sheet = EventExport.proofTable(ofAdministration: ofAdministration)
     }
 
     /// Bytes that wait for the end of their part.
@@ -164,12 +164,12 @@ package struct ProofArchive: Sendable {
         append(lines, named: "events-\(number).ndjson", to: &output)
         append(table, named: "events-\(number).csv", to: &output)
         (lines, table) = ([], [])
-        sheet = EventExport(.csv, ofAdministration: ofAdministration)
+        sheet = EventExport.proofTable(ofAdministration: ofAdministration)
         guard isComplete else { return }
         administrationSheet.finish(&administrationTable)
         append(administrationTable, named: "administration-\(number).csv", to: &output)
         administrationTable = []
-        administrationSheet = EventExport(.csv, ofAdministration: true)
+        administrationSheet = EventExport.proofTable(ofAdministration: true)
     }
 
     mutating func finish(_ output: inout [UInt8]) {

@@ -6,19 +6,28 @@ struct SheetCells {
     /// UTF-16 code units of a text. Excel takes 32,767.
     static let characterLimit = 32_000
 
+    /// Whether signs inside a text get an apostrophe too (`FormulaSigns.innerOffsets`).
+    private let guardsInnerSigns: Bool
     /// Texts that are not as they were sent.
     private(set) var changedCount: UInt64 = 0
     /// Of those, the ones without their end.
     private(set) var cutCount: UInt64 = 0
 
+    init(guardsInnerSigns: Bool) { self.guardsInnerSigns = guardsInnerSigns }
+
     /// Appends a text. True when it was cut.
     @discardableResult
-    mutating func append(text: [UInt8], to output: inout [UInt8]) -> Bool {
+    mutating func append(
+        text original: [UInt8], isJSON: Bool = false, to output: inout [UInt8]
+    ) -> Bool {
+        // Before the cut, so that the apostrophes count towards the limit.
+        let guarded: [UInt8]? = guardsInnerSigns ? Self.guarded(original, isJSON: isJSON) : nil
+        let text: [UInt8] = guarded ?? original
         let end = Self.end(of: text)
         output.append(UInt8(ascii: "\""))
-        var isChanged = end < text.count
-        if isChanged { cutCount += 1 }
-        if Self.beginsFormula(text) {
+        var isChanged: Bool = guarded != nil || end < text.count
+        if end < text.count { cutCount += 1 }
+        if FormulaSigns.beginsFormula(text) {
             output.append(UInt8(ascii: "'"))
             isChanged = true
         }
@@ -48,23 +57,30 @@ struct SheetCells {
         return end < text.count
     }
 
+    /// The text with an apostrophe before each inner sign; nil if it has none.
+    private static func guarded(_ original: [UInt8], isJSON: Bool) -> [UInt8]? {
+        var offsets: [Int] = FormulaSigns.innerOffsets(in: original)
+        guard !offsets.isEmpty else { return nil }
+        var text: [UInt8] = original
+        if isJSON {
+            // Tabs in JSON only indent it, and an apostrophe before a number would break it.
+            text = original.map { $0 == 0x09 ? 0x20 : $0 }
+            offsets = FormulaSigns.innerOffsets(in: text)
+        }
+        var result: [UInt8] = []
+        var copied: Int = 0
+        for offset in offsets {
+            result.append(contentsOf: text[copied..<offset])
+            result.append(UInt8(ascii: "'"))
+            copied = offset
+        }
+        result.append(contentsOf: text[copied...])
+        return result
+    }
+
     /// Whether the byte stands in a cell as it is.
     private static func isPlain(_ byte: UInt8) -> Bool {
         byte >= 0x20 ? byte != UInt8(ascii: "\"") : byte == 0x09 || byte == 0x0A
-    }
-
-    /// Whether Excel and LibreOffice might calculate the text, and so send it elsewhere.
-    private static func beginsFormula(_ text: [UInt8]) -> Bool {
-        guard let first = text.first else { return false }
-        return switch first {
-        case UInt8(ascii: "="), UInt8(ascii: "+"), UInt8(ascii: "-"), UInt8(ascii: "@"),
-            0x00..<0x20:
-            true
-        // The same signs in full width, which are taken for them.
-        case 0xEF:
-            text.count > 2 && text[1] == 0xBC && [0x8B, 0x8D, 0x9D, 0xA0].contains(text[2])
-        default: false
-        }
     }
 
     /// Appends a time as both take it: `2026-11-24 10:12:25.410`.
