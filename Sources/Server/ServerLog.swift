@@ -15,7 +15,7 @@ package struct ServerLog: Sendable {
     /// Lines of this process that were not written.
     private static let dropped = Locked(0)
 
-    /// Writes one line. Values with spaces or quotes are quoted.
+    /// Writes one line. Values with spaces or quotes are quoted, and control characters are escaped.
     ///
     /// Loops write here, so it never waits for a reader that stands still: lines that find no room are
     /// dropped, and the next one that does comes behind their number.
@@ -47,8 +47,7 @@ package struct ServerLog: Sendable {
             case "\"": text += "\\\""
             case "\\": text += "\\\\"
             case "\n": text += "\\n"
-            case _ where scalar.value < 0x20: text += " "
-            default: text.unicodeScalars.append(scalar)
+            default: text += TerminalEscaper.escapeSequence(for: scalar) ?? String(scalar)
             }
         }
         return text + "\""

@@ -105,11 +105,16 @@ package enum Environment {
     }
 }
 
-/// A standard stream of the process.
+/// A standard stream of the process. A terminal gets what is written through a `TerminalEscaper`; a
+/// file or pipe gets it unchanged.
 package enum StandardStream: Int32, Sendable {
     case input = 0
     case output = 1
     case error = 2
+
+    /// One for each stream, by its number: a write may end inside a character.
+    private static let escapers: Locked<[TerminalEscaper]> = Locked(
+        [TerminalEscaper](repeating: TerminalEscaper(), count: 3))
 
     /// Whether a person sits at it.
     package var isTerminal: Bool { isatty(rawValue) == 1 }
@@ -126,7 +131,21 @@ package enum StandardStream: Int32, Sendable {
         write(Array(text.utf8))
     }
 
-    package func write(_ bytes: [UInt8]) {
+    package func write(_ bytes: [UInt8]) { writeUnescaped(escapedIfTerminal(bytes)) }
+
+    /// Erases the terminal's current line, such as a progress line, and writes `text` in its place.
+    /// A file or pipe gets only the text.
+    package func replaceLine(with text: String) {
+        let erase: [UInt8] = isTerminal ? Array("\r\u{1B}[K".utf8) : []
+        writeUnescaped(erase + escapedIfTerminal(Array(text.utf8)))
+    }
+
+    private func escapedIfTerminal(_ bytes: [UInt8]) -> [UInt8] {
+        guard isTerminal else { return bytes }
+        return Self.escapers.withLock { $0[Int(rawValue)].escape(bytes[...]) }
+    }
+
+    private func writeUnescaped(_ bytes: [UInt8]) {
         unsafe bytes.withUnsafeBytes { buffer in
             var offset = 0
             while offset < buffer.count {
@@ -149,9 +168,13 @@ package enum StandardStream: Int32, Sendable {
     package func offer(_ text: String) -> Bool {
         var state = pollfd(fd: rawValue, events: Int16(POLLOUT), revents: 0)
         guard unsafe poll(&state, 1, 0) != 0 else { return false }
-        var bytes = Array(text.utf8.prefix(Self.offeredBytes))
-        if bytes.count < text.utf8.count { bytes[bytes.count - 1] = UInt8(ascii: "\n") }
-        write(bytes)
+        var bytes: [UInt8] = escapedIfTerminal(Array(text.utf8))
+        if bytes.count > Self.offeredBytes {
+            var end: Int = Self.offeredBytes - 1
+            while end > 0, bytes[end] & 0xC0 == 0x80 { end -= 1 }
+            bytes = Array(bytes[..<end]) + [UInt8(ascii: "\n")]
+        }
+        writeUnescaped(bytes)
         return true
     }
 

@@ -69,12 +69,15 @@ package struct OutputFile: ~Copyable {
     private let isFile: Bool
     /// Its name once it is whole, where it has another one until then.
     private let finalPath: String?
+    /// Only for a terminal.
+    private var escaper: TerminalEscaper?
 
-    /// Standard output.
+    /// Standard output. If it is a terminal, control characters are escaped.
     package init() throws(SystemError) {
         name = "write standard output"
         isFile = false
         finalPath = nil
+        escaper = StandardStream.output.isTerminal ? TerminalEscaper() : nil
         descriptor = try duplicate(.output, name)
     }
 
@@ -104,6 +107,14 @@ package struct OutputFile: ~Copyable {
     package mutating func write(
         _ bytes: [UInt8], _ range: Range<Int>
     ) throws(SystemError) {
+        if let escaped: [UInt8] = escaper?.escape(bytes[range]) {
+            try writeUnescaped(escaped, 0..<escaped.count)
+        } else {
+            try writeUnescaped(bytes, range)
+        }
+    }
+
+    private func writeUnescaped(_ bytes: [UInt8], _ range: Range<Int>) throws(SystemError) {
         let number = descriptor.number
         var offset = range.lowerBound
         let end = range.upperBound

@@ -1,4 +1,6 @@
-/// Text that cannot harm a terminal.
+/// Values in tables and messages: each stays on its line and hides nothing, also in a file.
+///
+/// Data, such as JSON or rules, does not go through this. `StandardStream` escapes it for a terminal.
 enum Printable {
     /// As `text`, line by line.
     static func lines(_ lines: String) -> String {
@@ -6,12 +8,14 @@ enum Printable {
             .joined(separator: "\n")
     }
 
-    /// `text` with control characters, and those that turn the direction of writing, replaced.
+    /// `text` with control characters and invisible ones replaced. The joiners U+200C and U+200D stay,
+    /// because Persian, Indic scripts and emoji are spelled with them.
     static func text(_ text: String) -> String {
         String(
             String.UnicodeScalarView(
                 text.unicodeScalars.map { scalar in
                     switch scalar.properties.generalCategory {
+                    case .format where scalar.properties.isJoinControl: scalar
                     case .control, .format, .lineSeparator, .paragraphSeparator, .surrogate:
                         "\u{FFFD}"
                     default: scalar

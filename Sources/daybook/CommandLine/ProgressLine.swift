@@ -40,14 +40,15 @@ struct ProgressLine {
 
     private func show(_ text: String) {
         let columns = StandardStream.error.terminalColumns ?? 80
-        StandardStream.error.write("\r\u{1B}[K" + text.prefix(max(columns - 1, 1)))
+        let line: Substring = Printable.text(text).prefix(max(columns - 1, 1))
+        StandardStream.error.replaceLine(with: String(line))
     }
 
     /// Takes the line away, so that something else can be written there.
     mutating func clear() {
         guard isShown, drawnAt > 0 else { return }
         drawnAt = 0
-        StandardStream.error.write("\r\u{1B}[K")
+        StandardStream.error.replaceLine(with: "")
     }
 
     static func text(

@@ -10,7 +10,6 @@ struct Warnings {
 
     /// Prints a line, over the progress line if there is one.
     static func print(_ text: String) {
-        let clear = StandardStream.error.isTerminal ? "\r\u{1B}[K" : ""
-        StandardStream.error.write(clear + Printable.text(text) + "\n")
+        StandardStream.error.replaceLine(with: Printable.text(text) + "\n")
     }
 }

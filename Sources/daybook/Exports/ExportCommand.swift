@@ -166,6 +166,8 @@ struct ExportFiles: ~Copyable, RowOutput {
     }
 
     private mutating func drawProgress() {
+        // On the same terminal, the progress line would erase a row or run into one.
+        guard path != nil || !StandardStream.output.isTerminal else { return }
         guard let until = span?.until, let last = export.lastSequence else { return }
         let first = span?.first ?? export.firstSequence ?? last
         span?.first = first

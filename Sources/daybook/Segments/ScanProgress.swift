@@ -33,14 +33,14 @@ struct ScanProgress {
         hasLine = true
         let columns = StandardStream.error.terminalColumns ?? 80
         let line = text(nanoseconds: now - startedAt)
-        StandardStream.error.write("\r\u{1B}[K" + line.prefix(max(columns - 1, 1)))
+        StandardStream.error.replaceLine(with: String(line.prefix(max(columns - 1, 1))))
     }
 
     /// Takes the line away.
     mutating func clear() {
         guard hasLine else { return }
         hasLine = false
-        StandardStream.error.write("\r\u{1B}[K")
+        StandardStream.error.replaceLine(with: "")
     }
 
     /// How long it took, and how fast it was.
