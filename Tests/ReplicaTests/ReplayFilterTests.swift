@@ -187,6 +187,31 @@ struct ReplayFilterTests {
         #expect(lines.count == 1 && lines.allSatisfy { $0.contains("\"erased\":true") })
     }
 
+    @Test func `stored records leave out an erased event whose bytes are still there`() throws {
+        var node: ScriptedNode = try node(events: 3, rare: [])
+        node.command(1, .erase(uniqueID: Array("id 1".utf8), reason: "asked for"))
+        node.turn()
+        try node.write()
+        var request: SliceRequest = SliceRequest(
+            from: .zero, until: Sequence(3), form: .records, byteLimit: .max, filter: EventFilter())
+        var ids: [String] = []
+        for _ in 0..<3 where request.from < Sequence(3) {
+            node.query(1, .slice(request))
+            node.turn()
+            let slices: [Slice] = try node.slices()
+            let slice: Slice = try #require(slices.first)
+            var offset: Int = 0
+            while offset < slice.rows.count {
+                let record: RecordView = try RecordView(
+                    decoding: slice.rows.span, at: offset, end: slice.rows.count)
+                ids.append(String(decoding: slice.rows[record.uniqueID], as: UTF8.self))
+                offset = record.range.upperBound
+            }
+            request.from = slice.head.next
+        }
+        #expect(ids == ["id 0", "id 2"])
+    }
+
     @Test(arguments: UInt64(0)..<3)
     func `a filter misses nothing, whatever was posted, erased and compacted`(seed: UInt64) throws {
         var random = RandomSource(seed: seed)

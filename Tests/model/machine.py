@@ -13,6 +13,7 @@ import deliveries
 import erasure
 import exports
 import failures
+import followers
 import parameters
 import proofs
 import reads
@@ -38,6 +39,7 @@ OPERATIONS = {
     writes.repeat: 3,
     writes.bulk_post: 6,
     writes.preview_post: 2,
+    followers.follow_together: 2,
     replays.follow: 2,
     searches.continue_search: 2,
     reads.abandon_reads: 1,
@@ -46,7 +48,8 @@ OPERATIONS = {
     retention.hold: 3,
     retention.release_hold: 2,
     retention.pass_days: 3,
-    erasure.erase: 2,
+    erasure.erase: 1,
+    erasure.erase_batch: 1,
     erasure.erase_and_wait: 2,
     erasure.erase_by_search: 1,
     erasure.create_user: 1,

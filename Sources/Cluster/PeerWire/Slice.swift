@@ -34,6 +34,9 @@ package struct SliceRequest: Equatable, Sendable {
         case removalRecords = 10
         /// Its place and its whole row, within an `ExportSlice` that counts removed revisions.
         case export = 11
+        /// Of each event that is not removed, its place with when it was recorded, and the stored
+        /// record.
+        case records = 12
 
         /// Whether it has a row for every sequence, whatever the filter says.
         package var isEvidence: Bool { self == .evidence || self == .signedEvidence }

@@ -3,7 +3,9 @@ package import Ledger
 package import PeerWire
 package import Records
 
-// Invariant: a question is answered once, after the entries that it must see are applied.
+// Invariants:
+// - a question is answered once, after the entries that it must see are applied
+// - a turn looks at parked slices only if one of them is due
 
 /// Questions that a node cannot answer yet.
 package struct PendingReads {
@@ -11,8 +13,6 @@ package struct PendingReads {
     private struct Waiting {
         let client: ClientID
         let query: Query
-        /// nil once confirmed.
-        var ticket: ReadTicket?
         /// Answered when this entry is applied.
         var index: LogIndex
     }
@@ -27,48 +27,55 @@ package struct PendingReads {
         let fingerprint: ReadFingerprint
     }
 
+    private var unconfirmed: [ReadTicket: Waiting] = [:]
+    /// Those that need no confirmation, or have it.
     private var waiting: [Waiting] = []
-    private var parked: [Parked] = []
+    /// In the order of their deadlines.
+    private var parked: ArraySlice<Parked> = []
+    /// No parked slice waits for an earlier sequence.
+    private var lowestAwaited: Sequence?
     /// Is told which read is being planned, and nil afterwards, so that a crash can be blamed on it.
     package var onPlanning: (ReadFingerprint?) -> Void = { _ in }
 
     package init() {}
 
-    package var count: Int { waiting.count }
+    package var count: Int { unconfirmed.count + waiting.count }
 
     /// When the next parked slice is answered, whatever there is.
-    package var deadline: Instant? { parked.map(\.deadline).min() }
+    package var deadline: Instant? { parked.first?.deadline }
 
-    /// `ticket`: of the read that is to confirm it, if it needs one.
+    /// `ticket`: of the read that is to confirm it, if it needs one. Each question has its own.
     package mutating func add(
         _ query: Query, from client: ClientID, ticket: ReadTicket? = nil, index: LogIndex = .zero
     ) {
-        waiting.append(Waiting(client: client, query: query, ticket: ticket, index: index))
+        let question: Waiting = Waiting(client: client, query: query, index: index)
+        if let ticket { unconfirmed[ticket] = question } else { waiting.append(question) }
     }
 
     package mutating func confirm(_ ticket: ReadTicket, at index: LogIndex) {
-        for place in waiting.indices where waiting[place].ticket == ticket {
-            waiting[place].ticket = nil
-            waiting[place].index = index
-        }
+        guard var question = unconfirmed.removeValue(forKey: ticket) else { return }
+        question.index = index
+        waiting.append(question)
     }
 
     /// Takes out what waits for this confirmation: it will not come.
     package mutating func fail(_ ticket: ReadTicket) -> [(client: ClientID, id: UInt64)] {
-        defer { waiting.removeAll { $0.ticket == ticket } }
-        return waiting.filter { $0.ticket == ticket }.map { ($0.client, $0.query.id) }
+        unconfirmed.removeValue(forKey: ticket).map { [($0.client, $0.query.id)] } ?? []
     }
 
     package mutating func forget(_ client: ClientID) {
+        unconfirmed = unconfirmed.filter { $0.value.client != client }
         waiting.removeAll { $0.client == client }
         parked.removeAll { $0.client == client }
     }
 
     /// Whether something can be answered now.
     package func isDue(applied: LogIndex, next: Sequence, now: Instant) -> Bool {
-        waiting.contains { $0.ticket == nil && $0.index <= applied }
-            || parked.contains { $0.request.from < next || $0.deadline <= now }
+        waiting.contains { $0.index <= applied } || hasNews(before: next)
+            || deadline.map { $0 <= now } ?? false
     }
+
+    private func hasNews(before next: Sequence) -> Bool { lowestAwaited.map { $0 < next } ?? false }
 
     /// Begins what can be answered, while `mayGoOn` says so of the look-ups that were made. False when
     /// something had to be left for the next turn.
@@ -80,7 +87,7 @@ package struct PendingReads {
         waiting.removeAll(keepingCapacity: true)
         var isWhole = true
         for question in questions {
-            guard question.ticket == nil, question.index <= context.ledger.applied else {
+            guard question.index <= context.ledger.applied else {
                 waiting.append(question)
                 continue
             }
@@ -99,6 +106,7 @@ package struct PendingReads {
                         client: client, id: query.id, request: request, layout: layout,
                         deadline: context.now.advanced(byNanoseconds: patienceNanoseconds),
                         fingerprint: fingerprint))
+                lowestAwaited = min(lowestAwaited ?? request.from, request.from)
             } else {
                 jobs.append(
                     try plan(fingerprint) { () throws(IndexDamage) in
@@ -113,15 +121,17 @@ package struct PendingReads {
     private mutating func wake(
         _ context: inout ReadContext, into jobs: inout [ReadJob]
     ) throws(IndexDamage) {
-        let slices = parked
-        parked.removeAll(keepingCapacity: true)
-        for slice in slices {
-            guard
-                slice.request.from < context.ledger.nextSequence || slice.deadline <= context.now
-            else {
-                parked.append(slice)
-                continue
-            }
+        let next: Sequence = context.ledger.nextSequence
+        var due: [Parked] = []
+        if hasNews(before: next) {
+            due = parked.filter { $0.request.from < next }
+            parked.removeAll { $0.request.from < next }
+            lowestAwaited = parked.lazy.map(\.request.from).min()
+        }
+        while let first = parked.first, first.deadline <= context.now {
+            due.append(parked.removeFirst())
+        }
+        for slice in due {
             jobs.append(
                 try plan(slice.fingerprint) { () throws(IndexDamage) in
                     try context.job(

@@ -273,6 +273,7 @@ struct SliceReading {
             return try takeEvidence(stored, of: entry, sequence, recordedAt, &leaf)
         case .removed: return takeRemoved(stored, sequence)
         case .removalRecords: return try takeRemovalRecord(stored, of: entry, sequence, recordedAt)
+        case .records: return try takeStored(stored, of: entry, sequence, recordedAt)
         case .count, .places, .rows, .summaries, .sums, .moments, .listings, .export: break
         }
         let isExempt: Bool = filter.wantsAllAdministration && stored.resource == .administration
@@ -308,6 +309,22 @@ struct SliceReading {
         }
     }
 
+    /// Takes a wanted record as it is stored, unless it is removed.
+    private mutating func takeStored(
+        _ stored: StoredHead, of entry: Entry, _ sequence: Sequence, _ recordedAt: Timestamp
+    ) throws(EntryDefect) {
+        guard stored.resource == .auditEvent || stored.resource == .administration,
+            !job.hidden.holds(sequence), filter.accepts(recordedAt: recordedAt)
+        else { return }
+        let bytes: Span<UInt8> = entry.bytes.span
+        let record: RecordView = try RecordView(
+            decoding: bytes, at: stored.range.lowerBound, end: stored.range.upperBound)
+        guard filter.accepts(record, in: bytes) else { return }
+        let start: Int = found.rows.count
+        found.rows.append(bytes.extracting(stored.range))
+        keep(sequence, startedAt: recordedAt, rowFrom: start)
+    }
+
     // MARK: Matches
 
     private mutating func takeErased(
@@ -339,7 +356,9 @@ struct SliceReading {
         }
         let start = found.rows.count
         switch job.request.form {
-        case .count, .places, .moments, .evidence, .signedEvidence, .removed, .removalRecords: break
+        case .count, .places, .moments, .evidence, .signedEvidence, .removed, .removalRecords,
+            .records:
+            break
         case .export where options.listsRevisions: break
         case .rows, .export:
             EventRow.append(

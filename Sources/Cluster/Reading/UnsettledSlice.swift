@@ -27,11 +27,7 @@ package struct UnsettledSlice: Sendable {
     }
 
     private mutating func keepNewest(_ ledger: Ledger) throws(IndexDamage) -> Int {
-        guard let before = request.filter.newestBefore, let first = found.matches.first,
-            let last = found.matches.last
-        else { return 0 }
-        let range = min(first.place.sequence, last.place.sequence, before)..<before
-        let hidden = range.isEmpty ? [] : ledger.retention.hidden(in: range)
+        guard let before = request.filter.newestBefore, !found.matches.isEmpty else { return 0 }
         // Once for each unique_id: one may have thousands of revisions here.
         var newest: [RevisionKey: Sequence] = [:]
         var kept: [FoundMatches.Match] = []
@@ -45,7 +41,7 @@ package struct UnsettledSlice: Sendable {
                 }
                 guard newest[key, default: .zero] <= sequence else { continue }
             }
-            if match.kind != .erased, hidden.holds(sequence) {
+            if match.kind != .erased, sequence < before, ledger.retention.isHidden(sequence) {
                 guard request.form == .export, request.filter.reach.acceptsErased else { continue }
                 match.kind = .leftOutErased
             }
@@ -136,7 +132,7 @@ package struct UnsettledSlice: Sendable {
                 case .count: break
                 case .sums: rows = sums
                 case .places, .rows, .summaries, .moments, .listings, .evidence, .signedEvidence,
-                    .removed, .removalRecords:
+                    .removed, .removalRecords, .records:
                     slice.places = matches.map(\.place)
                 case .export:
                     slice.places = request.export.listsRevisions ? revisions : matches.map(\.place)

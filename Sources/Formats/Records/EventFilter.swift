@@ -147,15 +147,21 @@ package struct AttributeValue: Equatable, Sendable {
     }
 
     func accepts(_ record: RecordView, in bytes: Span<UInt8>) -> Bool {
-        let range: Range<Int>? =
-            switch attribute {
-            case .uniqueID: record.uniqueID
-            case .scriptName: record.scriptName
-            case .hostName: record.hostName
-            case .fileName: record.fileName
-            case .application: record.application
-            case .updatedIn: record.updatedIn
-            }
+        let range: Range<Int>? = record.range(of: attribute)
         return (range.map { bytes.equals(value.span, in: $0) } ?? false) != isExcluded
+    }
+}
+
+extension RecordView {
+    /// nil if the record does not have the attribute.
+    func range(of attribute: AttributeValue.Attribute) -> Range<Int>? {
+        switch attribute {
+        case .uniqueID: uniqueID
+        case .scriptName: scriptName
+        case .hostName: hostName
+        case .fileName: fileName
+        case .application: application
+        case .updatedIn: updatedIn
+        }
     }
 }

@@ -1,7 +1,7 @@
 import Bytes
 
-// Invariant: whatever way of reading, this alone judges whose an event is. It goes with the question to the node
-// that answers, so that what is out of reach leaves no node.
+// Invariant: whatever way of reading, this alone judges whose an event is. It is part of the reader's filter,
+// on the node that answers or in a gateway that shares the end of the log.
 
 /// Whose events a reader sees: of audit events and of administrative ones those of all applications, or
 /// of its own.

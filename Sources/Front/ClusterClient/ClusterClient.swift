@@ -29,6 +29,8 @@ package struct ClusterClient {
         /// It refused what it was sent; its next status says when it takes more.
         var isRefusing = false
         var scans = ScanTurns()
+        /// When a part of a frame last arrived from it.
+        var receivedAt: Instant?
     }
 
     struct PendingCommand {
@@ -60,9 +62,12 @@ package struct ClusterClient {
     private var batches: [Batch] = []
     private var open: Batch?
     private var commands: [PendingCommand] = []
-    var queries: [PendingQuery] = []
+    var queries: QueryTable = QueryTable()
     /// Since the last turn.
     var hasAnsweredScan = false
+    /// Counts the turns in which a scan was answered; the last was at `scanAnsweredAt`.
+    var scanRound: UInt64 = 0
+    var scanAnsweredAt: Instant = .zero
     var quarantine = ReadQuarantine()
     var requests: [PendingRequest] = []
     var fetches: [PendingFetch] = []
@@ -109,7 +114,7 @@ package struct ClusterClient {
             earliest = min(earliest ?? deadline, deadline)
         }
         note(batches.first?.deadline)
-        note(earliestQueryDeadline)
+        note(queries.earliestDeadline)
         for command in commands { note(command.deadline) }
         note(requests.first?.deadline)
         note(fetches.first?.deadline)
@@ -321,7 +326,8 @@ package struct ClusterClient {
             if reply.outcome == .unknown { commands[place].mayBeDone = true }
             commands[place].node = nil
             update(node) { $0.isRefusing = true }
-        case .refused, .unknownToken, .unknownID, .running, .held, .closed, .full, .objected:
+        case .refused, .unknownToken, .unknownID, .running, .held, .closed, .full, .objected,
+            .erasures:
             // Whom it was sent to since may do it: what was in its way goes by.
             guard commands[place].node == node else { return }
             fallthrough

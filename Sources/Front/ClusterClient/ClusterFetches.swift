@@ -83,7 +83,7 @@ extension ClusterClient {
 
     /// Data from the node is arriving. Its fetches and reads wait for the line, so they do not time out yet.
     package mutating func receiving(from node: NodeID, now: Instant) {
-        extendQueries(at: node, now: now)
+        update(node) { $0.receivedAt = now }
         let extended: Instant = now.advanced(byNanoseconds: deadlineNanoseconds)
         for index in fetches.indices where fetches[index].node == node {
             let limit: Instant = fetches[index].askedAt.advanced(

@@ -4,52 +4,7 @@ package import Records
 
 // Reads: each is sent to a node that may answer it, and again elsewhere when that one may not any more.
 //
-// Hundreds of searches may wait while each turn of the gateway looks through them: only those are copied, and a node
-// looked for, that could have their turn.
-
-struct PendingQuery {
-    let exchange: ExchangeID
-    var query: Query
-    /// Later while the read waits for its turn or for a slow line, and responses keep coming.
-    var deadline: Instant
-    /// From then on, waiting no longer moves the deadline.
-    let extendsUntil: Instant
-    /// It has waited for other scans, and gets a whole deadline once it is sent.
-    var wasQueued = false
-    /// It reads a stretch of the log, and does not wait for news.
-    let isScan: Bool
-    /// Any node that has what the query is after may answer it; without one the leader does.
-    var goesAnywhere: Bool
-    var node: NodeID?
-    /// Nobody waits for its answer any more, but a node is at work on it.
-    var isAbandoned = false
-    /// A link was lost while its node worked on it.
-    var wasLost = false
-
-    /// Its answer does not depend on who leads.
-    var outlivesLeaders: Bool { query.consistency == .stale || goesAnywhere }
-
-    /// Leaves it to the leader, whose response includes everything that was acknowledged.
-    mutating func makeLinearizable() {
-        goesAnywhere = false
-        query = Query(id: query.id, consistency: .linearizable, subject: query.subject)
-    }
-}
-
-/// Where the next page of a search or a replay could be read.
-private struct ScanRoom {
-    private let isAnywhere: Bool
-    private let isWithLeader: Bool
-
-    init(_ nodes: [ClusterClient.Node], leader: NodeID?) {
-        isAnywhere = nodes.contains { $0.scans.isFree }
-        isWithLeader = nodes.contains { $0.id == leader && $0.scans.isFree }
-    }
-
-    func takes(_ query: borrowing PendingQuery) -> Bool {
-        !query.isScan || (query.outlivesLeaders ? isAnywhere : isWithLeader)
-    }
-}
+// Thousands may wait. A turn looks only at those that it can send, and at the first of each queue.
 
 extension ClusterClient {
     /// A read. `anywhere`: one that is to see all below a sequence may go to any node that has
@@ -64,41 +19,25 @@ extension ClusterClient {
             case .page(let page): !page.waits
             case .slice(let slice): !slice.waits && slice.form != .moments
             }
-        queries.append(
+        let query: Query = Query(id: takeID(), consistency: consistency, subject: subject)
+        queries.store(
             PendingQuery(
-                exchange: exchange,
-                query: Query(id: takeID(), consistency: consistency, subject: subject),
+                exchange: exchange, query: query,
                 deadline: now.advanced(byNanoseconds: deadlineNanoseconds),
                 extendsUntil: now.advanced(byNanoseconds: 4 * deadlineNanoseconds),
-                isScan: isScan, goesAnywhere: anywhere))
-    }
-
-    /// Data from the node is arriving, and the responses to its reads wait behind it. If they timed
-    /// out and were asked again, the line would fill up with responses that nobody takes.
-    mutating func extendQueries(at node: NodeID, now: Instant) {
-        for index in queries.indices
-        where queries[index].node == node && now < queries[index].extendsUntil {
-            queries[index].deadline = now.advanced(byNanoseconds: deadlineNanoseconds)
-        }
-    }
-
-    /// A scan has been answered, so the queue of scans moves.
-    private mutating func extendQueuedScans(now: Instant) {
-        for index in queries.indices
-        where queries[index].isScan && queries[index].node == nil
-            && now < queries[index].extendsUntil
-        {
-            queries[index].deadline = now.advanced(byNanoseconds: deadlineNanoseconds)
-            queries[index].wasQueued = true
-        }
+                queuedInRound: scanRound, isScan: isScan, goesAnywhere: anywhere))
     }
 
     /// The client is gone: nobody waits for its reads any more. Events go on.
     package mutating func abandon(_ exchange: ExchangeID) {
-        for place in queries.indices where queries[place].exchange == exchange {
-            queries[place].isAbandoned = true
+        for id in queries.ids(of: exchange) {
+            guard var pending = queries[id], pending.node != nil, pending.isScan else {
+                queries.remove(id)
+                continue
+            }
+            pending.isAbandoned = true
+            queries.store(pending)
         }
-        queries.removeAll { $0.isAbandoned && ($0.node == nil || !$0.isScan) }
         waitingTreeFetches.removeAll { $0.exchange == exchange }
     }
 
@@ -108,38 +47,45 @@ extension ClusterClient {
     ) throws(ByteDefect) {
         var rows = 0..<0
         var head = try RowsHead(payload, bytes, rows: &rows)
-        guard let place = queries.firstIndex(where: { $0.query.id == head.id }) else { return }
+        guard var pending = queries[head.id] else { return }
         if head.outcome == .elsewhere {
-            guard queries[place].node == node else { return }
-            queries[place].node = nil
+            guard pending.node == node else { return }
             // Of one who does not lead it says only that it is behind what it was taken for.
-            guard !queries[place].goesAnywhere else {
-                queries[place].goesAnywhere = false
-                return
-            }
-            update(node) { $0.isRefusing = true }
-        } else if queries[place].query.consistency != .linearizable, !hasAppliedErasures(node) {
+            if !pending.goesAnywhere { update(node) { $0.isRefusing = true } }
+            pending.goesAnywhere = false
+            requeue(pending)
+        } else if pending.query.consistency != .linearizable, !hasAppliedErasures(node) {
             // An erasure became known meanwhile. A linearizable read is never repeated for that,
             // so a series of erasures cannot starve it.
-            guard queries[place].node == node else { return }
-            queries[place].node = nil
-            if leader != nil { queries[place].makeLinearizable() }
+            guard pending.node == node else { return }
+            if leader != nil { pending.makeLinearizable() }
+            requeue(pending)
         } else {
-            if queries[place].isScan { hasAnsweredScan = true }
-            guard case .slice = queries[place].query.subject else {
-                let query = queries.remove(at: place)
-                return deliveries.append(.rows(query.exchange, head, rows: bytes.copy(rows)))
+            if pending.isScan { hasAnsweredScan = true }
+            guard case .slice = pending.query.subject else {
+                queries.remove(head.id)
+                return deliveries.append(.rows(pending.exchange, head, rows: bytes.copy(rows)))
             }
             // By who answers: somebody else may have been asked meanwhile.
-            let query = queries[place].query
+            let query = pending.query
             let sender = nodes.first { $0.id == node }
             let isPage = sender.map { query.spoken(to: $0) != query }
             if let sender { head.endIfStalled(query, on: sender) }
             let slice =
                 try isPage ?? false
                 ? Slice(head, page: bytes.copy(rows)) : Slice(head: head, rows, bytes)
-            deliveries.append(.slice(queries.remove(at: place).exchange, slice))
+            queries.remove(head.id)
+            deliveries.append(.slice(pending.exchange, slice))
         }
+    }
+
+    /// Takes the query back from its node.
+    private mutating func requeue(_ sent: PendingQuery) {
+        guard !sent.isAbandoned else { return queries.remove(sent.query.id) }
+        var pending: PendingQuery = sent
+        pending.deadline = extendedDeadline(of: sent)
+        (pending.node, pending.queuedInRound) = (nil, scanRound)
+        queries.store(pending)
     }
 
     /// The node's last frame: it is crashing in this read.
@@ -149,88 +95,124 @@ extension ClusterClient {
 
     /// Gives up reads under which a second node was lost. A node cannot report a crash when the kernel
     /// kills it for its memory, or when it runs an older release.
-    mutating func failQueries(lostWith id: NodeID) {
-        let isLostAgain = { (query: PendingQuery) in query.node == id && query.wasLost }
-        for query in queries where isLostAgain(query) && !query.isAbandoned {
-            deliveries.append(.noRows(query.exchange))
+    mutating func failQueries(lostWith node: NodeID) {
+        for id in queries.ids(at: node) {
+            guard var pending = queries[id] else { continue }
+            if pending.wasLost {
+                if !pending.isAbandoned { deliveries.append(.noRows(pending.exchange)) }
+                queries.remove(id)
+            } else {
+                pending.wasLost = true
+                queries.store(pending)
+            }
         }
-        queries.removeAll(where: isLostAgain)
-        for index in queries.indices where queries[index].node == id {
-            queries[index].wasLost = true
+    }
+
+    /// Takes back what was sent to a node that does not lead any more, where that matters.
+    mutating func recallQueries(from node: NodeID) {
+        let isOpen = nodes.contains { $0.id == node && $0.isOpen }
+        guard !isOpen || queries.loads[node]?.leaderCount ?? 0 > 0 else { return }
+        for id in queries.ids(at: node) {
+            if let pending = queries[id], !pending.outlivesLeaders || !isOpen { requeue(pending) }
         }
+    }
+
+    // MARK: Sending
+
+    /// Sends the queries that wait, oldest first, as far as their nodes take them.
+    mutating func sendQueries(leader: NodeID?, now: Instant) {
+        if !quarantine.isEmpty { refuseQuarantined(now: now) }
+        for index in nodes.indices {
+            let isScanning: Bool = queries.loads[nodes[index].id]?.scanCount ?? 0 > 0
+            nodes[index].scans.note(isScanning: isScanning, now: now)
+        }
+        // One bit for each queue whose queries have to wait.
+        var blocked: UInt8 = 0
+        var lastID: UInt64 = 0
+        while let (queue, pending) = oldestQueued(after: lastID, skipping: blocked) {
+            lastID = pending.query.id
+            if send(pending, leader: leader, now: now) { continue }
+            // Each of those that go anywhere may find a node of its own.
+            let mayOthersGo: Bool =
+                pending.goesAnywhere && (!pending.isScan || nodes.contains { $0.scans.isFree })
+            if !mayOthersGo { blocked |= 1 << queue }
+        }
+    }
+
+    private func oldestQueued(
+        after id: UInt64, skipping blocked: UInt8
+    ) -> (queue: Int, pending: PendingQuery)? {
+        var oldest: (queue: Int, id: UInt64)?
+        for queue in queries.queues.indices where blocked & (1 << queue) == 0 {
+            let index: Int = queries.position(of: id + 1, in: queue)
+            guard index < queries.queues[queue].count else { continue }
+            let next: UInt64 = queries.queues[queue][index]
+            if next < oldest?.id ?? .max { oldest = (queue, next) }
+        }
+        guard let oldest, let pending = queries[oldest.id] else { return nil }
+        return (oldest.queue, pending)
+    }
+
+    /// False if it has to wait.
+    private mutating func send(_ queued: PendingQuery, leader: NodeID?, now: Instant) -> Bool {
+        var pending: PendingQuery = queued
+        guard let id = reader(of: &pending, leader: leader),
+            let node = nodes.firstIndex(where: { $0.id == id }),
+            !pending.isScan || nodes[node].scans.isFree
+        else { return false }
+        guard let query = pending.query.spoken(to: nodes[node]) else {
+            queries.remove(pending.query.id)
+            deliveries.append(.unspoken(pending.exchange))
+            return true
+        }
+        if pending.isScan {
+            nodes[node].scans.begin(now: now)
+            // After waiting for other scans it gets a whole deadline.
+            if pending.queuedInRound < scanRound {
+                pending.deadline = now.advanced(byNanoseconds: deadlineNanoseconds)
+            }
+        }
+        pending.node = id
+        queries.store(pending)
+        send(.query, to: id) { query.append(to: &$0) }
+        return true
     }
 
     private mutating func refuseQuarantined(now: Instant) {
         quarantine.expire(nodes, now: now)
-        guard queries.contains(where: { $0.node == nil }) else { return }
-        var allowed: [PendingQuery] = []
-        for pending in queries {
-            if pending.node == nil, let node = quarantine.node(crashedBy: pending.query.subject) {
-                deliveries.append(.readCrashed(pending.exchange, node))
-            } else {
-                allowed.append(pending)
-            }
-        }
-        queries = allowed
-    }
-
-    /// Takes back what was sent to a node that does not lead any more, where that matters.
-    mutating func recallQueries(from id: NodeID) {
-        let isOpen = nodes.contains { $0.id == id && $0.isOpen }
-        for place in queries.indices where queries[place].node == id {
-            if !queries[place].outlivesLeaders || !isOpen { queries[place].node = nil }
-        }
-    }
-
-    mutating func sendQueries(leader: NodeID?, now: Instant) {
-        queries.removeAll { $0.isAbandoned && $0.node == nil }
-        if !quarantine.isEmpty { refuseQuarantined(now: now) }
-        for place in nodes.indices {
-            let id = nodes[place].id
-            let isScanning = queries.contains { $0.node == id && $0.isScan }
-            nodes[place].scans.note(isScanning: isScanning, now: now)
-        }
-        var room = ScanRoom(nodes, leader: leader)
-        var unspoken: [Int] = []
-        for place in queries.indices where queries[place].node == nil && room.takes(queries[place])
-        {
-            var pending = queries[place]
-            guard let id = reader(of: &pending, leader: leader),
-                let node = nodes.firstIndex(where: { $0.id == id })
+        for id in queries.queues.joined().sorted() {
+            guard let pending = queries[id],
+                let node = quarantine.node(crashedBy: pending.query.subject)
             else { continue }
-            guard let query = pending.query.spoken(to: nodes[node]) else {
-                unspoken.append(place)
-                continue
-            }
-            if pending.isScan {
-                guard nodes[node].scans.isFree else { continue }
-                nodes[node].scans.begin(now: now)
-                room = ScanRoom(nodes, leader: leader)
-                if pending.wasQueued {
-                    pending.deadline = now.advanced(byNanoseconds: deadlineNanoseconds)
-                    pending.wasQueued = false
-                }
-            }
-            pending.node = id
-            queries[place] = pending
-            send(.query, to: id) { query.append(to: &$0) }
+            queries.remove(id)
+            deliveries.append(.readCrashed(pending.exchange, node))
         }
-        for place in unspoken.reversed() {
-            deliveries.append(.unspoken(queries.remove(at: place).exchange))
-        }
+    }
+
+    // MARK: Deadlines
+
+    /// A query does not time out while the queue of scans moves, or while data from its node is
+    /// arriving: if it were asked again, the line would fill up with responses that nobody takes.
+    private func extendedDeadline(of pending: PendingQuery) -> Instant {
+        let progressAt: Instant? =
+            if let node = pending.node {
+                nodes.first { $0.id == node }?.receivedAt
+            } else {
+                pending.isScan && pending.queuedInRound < scanRound ? scanAnsweredAt : nil
+            }
+        guard let progressAt else { return pending.deadline }
+        let start: Instant = min(progressAt, pending.extendsUntil)
+        return max(pending.deadline, start.advanced(byNanoseconds: deadlineNanoseconds))
     }
 
     mutating func giveUpQueries(now: Instant) {
-        if hasAnsweredScan { extendQueuedScans(now: now) }
+        if hasAnsweredScan { (scanRound, scanAnsweredAt) = (scanRound + 1, now) }
         hasAnsweredScan = false
-        guard let deadline = earliestQueryDeadline, deadline <= now else { return }
-        for query in queries where query.deadline <= now {
-            deliveries.append(.noRows(query.exchange))
-        }
-        queries.removeAll { $0.deadline <= now }
-    }
-
-    var earliestQueryDeadline: Instant? {
-        queries.indices.lazy.map { queries[$0].deadline }.min()
+        guard let deadline = queries.earliestDeadline, deadline <= now else { return }
+        var table: QueryTable = QueryTable()
+        swap(&table, &queries)
+        let expired: [PendingQuery] = table.removeExpired(now: now, deadline: extendedDeadline)
+        queries = table
+        for pending in expired { deliveries.append(.noRows(pending.exchange)) }
     }
 }

@@ -15,7 +15,9 @@ extension GatewayServer {
         var deliveries: [ClusterResult] = []
         swap(&deliveries, &spareDeliveries)
         swap(&deliveries, &cluster.deliveries)
-        for delivery in deliveries { deliver(delivery, now: now) }
+        for delivery in deliveries where !deliverToTail(delivery, now: now) {
+            deliver(delivery, now: now)
+        }
         deliveries.removeAll(keepingCapacity: true)
         spareDeliveries = deliveries
     }

@@ -24,13 +24,14 @@ extension GatewayServer {
     func perform(_ action: ExchangeAction, on connection: ClientConnection, now: Instant) {
         switch action {
         case .query(let consistency, let request, let anywhere):
+            if joinTail(connection, now: now) { return }
             cluster.query(
                 consistency, .slice(request), anywhere: anywhere, exchange: connection.exchangeID,
                 now: now)
         case .fetch(let item):
             cluster.fetch(item, from: nil, exchange: connection.exchangeID, now: now)
         case .cancelReads:
-            cluster.abandon(connection.exchangeID)
+            abandonReads(of: connection)
             begin(connection.exchange, connection)
         case .respond(let response):
             begin(.none, connection)

@@ -59,7 +59,7 @@ package final class GatewayServer {
     var passwordsAtWork = 0
     /// For connections to come; nil for plain HTTP.
     var web: TLSContext?
-    private var certificateWatch = CertificateWatch()
+    var certificateWatch = CertificateWatch()
     var mail: MailWorkers
     var chat: ChatWorkers
     var sinks: SinkWorkers
@@ -106,8 +106,13 @@ package final class GatewayServer {
     var heldBytes = 0
     /// Bytes that those with bulk requests hold.
     var bulkBytes = 0
-    private var nextSweep = Instant.zero
-    private(set) var standstill = Standstill()
+    var tails: [TailReader] = GatewayServer.makeTails()
+    var sweepSchedule: SweepSchedule = SweepSchedule(
+        periodNanoseconds: GatewayServer.sweepNanoseconds)
+    /// The idle connections as `makeRoom` last found them, the longest idle one last.
+    var idleConnections: [(token: UInt64, since: UInt64)] = []
+    var nextSweep = Instant.zero
+    var standstill = Standstill()
     /// Told to stop, it ends when neither mail nor events are being handed over, and then at the latest.
     var stopsBy: Instant?
     var isStopping: Bool { stopsBy != nil }
@@ -242,6 +247,7 @@ package final class GatewayServer {
             cluster.endTurn(now: now)
             resumeAwaitingDirectory(now: now)
             deliverAll(now: now)
+            advanceTails(now: now)
             advanceMail(now: now)
             advanceChat(now: now)
             advanceSinks(now: now)
@@ -312,12 +318,13 @@ package final class GatewayServer {
     }
 
     private func timeout() -> UInt64 {
-        guard waiting.isEmpty, responded.isEmpty else { return 0 }
         let now = Self.now
+        guard waiting.isEmpty, responded.isEmpty, !tailsHaveWork(now: now) else { return 0 }
         var deadline = nextSweep
         if let waiting = cluster.nextDeadline() { deadline = min(deadline, waiting) }
         if let waiting = mail.desk.deadline { deadline = min(deadline, waiting) }
         if let waiting = chat.scheduler.deadline { deadline = min(deadline, waiting) }
+        if let waiting = sinks.deadline { deadline = min(deadline, waiting) }
         if let stopsBy { deadline = min(deadline, stopsBy) }
         for link in links {
             if case .waiting(let until) = link.state { deadline = min(deadline, until) }
@@ -366,6 +373,7 @@ package final class GatewayServer {
         if freeSlots.popLast() == nil { slots.append(nil) }
         slots[slot] = connection
         slotOfToken[token] = slot
+        sweepSchedule.schedule(slot, at: .zero)
         metrics.connections += 1
         metrics.acceptedConnections += 1
     }
@@ -406,7 +414,7 @@ package final class GatewayServer {
                 case .closed:
                     // Who follows without end and has closed is gone; others may be waiting for
                     // the answer to what they sent.
-                    if case .replay(let replay) = connection.exchange, replay.value.follows {
+                    if case .replay(let replay) = connection.exchange, replay.value.isEndless {
                         close(connection, now: now)
                         return false
                     }
@@ -437,6 +445,7 @@ package final class GatewayServer {
             place += 1
             connection.isQueued = false
             guard !connection.isClosed else { continue }
+            sweepSchedule.schedule(connection.slot, at: .zero)
             let watcher = connection.isIdentified ? poller : unidentified
             let isOpen = (try? connection.flush(watcher, now: now)) ?? false
             guard isOpen else {
@@ -459,7 +468,8 @@ package final class GatewayServer {
         if connection.isWaiting { waiting.remove(connection) }
         writeAccess(connection, isWhole: false, now: now)
         forgetHeld(connection)
-        cluster.abandon(connection.exchangeID)
+        abandonReads(of: connection)
+        sweepSchedule.schedule(connection.slot, at: nil)
         connection.exchange = .none
         connection.leave()
         slots[connection.slot] = nil
@@ -467,28 +477,5 @@ package final class GatewayServer {
         slotOfToken[connection.token] = nil
         metrics.connections -= 1
         loops.closed(in: place)
-    }
-
-    private func sweep(now: Instant) {
-        nextSweep = now.advanced(byNanoseconds: Self.sweepNanoseconds)
-        standstill.beat(now: now, next: nextSweep)
-        listener?.resume(unidentified, token: Self.listenToken, now: now)
-        if loops.areSeveral { loops.note(counters, of: place) }
-        dropSilentLinks(now: now)
-        reportNoNode(now: now)
-        Supervisor.present.beat(log.source, now: now.nanoseconds)
-        if place == 0 {
-            certificateWatch.look(at: ownCertificates, now: now, wall: Self.wall, log)
-        }
-        tellUnknownZones()
-        advanceWitnesses(now: now)
-        for case let connection? in slots {
-            advanceReplay(.tick, connection, now: now)
-            guard reauthorize(connection, now: now) else { continue }
-            if connection.probeEnd(now: now) { queue(connection) }
-            tickProofWait(connection, now: now)
-            if connection.isOverdue(now: now) || canGoOn(connection) { waitForTurn(connection) }
-        }
-        flushQueued(now: now)
     }
 }

@@ -64,18 +64,32 @@ extension GatewayServer {
     /// Makes room for a connection: the longest idle one is closed, or, when none is idle, the one
     /// that has been at its request for longest. False when all are owed an answer.
     func makeRoom(now: Instant) -> Bool {
-        var longest: (connection: ClientConnection, isIdle: Bool, since: UInt64)?
+        guard let connection = takeLongestIdle() ?? findLongestWaiting() else { return false }
+        shed(connection, now: now)
+        return true
+    }
+
+    /// From the last search. Whoever has become idle since then has been so for a shorter time.
+    private func takeLongestIdle() -> ClientConnection? {
+        while let (token, since) = idleConnections.popLast() {
+            guard let slot = slotOfToken[token], let connection = slots[slot] else { continue }
+            if connection.http.isIdle, connection.http.awaitsSince == since { return connection }
+        }
+        return nil
+    }
+
+    /// Looks at all connections, and remembers the idle ones.
+    private func findLongestWaiting() -> ClientConnection? {
+        var unfinished: (connection: ClientConnection, since: UInt64)?
         for case let connection? in slots {
             guard let since = connection.http.awaitsSince else { continue }
-            let isIdle = connection.http.isIdle
-            guard let known = longest, known.isIdle != isIdle ? known.isIdle : known.since <= since
-            else {
-                longest = (connection, isIdle, since)
-                continue
+            if connection.http.isIdle {
+                idleConnections.append((connection.token, since))
+            } else if since < unfinished?.since ?? .max {
+                unfinished = (connection, since)
             }
         }
-        guard let longest else { return false }
-        shed(longest.connection, now: now)
-        return true
+        idleConnections.sort { ($0.since, $0.token) > ($1.since, $1.token) }
+        return takeLongestIdle() ?? unfinished?.connection
     }
 }

@@ -215,7 +215,7 @@ extension GatewayServer {
     /// when there is a gap: then all of the directory is asked for by a new connection.
     private func follow(_ applied: AppliedChange, of link: OutboundLink) -> Bool {
         guard core.state.directory != nil else { return Self.follow(applied, in: &link.directory) }
-        return Self.follow(applied, in: &core.state.directory)
+        return core.state.changeDirectory(by: applied.change) { Self.follow(applied, in: &$0) }
     }
 
     private static func follow(_ applied: AppliedChange, in directory: inout Directory?) -> Bool {

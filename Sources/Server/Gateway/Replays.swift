@@ -26,13 +26,17 @@ extension GatewayServer {
             && step(.outputDrained, connection, now: now)
     }
 
+    func replayContext(now: Instant) -> Replay.Context {
+        Replay.Context(
+            time: moment(now), wasPaused: standstill.isRecent(now: now),
+            leaderEnd: leaderStatus?.nextSequence)
+    }
+
     /// True if the input led to an action.
     @discardableResult
     private func step(_ input: Replay.Input, _ connection: ClientConnection, now: Instant) -> Bool {
         guard case .replay(let replay) = connection.exchange else { return false }
-        let context: Replay.Context = Replay.Context(
-            time: moment(now), wasPaused: standstill.isRecent(now: now),
-            leaderEnd: leaderStatus?.nextSequence)
+        let context: Replay.Context = replayContext(now: now)
         var hasActed: Bool = false
         perform(on: connection, now: now) { actions in
             replay.value.step(input, context, core.state, into: &actions)

@@ -5,14 +5,16 @@ socket fills. All relays share one thread.
 """
 
 import asyncio
+import collections
 import contextlib
 import socket
 import threading
 import time
 from collections.abc import Callable, Hashable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 FRAME_HEADER_BYTES = 12
+FRAME_KIND_OFFSET = 4
 READ_BYTES = 65536
 # A limited line takes this little at once, so that its connections share it.
 LIMITED_READ_BYTES = 4096
@@ -34,6 +36,8 @@ class Line:
     largest_frame: int | None = None
     blocks_handshakes: bool = False
     carried_bytes: int = 0
+    # The frames that were sent into it, by their kind.
+    frame_counts: collections.Counter[int] = field(default_factory=collections.Counter)
     # When the last queued byte will have been sent.
     busy_until: float = 0
 
@@ -56,7 +60,8 @@ class Line:
 class FrameSizes:
     """Follows the frames of the peer protocol through a stream without TLS."""
 
-    def __init__(self) -> None:
+    def __init__(self, counts: collections.Counter[int]) -> None:
+        self.counts = counts
         self.header = b""
         self.remaining = 0
 
@@ -69,6 +74,7 @@ class FrameSizes:
             self.header, self.remaining = self.header + part, 0
             if len(self.header) == FRAME_HEADER_BYTES:
                 self.remaining = int.from_bytes(self.header[:4], "little")
+                self.counts[self.header[FRAME_KIND_OFFSET]] += 1
                 self.header = b""
                 found.append((offset, FRAME_HEADER_BYTES + self.remaining))
             offset += len(part)
@@ -90,7 +96,7 @@ class Direction:
         self.is_end_lost = False
 
     async def read(self) -> None:
-        loop, frames = asyncio.get_running_loop(), FrameSizes()
+        loop, frames = asyncio.get_running_loop(), FrameSizes(self.line.frame_counts)
         while True:
             count = LIMITED_READ_BYTES if self.line.bits_per_second else READ_BYTES
             try:

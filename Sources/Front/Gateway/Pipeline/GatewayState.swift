@@ -19,6 +19,7 @@ package struct GatewayState {
     package var directory: Directory? {
         didSet {
             directoryGeneration &+= 1
+            accessGeneration &+= 1
             knowsDirectory = directory != nil
             hasWithdrawn =
                 directory.map { !$0.withdrawnServices.isEmpty || !$0.withdrawnRoutes.isEmpty }
@@ -28,6 +29,8 @@ package struct GatewayState {
     }
     /// Changes with `directory`. What is cached from it is valid for one generation.
     private(set) var directoryGeneration: UInt64 = 0
+    /// Changes with `directory`, except by changes that leave everybody's access as it is.
+    private(set) var accessGeneration: UInt64 = 0
     // Every request asks for these three, and reading them from the directory would copy it.
     package private(set) var knowsDirectory: Bool = false
     private(set) var hasWithdrawn: Bool = false
@@ -44,6 +47,15 @@ package struct GatewayState {
 
     /// Whether the log's rules give events owners. Before that, whoever may read sees everything.
     var knowsOwners: Bool { directory?.knowsOwners ?? false }
+
+    /// Lets `apply` carry out the change, and returns its result.
+    package mutating func changeDirectory(
+        by change: DirectoryCommand.Change, _ apply: (inout Directory?) -> Bool
+    ) -> Bool {
+        let generation: UInt64 = accessGeneration
+        defer { if !change.mayAffectReaders { accessGeneration = generation } }
+        return apply(&directory)
+    }
 
     func isSilent(at now: Instant) -> Bool {
         now.nanoseconds(since: heardAt) > Self.silenceNanoseconds

@@ -30,8 +30,10 @@ package struct Replay: Sendable {
         case sliceUnsupported(Refusal)
         /// The connection has room for another slice.
         case outputDrained
-        /// Comes several times a second.
+        /// Comes several times a second; while a `TailReader` has its request, by `nextTick`.
         case tick
+        /// A `TailReader` has found no row for it before this sequence. Its request is still open.
+        case skipped(to: Sequence, logEnd: Sequence)
     }
 
     /// What the server knows at the time of an input.
@@ -59,7 +61,7 @@ package struct Replay: Sendable {
     private var access: EventAccess
     private var cursor: ReplayCursor
     private var output: ReplayOutput
-    /// Whether it waits for new events. Its client is gone once it has closed its side.
+    /// Whether it waits for new events.
     package let follows: Bool
     private let isStale: Bool
     /// The first slice must hold what is recorded through here.
@@ -87,7 +89,25 @@ package struct Replay: Sendable {
         holdsBackUntil = now.advanced(byNanoseconds: Self.holdBackNanoseconds)
     }
 
+    /// Whether it may wait for events for ever. A page of a subscription waits for a limited time.
+    package var isEndless: Bool { follows && !output.form.isPage }
+
     package var heldBytes: Int { output.form.heldBytes + cursor.heldBytes }
+
+    /// The open request, if a `TailReader` can answer it.
+    package var follower: Follower? {
+        // A page that has not reached the end of the log is over as soon as it does.
+        guard phase == .streaming, follows, cursor.isShareable,
+            cursor.range.waits || !output.form.isPage
+        else { return nil }
+        return Follower(
+            request: cursor.range, access: access, isStale: isStale, logEnd: cursor.logEnd)
+    }
+
+    /// When a tick next has something to write; nil if never.
+    package var nextTick: Instant? {
+        [output.form.pageDeadline, output.keepAliveAt].compactMap { $0 }.min()
+    }
 
     /// Whether the first slice shows the true end of the log, and not that of a node that lags.
     private var seesEnd: Bool { !isStale && after == nil }
@@ -112,6 +132,10 @@ package struct Replay: Sendable {
             if cursor.fallBack() { ask(&actions) } else { fail(refusal, &actions) }
         case .tick:
             if reauthorize(context, state, &actions) { keepAlive(context.time.now, &actions) }
+        case .skipped(let next, let logEnd):
+            stalledSince = nil
+            cursor.skip(to: next, logEnd: logEnd)
+            actions.append(.noteLogEnd(logEnd))
         }
     }
 

@@ -32,6 +32,12 @@ struct ReplayCursor: Sendable {
     /// Whether every row has been read.
     var isFinished: Bool { export?.isOver ?? range.until.map { $0 <= range.from } ?? false }
 
+    /// Whether each record alone decides if it has a row in the next slice.
+    var isShareable: Bool {
+        export == nil && search == nil && (range.form == .rows || range.form == .export)
+            && range.filter.newestBefore == nil && !range.filter.wantsAllAdministration
+    }
+
     var heldBytes: Int { export?.heldBytes ?? 0 }
 
     /// What an export has skipped; nil for other replays, and if the nodes could not count.
@@ -66,6 +72,13 @@ struct ReplayCursor: Sendable {
         range.from = head.next
         range.waits = follows && head.next >= head.end
         return .rows(rows)
+    }
+
+    /// Moves past events that have no row.
+    mutating func skip(to next: Sequence, logEnd end: Sequence) {
+        logEnd = max(logEnd, end)
+        range.from = next
+        range.waits = next >= logEnd
     }
 
     /// The leader runs an older release. True if an export can continue with plain rows.

@@ -41,6 +41,11 @@ struct ReplayOutput: Sendable {
         send(position(cursor), now: now, &actions)
     }
 
+    /// When the next sign of life is due; nil if the format has none.
+    var keepAliveAt: Instant? {
+        form.keepsAlive ? sentAt.advanced(byNanoseconds: StreamForm.aliveNanoseconds) : nil
+    }
+
     /// Sends a sign of life after a long silence, if the format has one.
     mutating func keepAlive(_ cursor: ReplayCursor, now: Instant, _ actions: inout [ExchangeAction])
     {

@@ -66,6 +66,8 @@ package struct StreamForm: Sendable {
         return 0
     }
 
+    var isPage: Bool { if case .page = content { true } else { false } }
+
     /// Whether its rows have only what follows from signed bytes.
     package var isCompleteExport: Bool {
         if case .archive(let archive) = content { archive.isComplete } else { false }
@@ -101,6 +103,11 @@ package struct StreamForm: Sendable {
         case .page(let page): page.isOver(isAtEnd: isAtEnd, now: now)
         case .export(let export): export.next != nil
         }
+    }
+
+    /// Until when a page waits for events; nil for other forms.
+    var pageDeadline: Instant? {
+        if case .page(let page) = content { page.waitsUntil } else { nil }
     }
 
     /// What readers pass over; nil where none is sent.

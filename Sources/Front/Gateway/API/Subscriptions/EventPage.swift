@@ -19,7 +19,7 @@ package struct EventPage: Sendable {
     /// Nanoseconds for which events are looked for among many others.
     private static let searchNanoseconds: UInt64 = 2_000_000_000
     /// Where the log has no more, it waits so long for an event.
-    private let waitsUntil: Instant
+    let waitsUntil: Instant
     private let searchesUntil: Instant
     private var hasBegun = false
     private var count = 0

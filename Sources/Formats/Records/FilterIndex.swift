@@ -1,0 +1,123 @@
+import Bytes
+
+// Invariant: `candidates` names every filter that accepts the record. It may name others too, so
+// `EventFilter.accepts` still decides.
+
+/// Finds, among many filters, the few that may accept a record.
+///
+/// Each filter is listed under one thing that all its matches have: an exact value, or three
+/// consecutive characters of its search term. A filter with neither is a candidate for every record.
+package struct FilterIndex: Sendable {
+    /// Hashes of values and trigrams share the buckets. A collision only adds a candidate.
+    private static let bucketBits: UInt64 = 14
+
+    private struct Listing: Sendable {
+        let bucket: Int
+        let isTrigram: Bool
+    }
+
+    /// Empty until a filter is listed.
+    private var buckets: [[Int]] = []
+    private var listings: [Int: Listing] = [:]
+    private var unlisted: [Int] = []
+    private var trigramCount: Int = 0
+
+    package init() {}
+
+    /// `id` must not be in the index.
+    package mutating func insert(_ filter: EventFilter, id: Int) {
+        if buckets.isEmpty { buckets = Array(repeating: [], count: 1 << Self.bucketBits) }
+        let choices: [Listing] = Self.listings(of: filter)
+        guard let listing = choices.min(by: { buckets[$0.bucket].count < buckets[$1.bucket].count })
+        else { return unlisted.append(id) }
+        buckets[listing.bucket].append(id)
+        listings[id] = listing
+        if listing.isTrigram { trigramCount += 1 }
+    }
+
+    package mutating func remove(id: Int) {
+        guard let listing = listings.removeValue(forKey: id) else {
+            return unlisted.removeAll { $0 == id }
+        }
+        buckets[listing.bucket].removeAll { $0 == id }
+        if listing.isTrigram { trigramCount -= 1 }
+    }
+
+    /// The ids of the filters that may accept `record`, which is in `bytes`; each once.
+    package func candidates(for record: RecordView, in bytes: Span<UInt8>) -> [Int] {
+        guard !listings.isEmpty else { return unlisted }
+        var found: [Int] = unlisted
+        var visited: Set<Int> = []
+        func visit(_ bucket: Int) {
+            if !buckets[bucket].isEmpty, visited.insert(bucket).inserted {
+                found += buckets[bucket]
+            }
+        }
+        for attribute in AttributeValue.Attribute.allCases {
+            guard let range = record.range(of: attribute) else { continue }
+            visit(Self.bucket(of: attribute, bytes.extracting(range)))
+            if trigramCount > 0 { Self.visitTrigrams(bytes, range, hasEscapes: false, visit) }
+        }
+        if trigramCount > 0, let notes = record.notes {
+            Self.visitTrigrams(bytes, notes, hasEscapes: true, visit)
+        }
+        return found
+    }
+
+    /// Everything that the filter could be listed under, values first.
+    private static func listings(of filter: EventFilter) -> [Listing] {
+        // Administrative records pass such a filter without meeting its conditions.
+        guard !filter.wantsAllAdministration else { return [] }
+        let values: [(AttributeValue.Attribute, [UInt8]?)] =
+            [
+                (.uniqueID, filter.uniqueID), (.scriptName, filter.scriptName),
+                (.hostName, filter.hostName), (.fileName, filter.fileName),
+            ] + filter.values.filter { !$0.isExcluded }.map { ($0.attribute, $0.value) }
+        var listings: [Listing] = []
+        for case (let attribute, let value?) in values {
+            listings.append(Listing(bucket: bucket(of: attribute, value.span), isTrigram: false))
+        }
+        // A term with a backslash is also looked for in the escapes of notes.
+        if let term = filter.search?.folded, !term.contains(UInt8(ascii: "\\")) {
+            visitTrigrams(term.span, 0..<term.count, hasEscapes: false) {
+                listings.append(Listing(bucket: $0, isTrigram: true))
+            }
+        }
+        return listings
+    }
+
+    /// Hands over the bucket of every three consecutive characters, as `SoughtText` reads them.
+    private static func visitTrigrams(
+        _ bytes: Span<UInt8>, _ range: Range<Int>, hasEscapes: Bool, _ visit: (Int) -> Void
+    ) {
+        // The last three characters, of 21 bits each.
+        var window: UInt64 = 0
+        var count: Int = 0
+        func take(_ character: UInt32) -> Bool {
+            window = (window << 21 | UInt64(character & 0x1F_FFFF)) & (UInt64.max >> 1)
+            count += 1
+            if count >= 3 { visit(bucket(of: window)) }
+            return true
+        }
+        var offset: Int = range.lowerBound
+        while offset < range.upperBound {
+            if TextFolding.isPlain(bytes[offset], hasEscapes: hasEscapes) {
+                _ = take(UInt32(TextFolding.lowercase(bytes[offset])))
+                offset += 1
+            } else {
+                _ = TextFolding.read(
+                    bytes, from: &offset, end: range.upperBound, hasEscapes: hasEscapes, take)
+            }
+        }
+    }
+
+    private static func bucket(of attribute: AttributeValue.Attribute, _ value: Span<UInt8>) -> Int
+    {
+        bucket(of: UInt64(attribute.rawValue) << 32 | UInt64(CRC32C.checksum(value)))
+    }
+
+    /// Multiplicative hashing, by 2⁶⁴ divided by the golden ratio.
+    private static func bucket(of key: UInt64) -> Int {
+        Int((key &* 0x9E37_79B9_7F4A_7C15) >> (64 - bucketBits))
+    }
+}
