@@ -25,6 +25,10 @@ def discrepancy(world):
         return "`doctor` is wrong about the nodes that are down", doctor
     if (status["next_sequence"], status["compaction"]["holds"]) != (model.end, len(model.holds)):
         return "`status` is wrong about the end of the log or the holds", status
+    used = {row["name"]: row["used"] for row in status["limits"]}
+    counts = (len(model.holds), len(model.sinks), len(model.sinks) + len(model.subscriptions))
+    if (used["legal_holds"], used["sinks"], used["subscriptions"]) != counts:
+        return "`status` is wrong about the use of the limits", status["limits"]
     if set(sinks) != set(model.sinks):
         return "`sink list` has other sinks", sinks
     for name, row in sinks.items():

@@ -33,15 +33,22 @@ package struct CommandAnswers: Equatable, Sendable {
 
     /// In log order.
     private var rows: [Row] = []
+    /// The offset in `rows` of each request's newest row; derived from them.
+    private var offsets: [Identifier: Int] = [:]
 
     package init() {}
 
     package func answer(to request: Identifier) -> (answer: CommandAnswer, index: LogIndex)? {
-        rows.last { $0.request == request }.map { ($0.answer, $0.index) }
+        offsets[request].map { (rows[$0].answer, rows[$0].index) }
     }
 
     mutating func remember(_ request: Identifier, _ answer: CommandAnswer, at index: LogIndex) {
-        if rows.count == Self.keptEntries { rows.removeFirst(Self.keptEntries / 10) }
+        if rows.count == Self.keptEntries {
+            rows.removeFirst(Self.keptEntries / 10)
+            offsets.removeAll(keepingCapacity: true)
+            for (offset, row) in rows.enumerated() { offsets[row.request] = offset }
+        }
+        offsets[request] = rows.count
         rows.append(Row(request: request, answer: answer, index: index))
     }
 
@@ -51,6 +58,7 @@ package struct CommandAnswers: Equatable, Sendable {
         for _ in 0..<(try cursor.integer(bytes, as: UInt32.self)) {
             let request = Identifier(bytes, at: try cursor.take(Identifier.encodedSize).lowerBound)
             let index = LogIndex(try cursor.integer(bytes))
+            offsets[request] = rows.count
             rows.append(
                 Row(request: request, answer: try CommandAnswer(&cursor, bytes), index: index))
         }
@@ -81,7 +89,7 @@ extension CommandAnswer {
             .directory(.leases):
             return nil
         case .directory: self = .changed
-        case .compact, .addHold, .removeHold, .erase, .eraseRecords, .look:
+        case .compact, .addHold, .removeHold, .erase, .eraseRecords, .eraseBatch, .look:
             preconditionFailure("no change of the directory: \(change)")
         }
     }

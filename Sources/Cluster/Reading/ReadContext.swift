@@ -183,11 +183,11 @@ package struct ReadContext {
         // Events that come while the slice is read take no place of what it shows.
         request.filter.newestBefore = request.filter.newestBefore.map { min($0, head.end) }
         if request.filter.resources != .auditEvents, request.filter.reach.administration == .own {
-            request.filter.reach.clusterAdministrators = ledger.directory.users
-                .filter { $0.standing.contains(.administersCluster) }.map(\.id)
+            request.filter.reach.clusterAdministrators = ledger.directory.userTable.ids(
+                in: .administersCluster)
         }
         return job(
-            request, layout, client, head, hidden: Array(ledger.retention.hidden(in: seen)), pieces)
+            request, layout, client, head, hidden: ledger.retention.hidden(in: seen), pieces)
     }
 
     /// The part of the stretch that can have been recorded at the times that a filter asks for.

@@ -62,12 +62,13 @@ extension ClusterExamination {
         }
     }
 
-    /// `count`: administrator's tokens that are valid.
-    mutating func look(atTokens count: Int) {
+    /// `count`: administrator's tokens that are valid. `isAtLimit`: no token can be created.
+    mutating func look(atTokens count: Int, isAtLimit: Bool = false) {
         let administrators =
             answer.member("access", root)
             .flatMap { answer.member("administrators", $0) }.map { number("count", $0) } ?? 0
         guard count == 1, administrators == 0 else { return }
+        let create: String = "token create --kind admin --name spare --out admin-token-2"
         findings.append(
             Finding(
                 name: "token-single",
@@ -75,7 +76,8 @@ extension ClusterExamination {
                     "The cluster has only one administrator token, and no administrator user.",
                 meaning:
                     "If the token is lost, nobody can administer the cluster. Keep a second one "
-                    + "elsewhere.",
-                command: daybook("token create --kind admin --name spare --out admin-token-2")))
+                    + "elsewhere."
+                    + (isAtLimit ? " The limit of tokens leaves no room for it yet." : ""),
+                command: daybook(isAtLimit ? "token list" : create)))
     }
 }

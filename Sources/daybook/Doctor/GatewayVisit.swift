@@ -12,6 +12,8 @@ struct GatewayVisit {
     private static let silenceNanoseconds: UInt64 = 8_000_000_000
     /// Shorter histories say nothing of the days that a disk has left.
     private static let historyMicroseconds: Int64 = 6 * 3_600 * 1_000_000
+    /// Tokens of a cluster up to release 0.2.0, revoked ones included.
+    private static let olderTokenLimit: Int = 10_000
 
     private let arguments: Arguments
     private let gateways: Gateways
@@ -83,11 +85,17 @@ struct GatewayVisit {
         if rate == nil { diagnosis.lookedAt.append("days until disks are full: not known yet") }
         diagnosis.warnings += mailWarnings(examination) + backupWarnings(client, examination)
         diagnosis.lookedAt.append("backups: not checked, `daybook doctor BACKUP` does that")
+        let limits: LimitWarnings = LimitWarnings(examination.answer)
         do {
-            examination.look(atTokens: try administratorTokens())
+            let tokens: (administrators: Int, all: Int) = try tokenCounts()
+            // A cluster that reports no limits counts revoked tokens too.
+            let isAtLimit: Bool = limits.isAtTokenLimit ?? (tokens.all >= Self.olderTokenLimit)
+            examination.look(atTokens: tokens.administrators, isAtLimit: isAtLimit)
         } catch let failure as CommandFailure {
             diagnosis.unseen.append("tokens (\(failure))")
         }
+        diagnosis.warnings += limits.warnings
+        diagnosis.unseen += limits.unseen
     }
 
     // MARK: Warnings
@@ -316,14 +324,16 @@ struct GatewayVisit {
         return (start.until - start.sequence) * 86_400_000_000 / Double(age)
     }
 
-    /// How many administrator's tokens are valid.
-    private func administratorTokens() throws -> Int {
+    /// How many administrator's tokens are valid, and how many tokens there are at all.
+    private func tokenCounts() throws -> (administrators: Int, all: Int) {
         var count = 0
+        var total: Int = 0
         try DirectoryCall.pages("tokens", arguments) { answer, rows in
+            total += rows.count
             count += rows.count {
                 answer.text("kind", $0) == "admin" && answer.text("revoked_at", $0) == "-"
             }
         }
-        return count
+        return (count, total)
     }
 }

@@ -154,7 +154,16 @@ extension Directory {
     /// The roles that a user has in an application: those of its records, and those it was given.
     package func roles(of user: UserRow, in application: String) -> [RoleRow] {
         let given = user.roles.filter { $0.application == application }.map(\.role)
-        let slugs = user.records.slugs + given
-        return roles.filter { $0.application == application && slugs.contains($0.slug) }
+        return Set(user.records.slugs + given).sorted().compactMap {
+            role(RoleAssignment(application: application, role: $0))
+        }
+    }
+
+    /// The groups of the users who have any of these roles, by a record or because it was given.
+    package static func groups(holding roles: [RoleRow]) -> [UserRow.Group] {
+        let records: [UserRow.Group] = PersonRecords.all
+            .filter { record in roles.contains { $0.slug == record.slug } }
+            .map { .record(slug: $0.slug) }
+        return records + roles.map { .role(application: $0.application, slug: $0.slug) }
     }
 }

@@ -6,14 +6,18 @@ package import Records
 // - the version rises by one with every change, those included that change nothing where they stand
 // - no two users have one e-mail address when the case of ASCII letters does not count
 // - a session's user and application are in the directory
+// - indexes are derived from the rows, and are neither stored nor sent
 
 /// Who may do what: applications, tokens, roles, users, sessions, and which routes are deployed.
 package struct Directory: Equatable, Sendable {
-    package internal(set) var tokenTable = RowTable<TokenRow>()
-    package internal(set) var userTable = RowTable<UserRow>()
-    package internal(set) var sessionTable = RowTable<SessionRow>()
+    package internal(set) var tokenTable: IndexedTable<TokenRow> = IndexedTable()
+    package internal(set) var userTable: IndexedTable<UserRow> = IndexedTable()
+    package internal(set) var sessionTable: IndexedTable<SessionRow> = IndexedTable()
+    var sessionExpiries: GroupIndex<Timestamp, TokenID> = GroupIndex()
     /// In the order of their numbers.
     package internal(set) var applications = Directory.firstApplications
+    /// The offset in `applications` of each slug.
+    private var applicationOffsets: [String: Int] = [:]
     /// Applications that were ever made.
     var applicationCount = UInt32(Directory.firstApplications.count)
     /// In the order of their keys.
@@ -24,7 +28,7 @@ package struct Directory: Equatable, Sendable {
     package internal(set) var withdrawnServices: [String] = []
     package internal(set) var withdrawnRoutes: [String] = []
     package internal(set) var mail = MailBook()
-    var subscriptionTable = RowTable<SubscriptionRow>()
+    package internal(set) var subscriptionTable: IndexedTable<SubscriptionRow> = IndexedTable()
     /// Of those with a sink, in ascending order: gateways ask for them at every turn.
     package internal(set) var sinkIDs: [SubscriptionID] = []
     /// In the order in which they came.
@@ -35,12 +39,18 @@ package struct Directory: Equatable, Sendable {
     package internal(set) var recordsReads = false
     package internal(set) var version: UInt64 = 0
 
-    package init() {}
+    package init() { indexApplications() }
 
     /// In ascending order of ids, revoked ones included.
-    package var tokens: [TokenRow] { tokenTable.rows }
-    package var users: [UserRow] { userTable.rows }
-    package var sessions: [SessionRow] { sessionTable.rows }
+    package var tokens: RowTable<TokenRow> { tokenTable.rows }
+    package var users: RowTable<UserRow> { userTable.rows }
+    package var sessions: RowTable<SessionRow> { sessionTable.rows }
+
+    package var activeTokenCount: Int { tokenTable.count(in: .active) }
+    package var revokedTokenCount: Int { tokens.count - activeTokenCount }
+
+    /// The oldest token, revoked or not.
+    package var firstToken: TokenRow? { tokenTable.index.first.flatMap { token($0.row) } }
 
     /// The token with `id`, revoked ones included.
     package func token(_ id: TokenID) -> TokenRow? { tokenTable[id] }
@@ -48,21 +58,37 @@ package struct Directory: Equatable, Sendable {
     package func session(_ id: TokenID) -> SessionRow? { sessionTable[id] }
 
     package func application(_ slug: String) -> ApplicationRow? {
-        applications.first { $0.slug == slug }
+        applicationOffsets[slug].map { applications[$0] }
+    }
+
+    /// To be called whenever `applications` gains or loses a row.
+    mutating func indexApplications() {
+        applicationOffsets = [:]
+        for (offset, row) in applications.enumerated().reversed() {
+            applicationOffsets[row.slug] = offset
+        }
     }
 
     package func role(_ assignment: RoleAssignment) -> RoleRow? {
-        roles.first { $0.application == assignment.application && $0.slug == assignment.role }
+        offset(of: assignment).map { roles[$0] }
+    }
+
+    /// Where `roles` has this one.
+    func offset(of role: RoleAssignment) -> Int? {
+        let key: (String, String) = (role.application, role.role)
+        let offset: Int = roles.partitionPoint { $0.key < key }
+        return offset < roles.count && roles[offset].key == key ? offset : nil
+    }
+
+    /// In the order of their slugs.
+    package func roles(in application: String) -> ArraySlice<RoleRow> {
+        let start: Int = roles.partitionPoint { $0.application < application }
+        return roles[start..<roles.partitionPoint { $0.application <= application }]
     }
 
     /// The user with this e-mail address, the case of ASCII letters aside.
     package func user(email: String) -> UserRow? {
-        let wanted = Self.folded(email)
-        return users.first { Self.folded($0.email) == wanted }
-    }
-
-    static func folded(_ text: String) -> [UInt8] {
-        text.utf8.map { (65...90).contains($0) ? $0 | 0x20 : $0 }
+        userTable.rows(in: .email(FoldedEmail(email)), limit: 1).first
     }
 
     package mutating func insert(_ token: TokenRow) {
@@ -72,8 +98,9 @@ package struct Directory: Equatable, Sendable {
 
     /// Forgets who is let in: tokens and sessions. Users and what they may do stay.
     mutating func voidCredentials() {
-        tokenTable = RowTable()
-        sessionTable = RowTable()
+        tokenTable = IndexedTable()
+        sessionTable = IndexedTable()
+        sessionExpiries = GroupIndex()
         version += 1
     }
 
@@ -90,31 +117,35 @@ package struct Directory: Equatable, Sendable {
         _ cursor: inout ByteCursor, _ bytes: Span<UInt8>, format: StateFormat = .current
     ) throws(ByteDefect) {
         version = try cursor.counter(bytes)
-        tokenTable = try RowTable(&cursor, bytes, TokenRow.init)
-        guard format > .tokens else { return }
+        tokenTable = IndexedTable(try RowTable(&cursor, bytes, TokenRow.init))
+        guard format > .tokens else {
+            indexApplications()
+            return
+        }
         applicationCount = try cursor.counter(bytes)
         applications = try RowList.read(&cursor, bytes, ApplicationRow.init) {
             $0.number < $1.number
         }
+        indexApplications()
         roles = try RowList.read(&cursor, bytes, RoleRow.init) { $0.key < $1.key }
-        userTable = try RowTable(&cursor, bytes, UserRow.init)
-        sessionTable = try RowTable(&cursor, bytes, SessionRow.init)
+        userTable = IndexedTable(try RowTable(&cursor, bytes, UserRow.init))
+        sessionTable = IndexedTable(try RowTable(&cursor, bytes, SessionRow.init))
         withdrawnServices = try cursor.texts(bytes)
         withdrawnRoutes = try cursor.texts(bytes)
         if format >= .mail { mail = try MailBook(&cursor, bytes) }
-        if format >= .removals { try readAccess(&cursor, bytes) }
+        if format >= .removals { try readAccess(&cursor, bytes) } else { rebuildSessionExpiries() }
     }
 
     package func append(to bytes: inout [UInt8], format: StateFormat = .current) {
         bytes.append(littleEndian: version)
-        tokenTable.append(to: &bytes) { $0.append(to: &$1) }
+        tokens.append(to: &bytes) { $0.append(to: &$1) }
         bytes.append(littleEndian: applicationCount)
         bytes.append(littleEndian: UInt32(applications.count))
         for application in applications { application.append(to: &bytes) }
         bytes.append(littleEndian: UInt32(roles.count))
         for role in roles { role.append(to: &bytes) }
-        userTable.append(to: &bytes) { $0.append(to: &$1) }
-        sessionTable.append(to: &bytes) { $0.append(to: &$1) }
+        users.append(to: &bytes) { $0.append(to: &$1) }
+        sessions.append(to: &bytes) { $0.append(to: &$1) }
         bytes.append(texts: withdrawnServices)
         bytes.append(texts: withdrawnRoutes)
         if format >= .mail { mail.append(to: &bytes) }

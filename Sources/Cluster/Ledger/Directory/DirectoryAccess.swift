@@ -41,8 +41,9 @@ extension Directory {
             doubts.append(try ReportedWarning(&cursor, bytes))
         }
         recordsReads = try cursor.flag(bytes)
-        subscriptionTable = try RowTable(&cursor, bytes, SubscriptionRow.init)
+        subscriptionTable = IndexedTable(try RowTable(&cursor, bytes, SubscriptionRow.init))
         sinkIDs = subscriptions.filter { $0.sink != nil }.map(\.id)
+        rebuildSessionExpiries()
     }
 
     func appendAccess(to bytes: inout [UInt8]) {
@@ -54,7 +55,7 @@ extension Directory {
         bytes.append(littleEndian: UInt32(doubts.count))
         for told in doubts { told.append(to: &bytes) }
         bytes.append(recordsReads ? 1 : 0)
-        subscriptionTable.append(to: &bytes) { $0.append(to: &$1) }
+        subscriptions.append(to: &bytes) { $0.append(to: &$1) }
     }
 
     /// The directory of a log that begins with these rules.
@@ -78,15 +79,12 @@ extension Directory {
     /// administers the cluster, and who was given roles but no record was kept out on purpose.
     mutating func knowOwners() {
         guard !knowsOwners else { return }
-        let administrators = users.filter { user in
-            !user.records.isEmpty
-                && applications.contains { application in
-                    roles(of: user, in: application.slug).contains { $0.permissions.contains("*") }
-                }
-        }
+        let unlimited: [RoleRow] = roles.filter { $0.permissions.contains("*") }
+        let holders: Set<UserID> = Set(
+            Self.groups(holding: unlimited).flatMap { userTable.ids(in: $0) })
         for user in users {
             var standing: UserRow.Standing = []
-            if administrators.contains(where: { $0.id == user.id }) {
+            if !user.records.isEmpty, holders.contains(user.id) {
                 standing.insert(.administersCluster)
             }
             if user.records.isEmpty, user.roles.isEmpty { standing.insert(.mayRegister) }
@@ -94,5 +92,6 @@ extension Directory {
         }
         roles = roles.map(\.revising)
         knowsOwners = true
+        rebuildSessionExpiries()
     }
 }

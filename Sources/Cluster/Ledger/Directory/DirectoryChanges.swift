@@ -12,7 +12,7 @@ extension Directory {
             case .createToken(let row): create(row, at: time)
             case .revokeToken(let id): revoke(id, at: time)
             case .directory(let change): apply(change, at: time)
-            case .compact, .addHold, .removeHold, .erase, .eraseRecords, .look:
+            case .compact, .addHold, .removeHold, .erase, .eraseRecords, .eraseBatch, .look:
                 preconditionFailure("no change of the directory: \(change)")
             }
         if fits { version += 1 }
@@ -38,13 +38,13 @@ extension Directory {
         case .updateUser(let change): return update(change, at: time)
         case .registerClient(let change): return register(change, at: time)
         case .deleteUser(let id):
+            removeSessions(in: .user(id))
             userTable.remove(id)
             mail.forget(id)
-            sessionTable.removeAll { $0.user == id }
         case .createSession(let row, let rehashed):
             guard create(row, at: time) else { return false }
             if let rehashed { rehash(row.user, to: rehashed) }
-        case .deleteSession(let id): sessionTable.remove(id)
+        case .deleteSession(let id): removeSession(id)
         case .useSessions(let uses): for use in uses { note(use, at: time) }
         case .createApplication(let slug, let name, let roles, let times):
             return create(slug, name, roles, times)
@@ -61,7 +61,7 @@ extension Directory {
         case .updateRole(let role, let name, let permissions, let reach):
             return update(role, name, permissions, reach)
         case .deleteRole(let role):
-            roles.removeAll { $0.application == role.application && $0.slug == role.role }
+            if let offset = offset(of: role) { roles.remove(at: offset) }
         case .deployService(let name, let isDeployed):
             Self.set(name, isWithdrawn: !isDeployed, in: &withdrawnServices)
         case .deployRoute(let name, let isDeployed):
@@ -108,7 +108,6 @@ extension Directory {
             row.password = change.password ?? row.password
             row.records = change.records ?? row.records
             row.roles = change.roles ?? row.roles
-            row.remembersMe = change.remembersMe ?? row.remembersMe
             if change.records != nil { row.standing.remove(.mayRegister) }
             if let administers = change.administersCluster {
                 row.standing.remove(.administersCluster)
@@ -116,8 +115,9 @@ extension Directory {
             }
             row.updatedAt = time
         }
+        if let remembers = change.remembersMe { setRemembersMe(remembers, of: change.id) }
         // Whoever knew the old one is not to stay.
-        if change.password != nil { sessionTable.removeAll { $0.user == change.id } }
+        if change.password != nil { removeSessions(in: .user(change.id)) }
         return true
     }
 
@@ -136,41 +136,6 @@ extension Directory {
         return true
     }
 
-    // MARK: Sessions
-
-    private mutating func create(_ session: SessionRow, at time: Timestamp) -> Bool {
-        guard user(session.user) != nil, application(session.application) != nil,
-            self.session(session.id) == nil, token(session.id) == nil
-        else { return false }
-        makeRoom(for: session.user, at: time)
-        var row = session
-        row.createdAt = time
-        row.usedAt = time
-        sessionTable.insert(row)
-        return true
-    }
-
-    /// Forgets sessions that nobody needs to be told of any more, and one of the user's when there
-    /// are too many.
-    private mutating func makeRoom(for user: UserID, at time: Timestamp) {
-        let isFull = sessionTable.count >= DirectoryLimits.sessions
-        let past = time.advanced(byMicroseconds: isFull ? 0 : -SessionRules.remembrance)
-        let over = sessions.filter { row in expiry(of: row).map { $0 <= past } ?? false }
-        for row in over { sessionTable.remove(row.id) }
-        let own = sessions.filter { $0.user == user }
-        guard own.count >= DirectoryLimits.sessionsOfUser,
-            let oldest = own.min(by: { ($0.usedAt, $0.id) < ($1.usedAt, $1.id) })
-        else { return }
-        sessionTable.remove(oldest.id)
-    }
-
-    /// A use counts from its own time, never from a later one: a session must not expire late.
-    private mutating func note(_ use: SessionUse, at time: Timestamp) {
-        sessionTable.update(use.session) { row in
-            row.usedAt = max(row.usedAt, min(use.usedAt, time))
-        }
-    }
-
     // MARK: Applications and roles
 
     private mutating func create(
@@ -181,6 +146,7 @@ extension Directory {
         var row = ApplicationRow(number: applicationCount, slug: slug, name: name)
         row.times = times
         applications.append(row)
+        indexApplications()
         let first = knowsOwners ? Self.rolesWithReach(of: slug) : Self.firstRoles(of: slug)
         for role in roles ?? first { insert(role) }
         return true
@@ -204,9 +170,10 @@ extension Directory {
 
     private mutating func delete(application slug: String) {
         applications.removeAll { $0.slug == slug }
+        indexApplications()
         roles.removeAll { $0.application == slug }
-        sessionTable.removeAll { $0.application == slug }
-        subscriptionTable.removeAll { $0.application == slug }
+        removeSessions(in: .application(slug))
+        for id in subscriptionTable.ids(in: .application(slug)) { subscriptionTable.remove(id) }
     }
 
     private mutating func create(_ role: RoleRow) -> Bool {
@@ -217,18 +184,14 @@ extension Directory {
     }
 
     private mutating func insert(_ role: RoleRow) {
-        let place = roles.firstIndex { role.key < $0.key } ?? roles.count
+        let place = roles.partitionPoint { $0.key <= role.key }
         roles.insert(role, at: place)
     }
 
     private mutating func update(
         _ role: RoleAssignment, _ name: String?, _ permissions: [String]?, _ reach: Reach?
     ) -> Bool {
-        guard
-            let place = roles.firstIndex(where: {
-                $0.application == role.application && $0.slug == role.role
-            })
-        else { return false }
+        guard let place = offset(of: role) else { return false }
         roles[place].name = name ?? roles[place].name
         roles[place].permissions = permissions ?? roles[place].permissions
         roles[place].reach = reach ?? roles[place].reach

@@ -71,8 +71,11 @@ package enum SessionRules {
 
 /// Bounds of the directory, which goes to every gateway and into state tables.
 package enum DirectoryLimits {
-    /// Tokens of a cluster, revoked ones included. One more is refused.
-    package static let tokens = 10_000
+    /// Tokens that are not revoked. One more is refused.
+    package static let activeTokens: Int = 10_000
+    /// Revoked tokens stay, because they name the writers of events. With this many, no token is
+    /// created any more; revoking is never refused.
+    package static let revokedTokens: Int = 100_000
     /// Users of a cluster. One more is refused.
     package static let users = 20_000
     /// Sessions of a cluster. When there are as many after the expired ones are forgotten, one more

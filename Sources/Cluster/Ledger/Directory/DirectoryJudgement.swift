@@ -58,7 +58,9 @@ extension Directory {
         }
         switch change {
         case .createToken(let row):
-            guard tokens.count < DirectoryLimits.tokens else { throw .full }
+            guard activeTokenCount < DirectoryLimits.activeTokens,
+                revokedTokenCount < DirectoryLimits.revokedTokens
+            else { throw .full }
             try grant(row, authority)
             guard row.kind == .administrator || self.application(row.application) != nil else {
                 throw .unknownApplication
@@ -75,7 +77,7 @@ extension Directory {
             let there = self.authority(of: author, application: row.application)
             guard there?.permits("tokens", "revoke") ?? false else { throw .beyondAuthor }
         case .look: guard knowsOwners else { throw .permission }
-        case .compact, .addHold, .removeHold, .erase, .eraseRecords: break
+        case .compact, .addHold, .removeHold, .erase, .eraseRecords, .eraseBatch: break
         }
     }
 
@@ -122,11 +124,10 @@ extension Directory {
             guard application(change.slug) != nil else { throw .unknownApplication }
         case .deleteApplication(let slug):
             guard application(slug) != nil else { throw .unknownApplication }
-            let hasTokens = tokens.contains { $0.application == slug && $0.revokedAt == nil }
-            let hasUsers = users.contains { $0.roles.contains { $0.application == slug } }
-            guard !hasTokens, !hasUsers else { throw .inUse }
+            guard !tokenTable.hasRow(in: .activeIn(application: slug)), !hasGivenRoles(in: slug)
+            else { throw .inUse }
             // Made again, it has the first roles again.
-            for lost in roles where lost.application == slug { try grant(lost, author) }
+            for lost in roles(in: slug) { try grant(lost, author) }
         case .createRole(let row):
             guard application(row.application) != nil else { throw .unknownApplication }
             let name = RoleAssignment(application: row.application, role: row.slug)
@@ -141,7 +142,8 @@ extension Directory {
             try grant(role, author)
         case .deleteRole(let name):
             guard let role = role(name) else { throw .unknownRole }
-            guard !users.contains(where: { $0.roles.contains(name) }) else { throw .inUse }
+            let holders: UserRow.Group = .role(application: name.application, slug: name.role)
+            guard !userTable.hasRow(in: holders) else { throw .inUse }
             try grant(role, author)
         case .deployService(let name, let isDeployed):
             guard isDeployed || !["services", "routes", "tokens", "sessions"].contains(name) else {
@@ -189,10 +191,16 @@ extension Directory {
         guard user(session.user) != nil else { throw .unknownUser }
         guard application(session.application) != nil else { throw .unknownApplication }
         guard self.session(session.id) == nil, token(session.id) == nil else { throw .exists }
-        let isFull =
-            sessions.count >= DirectoryLimits.sessions
-            && !sessions.contains { expiry(of: $0).map { $0 <= now } ?? false }
-        guard !isFull else { throw .full }
+        guard sessionCount(at: now) < DirectoryLimits.sessions else { throw .full }
+    }
+
+    /// Whether any user was given a role of the application.
+    private func hasGivenRoles(in application: String) -> Bool {
+        let start: UserRow.Group = .role(application: application, slug: "")
+        guard case .role(let found, _)? = userTable.index.members(from: start).first?.group else {
+            return false
+        }
+        return found == application
     }
 
     private func judge(roles: [RoleAssignment]) throws(DirectoryObjection) {
@@ -231,7 +239,7 @@ extension DirectoryCommand.Change {
         case .compact: ("compactions", "create")
         case .addHold: ("holds", "create")
         case .removeHold: ("holds", "delete")
-        case .erase, .eraseRecords: ("audit_events_fmp", "erase")
+        case .erase, .eraseRecords, .eraseBatch: ("audit_events_fmp", "erase")
         // The gateway has judged what is looked at.
         case .look: nil
         case .directory(let change): change.permission(of: author)

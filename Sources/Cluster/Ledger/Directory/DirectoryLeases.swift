@@ -26,7 +26,9 @@ extension Directory {
     /// The leases that nobody else may claim at `time`, in the order of their subjects.
     package func heldLeases(at time: Timestamp) -> [LeaseRecord] {
         var held: [LeaseRecord] = [mail.leaseRecord].filter { $0.until > time }
-        for row in subscriptions where row.readUntil > time { held.append(row.lease) }
+        for row in subscriptionTable.rows(in: .leased) where row.readUntil > time {
+            held.append(row.lease)
+        }
         return held + mail.targetLeases.map { mail.leaseRecord(ofTarget: $0.name) }
     }
 

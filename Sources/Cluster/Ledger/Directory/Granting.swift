@@ -52,9 +52,8 @@ extension Directory {
     /// Whoever makes a user, or changes the password, may become that user: with all that a
     /// registration adds.
     func grantRoles(of user: UserRow, _ author: Authority) throws(DirectoryObjection) {
-        if user.standing.contains(.administersCluster), !author.administersCluster {
-            throw .beyondAuthor
-        }
+        guard !author.administersCluster else { return }
+        guard !user.standing.contains(.administersCluster) else { throw .beyondAuthor }
         var user = user
         if user.standing.contains(.mayRegister) { user.records.insert(.client) }
         for application in applications {
@@ -104,41 +103,29 @@ extension Directory {
 
     /// Refuses to take away the last who administers the cluster.
     func judgeLast(without token: TokenID) throws(DirectoryObjection) {
-        guard administrates(token) else { return }
-        try judgeLast {
-            $0 != token
-        } user: { _ in
-            true
-        }
-    }
-
-    func judgeLast(without user: UserID) throws(DirectoryObjection) {
-        guard administrators.contains(user) else { return }
-        try judgeLast { _ in
-            true
-        } user: {
-            $0 != user
-        }
-    }
-
-    private func judgeLast(
-        _ token: (TokenID) -> Bool, user: (UserID) -> Bool
-    ) throws(DirectoryObjection) {
-        guard knowsOwners, !administrators.contains(where: user),
-            !tokens.contains(where: { token($0.id) && administrates($0.id) })
+        guard knowsOwners, tokenTable.count(in: .administersCluster) == 1,
+            tokenTable.ids(in: .administersCluster) == [token], firstAdministrators(1).isEmpty
         else { return }
         throw .lastAdministrator
     }
 
-    /// Whether it is a token that administers the cluster.
-    private func administrates(_ id: TokenID) -> Bool {
-        guard let row = token(id), row.revokedAt == nil else { return false }
-        return row.kind == .administrator && row.permissions.contains("*")
+    func judgeLast(without user: UserID) throws(DirectoryObjection) {
+        guard knowsOwners, !tokenTable.hasRow(in: .administersCluster),
+            firstAdministrators(2) == [user]
+        else { return }
+        throw .lastAdministrator
     }
 
     /// The users who administer the cluster and can log in.
-    package var administrators: [UserID] {
-        users.filter { $0.standing.contains(.administersCluster) && !$0.records.isEmpty }.map(\.id)
+    package var administrators: [UserID] { firstAdministrators(.max) }
+
+    private func firstAdministrators(_ limit: Int) -> [UserID] {
+        var found: [UserID] = []
+        for member in userTable.index.members(of: .administersCluster) {
+            guard found.count < limit else { break }
+            if user(member.row)?.records.isEmpty == false { found.append(member.row) }
+        }
+        return found
     }
 }
 

@@ -4,7 +4,7 @@ package import Records
 
 extension Directory {
     /// In the order of their ids.
-    package var subscriptions: [SubscriptionRow] { subscriptionTable.rows }
+    package var subscriptions: RowTable<SubscriptionRow> { subscriptionTable.rows }
     package func subscription(_ id: SubscriptionID) -> SubscriptionRow? { subscriptionTable[id] }
 
     package func subscription(_ name: String, of application: String) -> SubscriptionRow? {

@@ -22,6 +22,9 @@ package enum CommandOutcomeResponse {
             return isNative
                 ? nativeSuccess(reply, command, state)
                 : CommandResponse.done(reply, command, requestID: requestID, state)
+        case .erasures(let results):
+            return BatchErasure.response(results, to: command.command)
+                ?? refuse(Refusal(.applicationCrash))
         case .unknownToken:
             return fail(
                 404, "not-found", "No such token.",
@@ -38,9 +41,10 @@ package enum CommandOutcomeResponse {
             return fail(
                 409, "erased", "It was erased.", or: uniqueIDError(.notAllowed, "it was erased"))
         case .full:
+            let limit: String = CountedLimit.holds.explanation
             return fail(
-                409, "too-many-holds", "There are as many as there may be.",
-                or: uniqueIDError(.notAllowed, "there are too many holds"))
+                409, "too-many-holds", "There are as many as there may be: \(limit).",
+                or: uniqueIDError(.notAllowed, "there are too many holds: \(limit)"))
         case .running:
             return fail(
                 409, "under-way", "A run of compactions is not over.",
@@ -51,7 +55,8 @@ package enum CommandOutcomeResponse {
                 ? "Only an administrator's token may do this."
                 : "Only an administrator's token may do this, and not to itself."
             return refuse(Refusal(.permissionDenied, message))
-        case .objected(let objection): return refuse(Refusal(objection))
+        case .objected(let objection):
+            return refuse(Refusal(objection, to: command.command.change, state))
         case .none, .unknown:
             return refuse(Refusal(.notReady, isOutcomeUnknown: outcome == .unknown))
         }

@@ -17,8 +17,13 @@ struct DirectoryIndex<Row: Sendable>: Sendable {
         }
     }
 
-    /// A row with the values of its attributes, in their order.
-    private typealias Entry = (row: Row, values: [String])
+    struct Page {
+        let rows: [Row]
+        let hasMore: Bool
+        /// Of all pages; nil unless the request asks for it.
+        let count: Int?
+    }
+
     /// The position of an attribute, and a value that it must have.
     private typealias Filter = (attribute: Int, value: String)
 
@@ -28,6 +33,9 @@ struct DirectoryIndex<Row: Sendable>: Sendable {
     let rows: @Sendable (Authority, GatewayState) -> [Row]
     /// Writes a row as an object without secrets.
     let append: @Sendable (Row, GatewayState, inout [UInt8]) -> Void
+    /// Of large tables: a page in the order of ids, found without visiting other rows. The string is
+    /// the id after which it begins.
+    var pageByID: (@Sendable (Authority, GatewayState, IndexRequest, String?) -> Page)?
 
     private static var cursorPrefix: String { "d/" }
     private var names: [String] { attributes.map(\.name) }
@@ -60,12 +68,18 @@ struct DirectoryIndex<Row: Sendable>: Sendable {
             request.parameters.fault(.pageAfter, .unrecognized, IndexRequest.cursorDetail)
         }
         try request.parameters.validateInDeclaredOrder()
-        let visible: [Row] = rows(request.credential.authority, state)
-        let found: [Entry] = sorted(matching(visible, query, filters), query)
-        let first: Int = Self.offset(after: cursor, in: found) ?? query.skipped
-        let page: Range<Int> = min(first, found.count)..<min(first + query.size, found.count)
+        let reader: Authority = request.credential.authority
+        let after: String? = cursor.map { String($0.dropFirst(Self.cursorPrefix.count)) }
+        let isInOrder: Bool = query.sortBy == nil || query.sortBy == attributes[0].name
+        let page: Page
+        if let pageByID, isInOrder, query.term.isEmpty, filters.isEmpty {
+            page = pageByID(reader, state, query, after)
+        } else {
+            let found: [Row] = sorted(matching(rows(reader, state), query, filters), query)
+            page = self.page(of: found, after: after, query)
+        }
         return DirectoryPlan.found(request, state, isCompressible: true) {
-            appendPage(page, of: found, query, state, to: &$0)
+            appendPage(page, query, state, to: &$0)
         }
     }
 
@@ -84,67 +98,102 @@ struct DirectoryIndex<Row: Sendable>: Sendable {
         return filters
     }
 
-    private func matching(_ visible: [Row], _ query: IndexRequest, _ filters: [Filter]) -> [Entry] {
-        var entries: [Entry] = visible.map { row in (row, attributes.map { $0.value(row) }) }
-        if !query.term.isEmpty {
-            let text: TextCondition = TextCondition(term: query.term, in: .all)
-            let searched: [Int] = attributes.indices.filter {
-                query.attributes?.contains(attributes[$0].name) ?? true
-            }
-            entries = entries.filter { entry in
-                searched.contains { text.isFound(in: Array(entry.values[$0].utf8)) }
-            }
-        }
+    private func matching(_ visible: [Row], _ query: IndexRequest, _ filters: [Filter]) -> [Row] {
+        var found: [Row] = visible
         for filter in filters {
-            entries = entries.filter { entry in
-                let values: [String] = entry.values[filter.attribute].split(ascii: ",")
+            found = found.filter { row in
+                let values: [String] = attributes[filter.attribute].value(row).split(ascii: ",")
                 return values.contains { $0.hasSameBytes(as: filter.value) }
             }
         }
-        return entries
+        guard !query.term.isEmpty else { return found }
+        let text: TextCondition = TextCondition(term: query.term, in: .all)
+        let searched: [Attribute] = attributes.filter {
+            query.attributes?.contains($0.name) ?? true
+        }
+        return found.filter { row in
+            searched.contains { text.isFound(in: Array($0.value(row).utf8)) }
+        }
     }
 
-    private func sorted(_ entries: [Entry], _ query: IndexRequest) -> [Entry] {
+    private func sorted(_ found: [Row], _ query: IndexRequest) -> [Row] {
         let isDescending: Bool = query.order == .desc
-        guard let name = query.sortBy, let attribute = names.firstIndex(of: name) else {
-            return isDescending ? Array(entries.reversed()) : entries
+        guard let attribute = attributes.first(where: { $0.name == query.sortBy }) else {
+            return isDescending ? Array(found.reversed()) : found
         }
-        return entries.sorted { left, right in
-            let (first, second) = (left.values[attribute], right.values[attribute])
-            return isDescending ? second < first : first < second
+        let keys: [String] = found.map(attribute.value)
+        let order: [Int] = keys.indices.sorted { left, right in
+            isDescending ? keys[right] < keys[left] : keys[left] < keys[right]
         }
+        return order.map { found[$0] }
     }
 
-    /// Where the page after a cursor begins; at the end if the cursor's row is gone.
-    private static func offset(after cursor: String?, in entries: [Entry]) -> Int? {
-        guard let name = cursor?.dropFirst(cursorPrefix.count) else { return nil }
-        return entries.firstIndex { $0.values[0] == name }.map { $0 + 1 } ?? entries.count
+    /// The page is empty if the row that `after` names is gone.
+    private func page(of found: [Row], after: String?, _ query: IndexRequest) -> Page {
+        var first: Int = min(query.skipped, found.count)
+        if let after {
+            let last: Int? = found.firstIndex { attributes[0].value($0) == after }
+            first = last.map { $0 + 1 } ?? found.count
+        }
+        let end: Int = min(first + query.size, found.count)
+        return Page(
+            rows: Array(found[first..<end]), hasMore: end < found.count,
+            count: query.wantsCount ? found.count : nil)
     }
 
     private func appendPage(
-        _ page: Range<Int>, of entries: [Entry], _ query: IndexRequest, _ state: GatewayState,
-        to output: inout [UInt8]
+        _ page: Page, _ query: IndexRequest, _ state: GatewayState, to output: inout [UInt8]
     ) {
         var object: JSONObjectWriter = JSONObjectWriter(to: &output)
         object.name("results", to: &output)
         var array: JSONArrayWriter = JSONArrayWriter(to: &output)
-        for entry in entries[page] {
+        for row in page.rows {
             array.element(to: &output)
             if query.view == .full {
-                append(entry.row, state, &output)
+                append(row, state, &output)
             } else {
                 var summary: JSONObjectWriter = JSONObjectWriter(to: &output)
                 summary.name(attributes[0].name, to: &output)
-                JSONWriter.append(entry.values[0], to: &output)
+                JSONWriter.append(attributes[0].value(row), to: &output)
                 summary.close(to: &output)
             }
         }
         array.close(to: &output)
-        if query.wantsCount { object.member("count", UInt64(entries.count), to: &output) }
-        if page.upperBound < entries.count, let last = entries[page].last {
-            let cursor: [UInt8] = Array((Self.cursorPrefix + last.values[0]).utf8)
+        if let count = page.count { object.member("count", UInt64(count), to: &output) }
+        if page.hasMore, let last = page.rows.last {
+            let cursor: [UInt8] = Array((Self.cursorPrefix + attributes[0].value(last)).utf8)
             object.member("next", Base64.encode(cursor, alphabet: .urlSafe), to: &output)
         }
         object.close(to: &output)
+    }
+}
+
+extension DirectoryIndex where Row: IndexedRow {
+    /// The index of a large table. Its first attribute is the id; `visible` is what a reader may see.
+    init(
+        attributes: [Attribute],
+        visible: @escaping @Sendable (Authority, GatewayState) -> RowSelection<Row>,
+        append: @escaping @Sendable (Row, GatewayState, inout [UInt8]) -> Void
+    ) {
+        self.init(
+            attributes: attributes, rows: { visible($0, $1).rows }, append: append,
+            pageByID: { reader, state, query, after in
+                Self.pageInOrder(of: visible(reader, state), after: after, query)
+            })
+    }
+
+    private static func pageInOrder(
+        of visible: RowSelection<Row>, after: String?, _ query: IndexRequest
+    ) -> Page {
+        let count: Int? = query.wantsCount ? visible.count : nil
+        let cursor: Row.ID? = after.flatMap { Row.ID(Array($0.utf8).span) }
+        guard after == nil || cursor != nil else {
+            return Page(rows: [], hasMore: false, count: count)
+        }
+        let rows: [Row] = visible.page(
+            after: cursor, skipped: after == nil ? query.skipped : 0, limit: query.size + 1,
+            isDescending: query.order == .desc)
+        return Page(
+            rows: Array(rows.prefix(query.size)), hasMore: rows.count > query.size, count: count)
     }
 }

@@ -34,6 +34,28 @@ enum DirectoryScope {
         }
     }
 
+    func tokens(in directory: Directory) -> RowSelection<TokenRow> {
+        RowSelection(directory.tokenTable, in: slugs?.map { .application($0) })
+    }
+
+    func roles(in directory: Directory) -> [RoleRow] {
+        guard let slugs else { return directory.roles }
+        return slugs.flatMap { directory.roles(in: $0) }
+    }
+
+    /// The users for whom `sees` is true.
+    func users(in directory: Directory) -> RowSelection<UserRow> {
+        let groups: [UserRow.Group]? =
+            slugs == nil ? nil : Directory.groups(holding: roles(in: directory))
+        return RowSelection(directory.userTable, in: groups)
+    }
+
+    /// In ascending order; nil for the cluster.
+    private var slugs: [String]? {
+        guard case .applications(let slugs) = self else { return nil }
+        return slugs.sorted()
+    }
+
     /// Whether the user has a role there.
     func sees(_ user: UserRow, in directory: Directory) -> Bool {
         switch self {

@@ -3,7 +3,8 @@ import Records
 
 extension Refusal {
     /// The refusal for a change that the directory rejects.
-    init(_ objection: DirectoryObjection) {
+    init(_ objection: DirectoryObjection, to change: DirectoryCommand.Change, _ state: GatewayState)
+    {
         switch objection {
         case .credential: self.init(.invalidToken)
         case .expired: self.init(.sessionExpired)
@@ -25,7 +26,12 @@ extension Refusal {
         case .exists: self = Self.fault("slug", .conflict, "there is one of this name")
         case .inUse:
             self = Self.fault("id", .notAllowed, "tokens, users or this session depend on it")
-        case .full: self = Self.fault("id", .notAllowed, "there are as many as there may be")
+        case .full:
+            let limit: CountedLimit? = CountedLimit.reached(
+                by: change, in: state.directory ?? Directory())
+            // Programs may match the parameter and the first words.
+            let explanation: String = limit.map { ": \($0.explanation)" } ?? ""
+            self = Self.fault("id", .notAllowed, "there are as many as there may be" + explanation)
         case .unknownNotification: self = Self.fault("id", .unknownID, "no such notification")
         case .unknownSubscription:
             self = Self.fault("name", .unknownID, "no such subscription or sink")

@@ -18,19 +18,25 @@ package enum AccessStatus {
 
     /// Appends them as an object; nothing is named twice.
     package static func append(_ directory: Directory, to output: inout [UInt8]) {
-        let tokens = directory.tokens.filter { $0.revokedAt == nil && $0.reach == .all }
-        let roles = directory.roles.filter { $0.reach == .all && !$0.permissions.isEmpty }
-        let registering = directory.users.filter {
-            $0.records.isEmpty && $0.standing.contains(.mayRegister)
+        let tokens: IndexedTable<TokenRow> = directory.tokenTable
+        let users: IndexedTable<UserRow> = directory.userTable
+        let roles: [RoleRow] = directory.roles.filter {
+            $0.reach == .all && !$0.permissions.isEmpty
         }
-        let administrators = directory.administrators.compactMap { directory.user($0)?.email }
+        let administrators: [UserID] = directory.administrators
         var object = JSONObjectWriter(to: &output)
-        append("administrators", administrators, &object, to: &output)
-        append("tokens_reaching_all", tokens.map(name), &object, to: &output)
         append(
-            "roles_reaching_all", roles.map { "\($0.application)/\($0.slug)" }, &object, to: &output
-        )
-        append("may_register", registering.map(\.email), &object, to: &output)
+            "administrators", count: administrators.count,
+            administrators.prefix(nameLimit).compactMap { users[$0]?.email }, &object, to: &output)
+        append(
+            "tokens_reaching_all", count: tokens.count(in: .reachesAll),
+            tokens.rows(in: .reachesAll, limit: nameLimit).map(name), &object, to: &output)
+        append(
+            "roles_reaching_all", count: roles.count,
+            roles.prefix(nameLimit).map { "\($0.application)/\($0.slug)" }, &object, to: &output)
+        append(
+            "may_register", count: users.count(in: .mayRegister),
+            users.rows(in: .mayRegister, limit: nameLimit).map(\.email), &object, to: &output)
         object.close(to: &output)
     }
 
@@ -39,13 +45,13 @@ package enum AccessStatus {
     }
 
     private static func append(
-        _ name: StaticString, _ names: [String], _ object: inout JSONObjectWriter,
+        _ name: StaticString, count: Int, _ names: [String], _ object: inout JSONObjectWriter,
         to output: inout [UInt8]
     ) {
         object.name(name, to: &output)
         var group = JSONObjectWriter(to: &output)
-        group.member("count", UInt64(names.count), to: &output)
-        group.member("first", Array(names.prefix(nameLimit)), to: &output)
+        group.member("count", UInt64(count), to: &output)
+        group.member("first", names, to: &output)
         group.close(to: &output)
     }
 }

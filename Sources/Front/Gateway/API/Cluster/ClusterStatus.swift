@@ -14,6 +14,7 @@ package enum ClusterStatus {
         .required("serves", .flag), .required("disks_full", .flag), .required("commit", .integer()),
         .required("next_sequence", .integer()), .required("nodes", .array(NodeStatusJSON.schema)),
         .required("upgrade", upgradeSchema), .optional("access", AccessStatus.schema),
+        .optional("limits", LimitStatus.schema),
         .optional("retention", RetentionStatusEncoder.schema),
         .optional("sinks", .array(SinkJSON.schema)),
         .required("doubted_settings", .array(ReportedWarning.schema)),
@@ -60,14 +61,7 @@ package enum ClusterStatus {
         object.member("commit", newest?.commit.value ?? 0, to: &output)
         let logEnd: Sequence = newest?.nextSequence ?? .zero
         object.member("next_sequence", logEnd.value, to: &output)
-        if let newest = leader ?? newest {
-            object.name("compaction", to: &output)
-            CompactionJSON.append(newest.storage.compaction, to: &output)
-        }
-        if let retention = leader?.retention {
-            object.name("retention", to: &output)
-            RetentionStatusEncoder.append(retention, to: &output)
-        }
+        appendRetention(leader: leader, newest: newest, &object, to: &output)
         object.name("upgrade", to: &output)
         append(leader, nodes, to: &output)
         if let mail {
@@ -80,6 +74,10 @@ package enum ClusterStatus {
         }
         if let access, access.knowsOwners {
             appendAccess(access, logEnd: logEnd, at: time, &object, to: &output)
+        }
+        if let access {
+            object.name("limits", to: &output)
+            LimitStatus.append(access, nodes, at: time, to: &output)
         }
         object.name("doubted_settings", to: &output)
         append(warnings, to: &output)
@@ -108,6 +106,20 @@ package enum ClusterStatus {
         let voters = leader.members.filter { $0.role == .voter }.map(\.id)
         let low = statuses.count { $0.storage.disk.isLow && voters.contains($0.node) }
         return leader.storage.disk.isLow || low > (voters.count - 1) / 2
+    }
+
+    private static func appendRetention(
+        leader: NodeStatus?, newest: NodeStatus?, _ object: inout JSONObjectWriter,
+        to output: inout [UInt8]
+    ) {
+        if let newest = leader ?? newest {
+            object.name("compaction", to: &output)
+            CompactionJSON.append(newest.storage.compaction, to: &output)
+        }
+        if let retention = leader?.retention {
+            object.name("retention", to: &output)
+            RetentionStatusEncoder.append(retention, to: &output)
+        }
     }
 
     /// The members that only the cluster's administrators see.

@@ -71,7 +71,6 @@ enum SearchRoutes {
         guard state.logRules >= .v4, history != .all,
             history != credential.authority.reach("audit_events_fmp", "index")
         else { return nil }
-        return state.directory?.tokens
-            .min { ($0.createdAt, $0.id.value) < ($1.createdAt, $1.id.value) }?.secretDigest
+        return state.directory?.firstToken?.secretDigest
     }
 }

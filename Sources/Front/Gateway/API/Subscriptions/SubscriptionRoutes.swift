@@ -11,7 +11,8 @@ enum SubscriptionRoutes {
         summary: "Create a subscription, which remembers a reader's position",
         permission: ("events", "subscribe"), body: .parameters,
         parameters: [
-            .required(.name, .slug), .optional(.filters, .texts), .optional(.searchTerm, .name),
+            .required(.name, .slug), .optional(.filters, .filters),
+            .optional(.searchTerm, .searchTerm),
             .optional(.from, .integer),
         ], response: .json(SubscriptionJSON.schema)
     ) { request, bytes, state, _ throws(Refusal) in
@@ -25,9 +26,8 @@ enum SubscriptionRoutes {
     ) { request, _, state, _ throws(Refusal) in
         try requireOwners(state)
         let application: String = request.credential.application
-        let rows: [SubscriptionRow] = (state.directory?.subscriptions ?? []).filter {
-            $0.application == application
-        }
+        let rows: [SubscriptionRow] =
+            state.directory?.subscriptionTable.rows(in: .application(application)) ?? []
         return .respond(.json(SubscriptionJSON.list(rows, at: request.time.wall)))
     }
 

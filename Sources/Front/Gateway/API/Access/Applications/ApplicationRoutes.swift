@@ -19,7 +19,7 @@ enum ApplicationRoutes {
     ) { request, bytes, state, _ throws(Refusal) in
         let maker: Authority = request.credential.authority
         let slug: String = AccessParameters.slug(&request.parameters) ?? ""
-        let name: String = request.parameters.text(.name) ?? slug
+        let name: String = NewNames.name(.name, &request.parameters) ?? slug
         let roles: [RoleRow]? = ApplicationParameters.initialRoles(
             of: slug, maker: maker, &request.parameters, bytes, state)
         var times: TimeConventions = TimeConventions()
@@ -70,7 +70,8 @@ enum ApplicationRoutes {
     ) { request, bytes, state, _ throws(Refusal) in
         let slug: String = ApplicationParameters.existingSlug(&request.parameters, state)
         var settings: ApplicationChange = ApplicationChange(slug: slug)
-        settings.name = request.parameters.text(.name)
+        let old: ApplicationRow? = state.directory?.application(slug)
+        settings.name = NewNames.name(.name, stored: old?.name, &request.parameters)
         settings.timeZone = ApplicationParameters.timeZone(&request.parameters, state)
         settings.dateOrder = ApplicationParameters.dateOrder(&request.parameters, state)
         var change: DirectoryChange = .updateApplication(settings)
@@ -85,7 +86,6 @@ enum ApplicationRoutes {
         }
         request.parameters.readViews()
         try request.parameters.validate()
-        let old: ApplicationRow? = state.directory?.application(slug)
         return .command(
             DirectoryPlan.command(
                 .directory(change), subject: slug,

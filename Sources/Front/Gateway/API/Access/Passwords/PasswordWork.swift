@@ -32,7 +32,7 @@ package struct PasswordWork: Sendable {
         var work: PasswordWork = PasswordWork(
             password: Array(password.utf8), salt: stored?.salt ?? placeholderSalt,
             cost: stored?.cost ?? .current, purpose: purpose)
-        if state.directory?.users.contains(where: { $0.password?.cost == .legacy }) ?? false {
+        if state.directory?.userTable.hasRow(in: .legacyPassword) ?? false {
             work.otherCost = work.cost == .legacy ? .current : .legacy
         }
         return work

@@ -13,7 +13,7 @@ enum RoleRoutes {
         data: changed
     ) { request, bytes, state, _ throws(Refusal) in
         let role: RoleAssignment = namedRole(&request)
-        let settings: RoleSettings = RoleSettings(&request.parameters, bytes, state)
+        let settings: RoleSettings = RoleSettings(of: role, &request.parameters, bytes, state)
         let row: RoleRow = RoleRow(
             application: role.application, slug: role.role, name: settings.name ?? role.role,
             permissions: settings.permissions ?? [],
@@ -30,8 +30,7 @@ enum RoleRoutes {
             .init("name") { $0.name },
         ],
         rows: { reader, state in
-            let scope: DirectoryScope = DirectoryScope(of: reader, "roles", state)
-            return state.directory?.roles.filter { scope.sees($0.application) } ?? []
+            DirectoryScope(of: reader, "roles", state).roles(in: state.directory ?? Directory())
         },
         append: { role, _, output in RoleJSON.append(role, to: &output) }
     ).route("roles", summary: "List roles", row: RoleJSON.schema)
@@ -41,7 +40,7 @@ enum RoleRoutes {
         parameters: RoleSettings.declared, data: changed
     ) { request, bytes, state, _ throws(Refusal) in
         let role: RoleAssignment = existingRole(&request, state)
-        let settings: RoleSettings = RoleSettings(&request.parameters, bytes, state)
+        let settings: RoleSettings = RoleSettings(of: role, &request.parameters, bytes, state)
         let change: DirectoryChange = .updateRole(
             role, name: settings.name, permissions: settings.permissions, reach: settings.reach)
         return try plan(change, of: role, settings, reveal: .role(role), &request, bytes, state)

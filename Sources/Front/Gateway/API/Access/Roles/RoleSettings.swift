@@ -15,8 +15,11 @@ struct RoleSettings {
     init() {}
 
     /// Errors are collected in `parameters`.
-    init(_ parameters: inout ParameterReader, _ bytes: Span<UInt8>, _ state: GatewayState) {
-        name = parameters.text(.name)
+    init(
+        of role: RoleAssignment, _ parameters: inout ParameterReader, _ bytes: Span<UInt8>,
+        _ state: GatewayState
+    ) {
+        name = NewNames.name(.name, stored: state.directory?.role(role)?.name, &parameters)
         permissions = Self.readPermissions(&parameters, bytes, state)
         reach = AccessParameters.reach(&parameters, state)
     }

@@ -55,9 +55,11 @@ enum SessionRoutes {
             .init("created_at") { RFC3339.text($0.createdAt) },
             .init("used_at") { RFC3339.text($0.usedAt) },
         ],
-        rows: { reader, state in
+        visible: { reader, state in
             let seesAll: Bool = reader.mayAdminister && reader.permits("sessions", "index")
-            return state.directory?.sessions.filter { seesAll || $0.user == reader.user } ?? []
+            let own: [SessionRow.Group] = reader.user.map { [.user($0)] } ?? []
+            return RowSelection(
+                (state.directory ?? Directory()).sessionTable, in: seesAll ? nil : own)
         },
         append: { session, state, output in
             output += SessionJSON.object(

@@ -74,10 +74,11 @@ enum TokenCreation {
             if range.count > ParameterReader.nameBytes {
                 parameters.fault(.name, .tooLong, "\(ParameterReader.nameBytes) bytes at most")
             }
-            if parameters.set.text[range].contains(where: { $0 < 0x20 || $0 == 0x7F }) {
+            let name: String = String(decoding: parameters.set.text[range], as: UTF8.self)
+            if NewNames.hasControls(name) {
                 parameters.fault(.name, .notAllowed, "no control characters")
             }
-            return String(decoding: parameters.set.text[range], as: UTF8.self)
+            return name
         }
     }
 

@@ -24,9 +24,8 @@ enum TokenRoutes {
             .init("created_at") { RFC3339.text($0.createdAt) },
             .init("state") { $0.revokedAt == nil ? "active" : "revoked" },
         ],
-        rows: { reader, state in
-            let scope: DirectoryScope = DirectoryScope(of: reader, "tokens", state)
-            return state.directory?.tokens.filter { scope.sees($0.application) } ?? []
+        visible: { reader, state in
+            DirectoryScope(of: reader, "tokens", state).tokens(in: state.directory ?? Directory())
         },
         append: { token, _, output in TokenJSON.append(token, to: &output) }
     ).route("tokens", summary: "List tokens", row: TokenJSON.schema)

@@ -8,7 +8,7 @@ enum ClientRegistration {
     ) throws(Refusal) -> RequestPlan {
         let user: UserRow = try Self.user(of: request.credential, state)
         var change: UserChange = UserChange(id: user.id)
-        UserParameters.readContact(into: &change, &request.parameters)
+        UserParameters.readContact(into: &change, stored: user, &request.parameters)
         request.parameters.readViews()
         try request.parameters.validate()
         try authorize(user, state)

@@ -20,12 +20,10 @@ struct UserParameters {
         _ state: GatewayState
     ) {
         var change: UserChange = UserChange(id: id)
-        change.email = parameters.text(.email)
-        if let email = change.email, !Self.isEmail(email) {
-            parameters.fault(.email, .notAllowed, "an address such as name@example.com")
-        }
+        let stored: UserRow? = state.directory?.user(id)
+        change.email = NewNames.email(stored: stored?.email, &parameters)
         password = Self.newPassword(.password, &parameters)
-        Self.readContact(into: &change, &parameters)
+        Self.readContact(into: &change, stored: stored, &parameters)
         change.records = Self.records(&parameters, bytes)
         change.roles = Self.roles(&parameters, bytes, state)
         change.remembersMe = parameters.flag(.rememberMe)
@@ -96,11 +94,13 @@ struct UserParameters {
     }
 
     /// Reads names, phone number and company.
-    static func readContact(into change: inout UserChange, _ parameters: inout ParameterReader) {
-        change.firstName = parameters.text(.firstName)
-        change.lastName = parameters.text(.lastName)
-        change.phone = parameters.text(.phone)
-        change.companyName = parameters.text(.companyName)
+    static func readContact(
+        into change: inout UserChange, stored: UserRow?, _ parameters: inout ParameterReader
+    ) {
+        change.firstName = NewNames.name(.firstName, stored: stored?.firstName, &parameters)
+        change.lastName = NewNames.name(.lastName, stored: stored?.lastName, &parameters)
+        change.phone = NewNames.name(.phone, stored: stored?.phone, &parameters)
+        change.companyName = NewNames.name(.companyName, stored: stored?.companyName, &parameters)
     }
 
     private static func records(
@@ -142,11 +142,5 @@ struct UserParameters {
             if !roles.contains(role) { roles.append(role) }
         }
         return roles
-    }
-
-    private static func isEmail(_ text: String) -> Bool {
-        let parts: [Substring] = text.split(separator: "@", omittingEmptySubsequences: false)
-        return parts.count == 2 && !parts[0].isEmpty && parts[1].contains(".")
-            && !parts[1].hasPrefix(".") && !parts[1].hasSuffix(".") && !text.contains(" ")
     }
 }

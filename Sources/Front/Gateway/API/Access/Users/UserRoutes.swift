@@ -79,10 +79,8 @@ enum UserRoutes {
             .init("created_at") { RFC3339.text($0.createdAt) },
             .init("updated_at") { RFC3339.text($0.updatedAt) },
         ],
-        rows: { reader, state in
-            guard let directory = state.directory else { return [] }
-            let scope: DirectoryScope = DirectoryScope(of: reader, "users", state)
-            return directory.users.filter { scope.sees($0, in: directory) }
+        visible: { reader, state in
+            DirectoryScope(of: reader, "users", state).users(in: state.directory ?? Directory())
         },
         append: { user, _, output in UserJSON.append(user, to: &output) }
     ).route("users", summary: "List users", row: UserJSON.schema)

@@ -1,0 +1,80 @@
+package import Records
+
+// Invariant: `sessionExpiries` has each session that expires, under its `expiry(of:)`. That time also
+// depends on the user's preference and on `knowsOwners`, so the session table cannot index it.
+
+extension Directory {
+    /// Sessions that count towards the limit at `now`. Expired ones give way to new ones.
+    package func sessionCount(at now: Timestamp) -> Int {
+        sessions.count - sessionExpiries.members(through: now).count
+    }
+
+    mutating func create(_ session: SessionRow, at time: Timestamp) -> Bool {
+        guard user(session.user) != nil, application(session.application) != nil,
+            self.session(session.id) == nil, token(session.id) == nil
+        else { return false }
+        makeRoom(for: session.user, at: time)
+        var row: SessionRow = session
+        row.createdAt = time
+        row.usedAt = time
+        sessionTable.insert(row)
+        indexExpiry(of: row.id)
+        return true
+    }
+
+    /// Forgets sessions that nobody needs to be told of any more, and one of the user's when there
+    /// are too many.
+    private mutating func makeRoom(for user: UserID, at time: Timestamp) {
+        let isFull: Bool = sessions.count >= DirectoryLimits.sessions
+        let past: Timestamp = time.advanced(byMicroseconds: isFull ? 0 : -SessionRules.remembrance)
+        let expired: [TokenID] = sessionExpiries.members(through: past).map(\.row)
+        for id in expired { removeSession(id) }
+        guard sessionTable.count(in: .user(user)) >= DirectoryLimits.sessionsOfUser else { return }
+        let own: [SessionRow] = sessionTable.rows(in: .user(user))
+        if let oldest = own.min(by: { ($0.usedAt, $0.id) < ($1.usedAt, $1.id) }) {
+            removeSession(oldest.id)
+        }
+    }
+
+    /// A use counts from its own time, never from a later one: a session must not expire late.
+    mutating func note(_ use: SessionUse, at time: Timestamp) {
+        unindexExpiry(of: use.session)
+        sessionTable.update(use.session) { row in
+            row.usedAt = max(row.usedAt, min(use.usedAt, time))
+        }
+        indexExpiry(of: use.session)
+    }
+
+    /// Changes the user's preference, and with it when the user's sessions expire.
+    mutating func setRemembersMe(_ remembers: Bool, of user: UserID) {
+        let ids: [TokenID] = sessionTable.ids(in: .user(user))
+        for id in ids { unindexExpiry(of: id) }
+        userTable.update(user) { $0.remembersMe = remembers }
+        for id in ids { indexExpiry(of: id) }
+    }
+
+    /// The session's user must still be in the directory.
+    mutating func removeSession(_ id: TokenID) {
+        unindexExpiry(of: id)
+        sessionTable.remove(id)
+    }
+
+    mutating func removeSessions(in group: SessionRow.Group) {
+        for id in sessionTable.ids(in: group) { removeSession(id) }
+    }
+
+    mutating func rebuildSessionExpiries() {
+        sessionExpiries = GroupIndex()
+        for row in sessions { indexExpiry(of: row.id) }
+    }
+
+    private mutating func indexExpiry(of id: TokenID) {
+        guard let row = session(id), let time = expiry(of: row) else { return }
+        sessionExpiries.insert(id, into: time)
+    }
+
+    private mutating func unindexExpiry(of id: TokenID) {
+        guard let row = session(id), let time = expiry(of: row) else { return }
+        sessionExpiries.remove(id, from: time)
+    }
+}

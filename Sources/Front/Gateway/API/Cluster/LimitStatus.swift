@@ -1,0 +1,66 @@
+import ClusterClient
+import JSON
+import Ledger
+import PeerWire
+import Records
+
+/// How much of each counted limit is used: the member `limits` of `GET /v1/cluster`.
+enum LimitStatus {
+    /// `used` is nil if the gateway does not know it.
+    private typealias Usage = (limit: CountedLimit, used: Int?)
+
+    static let schema: Schema = .array(
+        .object([
+            .required("name", .text()), .required("used", .nullable(.integer())),
+            .required("limit", .integer()), .required("remedy", .text()),
+        ]))
+
+    static func append(
+        _ directory: Directory, _ nodes: [ClusterClient.Node], at time: Timestamp,
+        to output: inout [UInt8]
+    ) {
+        var array: JSONArrayWriter = JSONArrayWriter(to: &output)
+        for usage in usages(directory, nodes, at: time) {
+            array.element(to: &output)
+            var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+            let name: String = usage.limit.noun.split(separator: " ").joined(separator: "_")
+            object.member("name", name, to: &output)
+            if let used = usage.used {
+                object.member("used", UInt64(used), to: &output)
+            } else {
+                object.name("used", to: &output)
+                JSONWriter.appendNull(to: &output)
+            }
+            object.member("limit", UInt64(usage.limit.limit), to: &output)
+            object.member("remedy", usage.limit.remedy, to: &output)
+            object.close(to: &output)
+        }
+        array.close(to: &output)
+    }
+
+    private static func usages(
+        _ directory: Directory, _ nodes: [ClusterClient.Node], at time: Timestamp
+    ) -> [Usage] {
+        let leader: NodeStatus? = ClusterTopology(nodes).leader
+        let isLeaderOlder: Bool = nodes.contains { node in
+            node.id == leader?.node && node.versions?.contains(PeerVersion.v6.rawValue) == false
+        }
+        let tokens: [Usage] =
+            isLeaderOlder
+            ? [(.allTokens, directory.tokens.count)]
+            : [
+                (.activeTokens, directory.activeTokenCount),
+                (.revokedTokens, directory.revokedTokenCount),
+            ]
+        let others: [Usage] = [
+            (.users, directory.users.count), (.sessions, directory.sessionCount(at: time)),
+            (.applications, directory.applications.count), (.roles, directory.roles.count),
+            (.subscriptions, directory.subscriptions.count), (.sinks, directory.sinkIDs.count),
+            (.holds, leader.map { Int($0.storage.compaction.holds) }),
+            (.watchedRuns, leader?.watches?.runs),
+        ]
+        guard let usage = leader?.watches else { return tokens + others }
+        let watches: Usage = (.watches(limit: usage.watchLimit), usage.watches)
+        return tokens + others + [watches]
+    }
+}

@@ -1,0 +1,83 @@
+import Ledger
+import Records
+
+/// A limit on how many of something a cluster holds, as refusals and `daybook doctor` describe it.
+struct CountedLimit: Sendable {
+    /// What is counted, in the plural. `GET /v1/cluster` has it with underscores.
+    let noun: String
+    let limit: Int
+    /// What makes room.
+    let remedy: String
+
+    /// The end of a refusal's detail.
+    var explanation: String { "the limit is \(limit) \(noun); \(remedy)" }
+
+    static let activeTokens: CountedLimit = CountedLimit(
+        noun: "active tokens", limit: DirectoryLimits.activeTokens,
+        remedy: "revoke unused ones with `daybook token delete ID`")
+    static let revokedTokens: CountedLimit = CountedLimit(
+        noun: "revoked tokens", limit: DirectoryLimits.revokedTokens,
+        remedy:
+            "replace tokens less often; only `daybook restore` without --keep-tokens clears them"
+    )
+    /// The limit of a leader that runs an earlier release.
+    static let allTokens: CountedLimit = CountedLimit(
+        noun: "tokens", limit: DirectoryLimits.activeTokens,
+        remedy: "upgrade the nodes, because earlier releases count revoked tokens too")
+    static let users: CountedLimit = CountedLimit(
+        noun: "users", limit: DirectoryLimits.users,
+        remedy: "delete unused ones with `daybook user delete EMAIL`")
+    static let sessions: CountedLimit = CountedLimit(
+        noun: "sessions", limit: DirectoryLimits.sessions,
+        remedy: "wait until some expire, or end unused ones with the route sessions/delete")
+    static let applications: CountedLimit = CountedLimit(
+        noun: "applications", limit: DirectoryLimits.applications,
+        remedy: "delete unused ones with `daybook application delete SLUG`")
+    static let roles: CountedLimit = CountedLimit(
+        noun: "roles", limit: DirectoryLimits.roles,
+        remedy: "delete unused ones with `daybook role delete APP/ROLE`")
+    static let subscriptions: CountedLimit = CountedLimit(
+        noun: "subscriptions", limit: DirectoryLimits.subscriptions,
+        remedy: "delete unused ones with DELETE /v1/subscriptions/NAME (sinks count too)")
+    static let sinks: CountedLimit = CountedLimit(
+        noun: "sinks", limit: DirectoryLimits.sinks,
+        remedy: "delete unused ones with `daybook sink delete NAME`")
+    static let skippedRanges: CountedLimit = CountedLimit(
+        noun: "skipped ranges of a sink", limit: SinkHistory.skippedLimit,
+        remedy: "clear some with `daybook sink resend NAME` or `daybook sink dismiss NAME`")
+    static let holds: CountedLimit = CountedLimit(
+        noun: "legal holds", limit: Retention.holdLimit,
+        remedy: "remove those that have ended with `daybook hold delete UNIQUE_ID`")
+    static let watchedRuns: CountedLimit = CountedLimit(
+        noun: "watched runs", limit: MailLimits.watchedRuns,
+        remedy: "post the missing stop_times, or shorten or narrow the `no stop_time` rules, "
+            + "because further runs are not watched")
+
+    /// Pairs of a run and a rule. Their limit depends on the log's rules.
+    static func watches(limit: Int) -> CountedLimit {
+        CountedLimit(noun: "watches", limit: limit, remedy: watchedRuns.remedy)
+    }
+
+    /// The limit at which the leader refused `change`. Its reply does not say, but the gateway's
+    /// directory is at least as new as the one that the leader used.
+    static func reached(by change: DirectoryCommand.Change, in directory: Directory)
+        -> CountedLimit?
+    {
+        switch change {
+        case .createToken:
+            if directory.revokedTokenCount >= revokedTokens.limit { return revokedTokens }
+            let isAtOlderLimit: Bool =
+                directory.activeTokenCount < activeTokens.limit
+                && directory.tokens.count >= allTokens.limit
+            return isAtOlderLimit ? allTokens : activeTokens
+        case .directory(.createUser): return users
+        case .directory(.createSession): return sessions
+        case .directory(.createApplication): return applications
+        case .directory(.createRole): return roles
+        case .directory(.createSubscription(let row)):
+            return row.sink != nil && directory.sinkIDs.count >= sinks.limit ? sinks : subscriptions
+        case .directory(.changeSink): return skippedRanges
+        default: return nil
+        }
+    }
+}
