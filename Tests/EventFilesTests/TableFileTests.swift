@@ -120,6 +120,26 @@ struct TableFileTests {
         #expect(refusal([]) == nil)
     }
 
+    @Test(arguments: ["Report\n", "Report,November\n\n"])
+    func `a header below the first rows is refused with the limit`(title: String) {
+        func file(titles: Int) -> [UInt8] {
+            Array((String(repeating: title, count: titles) + Self.header + "a,s,h,f,t,n\n").utf8)
+        }
+        #expect(refusal(file(titles: 19)) == nil)
+        #expect(
+            refusal(file(titles: 20))
+                == "has 20 rows above its header, which must be among the first 20 rows: remove them"
+        )
+    }
+
+    @Test func `a header that does not end in the first bytes is refused with the limit`() {
+        let columns: String = String(repeating: "column,", count: 100_000)
+        var file: EventFile = EventFile(EventFile.Options(parameters: []))
+        file.append(Array(columns.utf8.prefix(EventFile.headBytes)))
+        let error: UnreadableFile? = #expect(throws: UnreadableFile.self) { try file.next() }
+        #expect(error?.description.hasSuffix("first 64 KiB, where the header must end") == true)
+    }
+
     @Test func `a last row without its end is read again`() throws {
         let text = Self.header + "a,s,h,f,t,n\nb,s,h,f"
         let file = try ReadFile(text) { $0.mayGrow = true }

@@ -77,7 +77,7 @@ import Testing
     }
 
     @Test func `limits of the contract are what it says`() {
-        #expect(HTTPLimits.requestLineBytes == 8_192 && HTTPLimits.headerBytes == 32_768)
+        #expect(HTTPLimits.requestLineBytes == 24_576 && HTTPLimits.headerBytes == 32_768)
         #expect(HTTPLimits.headerCount == 100 && HTTPLimits.drainBytes == 2_097_152)
         #expect(HTTPLimits.headerTime == 10_000_000_000 && HTTPLimits.idleTime == 75_000_000_000)
     }

@@ -36,9 +36,9 @@ import Testing
             #expect(Exchange([bytes[...]]).trace[0].hasPrefix(expected))
             #expect(Exchange([bytes[..<8_192], bytes[8_192...]]).trace[0].hasPrefix(expected))
         }
-        let endless = [UInt8](repeating: 0x47, count: 8_194)
+        let endless = [UInt8](repeating: 0x47, count: HTTPLimits.requestLineBytes + 2)
         #expect(Exchange([endless[...]]).trace == ["414 requestLineTooLong", "closed"])
-        #expect(Exchange([endless[..<8_193]]).trace == ["closed"])
+        #expect(Exchange([endless.dropLast()]).trace == ["closed"])
     }
 
     @Test func `headers of the limit are read and one byte more is 431`() {

@@ -55,10 +55,43 @@ import Testing
                 exchange.now += 10 * second
                 exchange.receive("1")
             }
-            #expect(exchange.connection.deadline() == 69 * second)
+            // Five bytes earn five milliseconds.
+            #expect(exchange.connection.deadline().map { $0 / (second / 100) } == 6_900)
             #expect(expire(&exchange) == .requestTimeout)
             #expect(exchange.trace.isEmpty)
         }
+    }
+
+    /// Sends `piece` bytes of a body each second. Returns the second of its timeout, if it has one.
+    private func timeout(piece: Int, burst: Int = 0, seconds: Int, isChunked: Bool) -> Int? {
+        var exchange: Exchange = Exchange()
+        exchange.bodyLimit = burst + piece * seconds
+        let framing: String =
+            isChunked ? "Transfer-Encoding: chunked" : "Content-Length: \(exchange.bodyLimit)"
+        exchange.receive("POST / HTTP/1.1⏎Host: a⏎\(framing)⏎⏎")
+        for elapsed in 0..<seconds {
+            exchange.now = Nanoseconds(elapsed) * second
+            if exchange.connection.expire(now: exchange.now) == .requestTimeout { return elapsed }
+            let count: Int = piece + (elapsed == 0 ? burst : 0)
+            let content: [UInt8] = [UInt8](repeating: 0x78, count: count)
+            exchange.receive(
+                isChunked ? wire("\(String(count, radix: 16))⏎") + content + wire("⏎") : content)
+        }
+        if isChunked { exchange.receive("0⏎⏎") }
+        #expect(exchange.outputText.hasPrefix("HTTP/1.1 200 "))
+        return nil
+    }
+
+    @Test(arguments: [false, true])
+    func `a body may take any time at the minimum rate, and not below it`(isChunked: Bool) {
+        #expect(timeout(piece: 1_024, seconds: 300, isChunked: isChunked) == nil)
+        #expect(timeout(piece: 512, seconds: 300, isChunked: isChunked) == 119)
+        #expect(timeout(piece: 1, seconds: 300, isChunked: isChunked) == 61)
+    }
+
+    @Test(arguments: [false, true])
+    func `a burst earns no time for a trickle after it`(isChunked: Bool) {
+        #expect(timeout(piece: 1, burst: 200_000, seconds: 300, isChunked: isChunked) == 61)
     }
 
     @Test func `nobody is hurried while the caller owes the answer`() {

@@ -190,6 +190,23 @@ def features(nodes, load):
         equal(done.returncode, 0, f"{program} verify: {done.stdout}{done.stderr}")
 
 
+def stores_long_filters(nodes):
+    """Older nodes apply and store filters that are longer than their own gateways accept."""
+    if nodes.origin.rules < PROOF_RULES:
+        return
+    for name, is_found in (("file_name", False), ("not_file_name", True)):
+        filters = {"filters": [f"{name}:{'f' * 1024}"]}
+        found = request(nodes, "POST", "/api/v1/audit_events_fmp/index", filters).json["data"]["results"]
+        equal(bool(found), is_found, f"whether a long {name} finds events")
+    request(nodes, "POST", "/v1/subscriptions", {"name": "long", "from": 0, **filters})
+
+
+def serves_long_filters(nodes):
+    """An older gateway serves the subscription that `stores_long_filters` made."""
+    holds(request(nodes, "GET", "/v1/subscriptions/long/events?limit=5").json["events"], "the page is empty")
+    request(nodes, "DELETE", "/v1/subscriptions/long")
+
+
 def dry_run_warns(nodes):
     """Whether a dry run says that the leader leaves out the open segment."""
     done = nodes.cli("compact", "--dry-run")
@@ -231,6 +248,7 @@ def one_by_one(suite, nodes, load):
         until(lambda: dry_run_warns(nodes), TIMEOUT_SECONDS, "a dry run warns of the older leader", 0.2)
         refuses_complete_export(nodes, "daybook upgrade finish")
         exports_uncounted(nodes)
+        stores_long_filters(nodes)
         searches(nodes)
         features(nodes, load)
     with suite.check("the first node is upgraded under load, and leads the others"):
@@ -257,6 +275,7 @@ def one_by_one(suite, nodes, load):
         if nodes.origin.rules >= PROOF_RULES:
             refuses_complete_export(nodes, "the gateway runs an older release")
             exports_uncounted(nodes)
+            serves_long_filters(nodes)
         nodes.until_can_stop(next(node for node in NODES if node != nodes.leader()))
         features(nodes, load)
         nodes.change_gateway(NEW)

@@ -84,7 +84,8 @@ class Query(NamedTuple):
         valid = (
             all(is_valid(*condition) for condition in conditions)
             and len(filters) <= 16
-            and all(len(text.encode()) <= 255 for text in (term, *filters))
+            and len(term.encode()) <= 1024
+            and all(len(text.encode()) <= 1040 for text in filters)
             and set(attributes) <= set(SEARCHED)
         )
         return cls(tuple(conditions), term, attributes, valid)

@@ -16,7 +16,7 @@ from checks.schedule import Lane, Row, select
 # Scripts of Tests/cluster that mostly wait for timers, the longest first.
 WAITING_SCRIPTS = (
     *("sinks", "mail", "minority", "repair", "members", "streams", "subscriptions", "endurance"),
-    *("syslog_ng", "sink_skips", "can_stop", "cut_links"),
+    *("many_erasures", "syslog_ng", "sink_skips", "can_stop", "cut_links", "slow_uploads"),
     *("disk_full", "smtp", "exim", "node_health", "differing", "receipts", "complete_exports"),
 )
 # Other long ones start first, so that none of them runs alone at the end.

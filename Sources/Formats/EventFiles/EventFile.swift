@@ -244,7 +244,9 @@ package struct EventFile {
             let columns = try TableColumns.find(text, options.parameters, options.columns)
             if let columns { return .table(table(columns)) }
             // Comments may stand above the first object, or a line that was cut off.
-            guard hasObjectLine else { throw TableColumns.missing(text, options.parameters) }
+            guard hasObjectLine else {
+                throw TableColumns.missing(text, options.parameters, options.columns)
+            }
         }
         if let path = WrappedEvents.path(content, options.parameters) {
             let member = path.dropFirst().filter { $0 != "[" && $0 != "]" }

@@ -183,31 +183,53 @@ struct TableColumns: Equatable {
             start: header?.start ?? start)
     }
 
-    /// What to say where nothing names the columns.
-    static func missing(_ text: TextWindow, _ parameters: [EventParameter]) -> UnreadableFile {
+    /// What to say where none of the first rows names the columns.
+    static func missing(
+        _ text: TextWindow, _ parameters: [EventParameter], _ chosen: ColumnNames?
+    ) -> UnreadableFile {
+        if let count = rowsAboveHeader(text, keys(parameters, chosen)) {
+            return UnreadableFile(
+                "has \(count) rows above its header, which must be among the first \(headerRows) "
+                    + "rows: remove them")
+        }
+        let searched: String =
+            text.bytes.count < EventFile.headBytes
+            ? "" : " in its first \(EventFile.headBytes >> 10) KiB, where the header must end"
         let firstRows = separators.compactMap { rows(text, $0, 0).first }
         guard let row = firstRows.max(by: { $0.names.count < $1.names.count }), row.names.count > 1
         else {
-            return UnreadableFile("has neither JSON objects nor a table with named columns")
+            return UnreadableFile(
+                "has neither JSON objects nor a table with named columns\(searched)")
         }
         let names = parameters.prefix(row.names.count).map(\.name).joined(separator: ",")
         let cells = row.names.prefix(8).map { $0.count > 20 ? $0.prefix(19) + "…" : $0 }
         return UnreadableFile(
-            "has no header row; the first row is \(cells.joined(separator: " | ")). Name all "
-                + "\(row.names.count) columns in order, for example --columns \(names)")
+            "has no header row\(searched); the first row is \(cells.joined(separator: " | ")). "
+                + "Name all \(row.names.count) columns in order, for example --columns \(names)")
+    }
+
+    /// Rows that are not blank above the first one that names columns, in all of the text so far.
+    private static func rowsAboveHeader(_ text: TextWindow, _ keys: [String: Int]) -> Int? {
+        let (stated, start): (UInt8?, Int) = statedSeparator(text)
+        return (stated.map { [$0] } ?? separators).compactMap { separator in
+            rows(text, separator, start, limit: .max).firstIndex { row in
+                row.names.count > 1
+                    && Set(row.names.compactMap { keys[ColumnKey($0).text] }).count > 1
+            }
+        }.min()
     }
 
     // MARK: The first rows
 
     private static func rows(
-        _ text: TextWindow, _ separator: UInt8, _ start: Int
+        _ text: TextWindow, _ separator: UInt8, _ start: Int, limit: Int = headerRows
     ) -> [(names: [String], end: Int)] {
         var reading = TableRows(separator: separator, lineEnd: text.lineEnd)
         // A header that ends differently from the other lines must not swallow the first row.
         reading.acceptsAnyLineEnd = true
         var found: [(names: [String], end: Int)] = []
         var offset = start
-        while found.count < headerRows, offset < text.bytes.count {
+        while found.count < limit, offset < text.bytes.count {
             switch reading.read(text.bytes, from: offset, isAtEnd: text.isAtEnd) {
             case .row(let end, _):
                 offset = end

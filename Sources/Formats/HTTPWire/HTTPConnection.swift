@@ -77,6 +77,7 @@ package struct HTTPConnection: ~Copyable, Sendable {
     var bodyStart = 0
     var bodyEnd = 0
     var bodyLimit = 0
+    var bodyDeadline: BodyDeadline = BodyDeadline(now: 0)
     var chunkRemaining = 0
     var extensionBytes = 0
     var trailerBytes = 0
@@ -243,9 +244,9 @@ package struct HTTPConnection: ~Copyable, Sendable {
     private mutating func step(now: Nanoseconds) throws(HTTPDefect) -> Event? {
         switch phase {
         case .head: return try readHead()
-        case .body: return readBody()
+        case .body: return readBody(now: now)
         case .chunkSize: return try readChunkSize()
-        case .chunkContent: return readChunkContent()
+        case .chunkContent: return readChunkContent(now: now)
         case .chunkEnd: return try readChunkEnd()
         case .trailers: return try readTrailer()
         case .oversize:

@@ -43,7 +43,7 @@ package enum HTTPDefect: Error, Equatable, Sendable, CaseIterable {
         switch self {
         case .bareLineFeed: "A line does not end in CR LF."
         case .requestLine: "The request line is not method, target and version."
-        case .requestLineTooLong: "The request line is longer than 8192 bytes."
+        case .requestLineTooLong: "The request line is longer than 24576 bytes."
         case .method: "The method is no token."
         case .target: "The target is no path or URL, or has a character that must be encoded."
         case .version: "The version is neither HTTP/1.1 nor HTTP/1.0."

@@ -3,8 +3,9 @@ package typealias Nanoseconds = UInt64
 
 /// Bounds of one connection, with what happens at each.
 package enum HTTPLimits {
-    /// Bytes of a request line without its line break. Longer is 414.
-    package static let requestLineBytes = 8 * 1_024
+    /// Bytes of a request line without its line break. Longer is 414. All conditions of a replay
+    /// fit at once, with their longest values and every byte percent-encoded.
+    package static let requestLineBytes = 24 * 1_024
     /// Bytes of all headers of a request with their line breaks. More is 431.
     package static let headerBytes = 32 * 1_024
     /// Headers of a request. More is 431.
@@ -31,8 +32,11 @@ package enum HTTPLimits {
     package static let headerTime: Nanoseconds = 10_000_000_000
     /// Without a request. At it: closed.
     package static let idleTime: Nanoseconds = 75_000_000_000
-    /// From the admission of a body to its last byte. At it: 408, closed.
+    /// How far a body may fall behind `bodyBytesPerSecond`, and so its longest pause. At it: 408,
+    /// closed.
     package static let bodyTime: Nanoseconds = 60_000_000_000
+    /// The lowest rate at which a body can arrive for as long as it takes.
+    package static let bodyBytesPerSecond: UInt64 = 1_024
     /// Without the peer taking a byte of the output. At it: closed, the output dropped.
     package static let writeTime: Nanoseconds = 60_000_000_000
     /// For the drain behind a refused request. At it: closed.

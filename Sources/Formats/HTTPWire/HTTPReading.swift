@@ -84,6 +84,7 @@ extension HTTPConnection {
     package mutating func admitBody(limit: Int, now: Nanoseconds) {
         precondition(phase == .admission, "a body is admitted in \(phase)")
         bodyLimit = limit
+        bodyDeadline = BodyDeadline(now: now)
         since = now
         if let length = head.contentLength, length > limit {
             phase = .oversize
@@ -96,7 +97,8 @@ extension HTTPConnection {
         phase = head.isChunked ? .chunkSize : .body
     }
 
-    mutating func readBody() -> Event? {
+    mutating func readBody(now: Nanoseconds) -> Event? {
+        bodyDeadline.update(receivedBytes: bytes.count - bodyStart, now: now)
         let end = bodyStart + (head.contentLength ?? 0)
         guard bytes.count >= end else { return starve() }
         position = end
@@ -157,10 +159,11 @@ extension HTTPConnection {
         }
     }
 
-    mutating func readChunkContent() -> Event? {
+    mutating func readChunkContent(now: Nanoseconds) -> Event? {
         let count = min(chunkRemaining, bytes.count - position)
         bytes.move(position..<(position + count), to: bodyEnd)
         bodyEnd += count
+        bodyDeadline.update(receivedBytes: bodyEnd - bodyStart, now: now)
         position += count
         scanned = position
         chunkRemaining -= count

@@ -28,7 +28,7 @@ extension HTTPConnection {
             pendingOutput > HTTPLimits.pendingOutputBytes
                 ? nil : (since + HTTPLimits.headerTime, .request)
         case .body, .chunkSize, .chunkContent, .chunkEnd, .trailers:
-            (since + HTTPLimits.bodyTime, .request)
+            (bodyDeadline.time, .request)
         case .drain:
             (since + HTTPLimits.drainTime, .drain)
         case .admission, .oversize, .refused, .response, .stream, .closed:

@@ -14,6 +14,14 @@ package enum GatewayLimits {
     /// JSON values in a body, or in one event of a bulk body. A body with more is `invalid-encoded-params`:
     /// a megabyte of `0,` would take the time of ten thousand events.
     package static let bodyValues = 40_000
+    /// Bytes of one of `filters`: the longest name with its colon, and the longest value that an
+    /// event can have. A longer one is `too long`.
+    package static let filterBytes = 1_040
+    /// Bytes of `search.term`, which may be such a value. A longer one is `too long`.
+    package static let searchTermBytes = 1_024
+    /// Bytes of all filters of a subscription or sink, which every node and gateway keeps in memory.
+    /// More is `too long`.
+    package static let storedFilterBytes = 4_096
     /// Bytes of a bulk body. A longer one is 413.
     package static let bulkBodyBytes = 16 * 1_024 * 1_024
     /// Bytes that connections with bulk requests hold together. Beyond it the oldest request that waits

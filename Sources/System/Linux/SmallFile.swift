@@ -26,7 +26,9 @@ package enum SmallFile {
             }
             if code == EINTR { continue }
             guard code == 0 else { throw SystemError(call: call(), code: code) }
-            guard bytes.count <= limit else { throw SystemError(call: call(), code: EFBIG) }
+            guard bytes.count <= limit else {
+                throw SystemError(call: "\(call()), which may have \(limit) bytes", code: EFBIG)
+            }
             if count == 0 { return bytes }
         }
     }

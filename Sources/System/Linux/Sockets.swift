@@ -185,6 +185,11 @@ package struct StreamSocket: ~Copyable, Sendable {
         }
     }
 
+    /// Bytes that were written and that the peer has not acknowledged yet; 0 if that is unknown.
+    package var unacknowledgedBytes: Int {
+        max(Int(daybook_unacknowledged_bytes(descriptor.number)), 0)
+    }
+
     /// Ends the connection when the peer has not acknowledged sent bytes for so long (RFC 5482), so
     /// that a link that was cut is found and opened anew. Without effect inside this process.
     package func limitSilence(milliseconds: UInt32) {

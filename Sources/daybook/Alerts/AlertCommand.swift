@@ -1,4 +1,5 @@
 import Bytes
+import EventFiles
 import Gateway
 import JSON
 import Linux
@@ -18,7 +19,8 @@ enum AlertCommand {
             flags: [
                 .value(
                     "events", "FILE",
-                    "show which rules match each event in FILE (one JSON object per line)"), .json,
+                    "show which rules match each event in FILE (any file that `append` reads)"),
+                .columns, .encoding, .json,
             ],
             examples: [
                 "daybook alert check rules.conf",
@@ -47,7 +49,13 @@ enum AlertCommand {
         let path = arguments.positional[0]
         let rules = try read(path)
         if let events = arguments.value("events") {
-            return try tryOut(rules, events, isJSON: arguments.isSet("json"))
+            var reader: EventReader = try EventReader(
+                events, try AppendCommand.options(arguments), from: nil)
+            do {
+                return try tryOut(rules, &reader, isJSON: arguments.isSet("json"))
+            } catch let error as UnreadableFile {
+                throw CommandFailure(.refused, Printable.text("\(reader.name) \(error)"))
+            }
         }
         if arguments.isSet("json") {
             StandardStream.output.write(json(rules) + [0x0A])
@@ -89,9 +97,10 @@ enum AlertCommand {
             StandardStream.output.write(answer.raw(data) + "\n")
             return .done
         }
-        let text = answer.text("rules", data)
-        StandardStream.output.write(
-            Printable.lines(text.isEmpty || text.hasSuffix("\n") ? text : text + "\n"))
+        let rules: String = answer.text("rules", data)
+        let needsLineEnd: Bool =
+            StandardStream.output.isTerminal && !rules.isEmpty && rules.utf8.last != 0x0A
+        StandardStream.output.write(needsLineEnd ? rules + "\n" : rules)
         return .done
     }
 
@@ -106,24 +115,32 @@ enum AlertCommand {
         }
     }
 
-    /// Says which rules match each of the events in a file, one JSON object a line.
+    /// Says which rules match each of the events in a file of any size.
     private static func tryOut(
-        _ rules: MailRules, _ path: String, isJSON: Bool
+        _ rules: MailRules, _ reader: inout EventReader, isJSON: Bool
     ) throws -> ExitCode {
         var trial = AlertTrial(rules)
         var output: [UInt8] = []
+        // Also for the events before a point where the file becomes unreadable.
+        defer { StandardStream.output.write(output) }
         var isWhole = true
-        var lines = TextLines(try TextFile.read(path, limit: 64 * 1_048_576))
-        while let (number, line) = lines.next() {
+        while let event = try reader.next(mayWait: true) {
+            for name in reader.takeUnknownNames() {
+                StandardStream.error.write(Printable.text(name.warning) + "\n")
+            }
+            let number: UInt64 = event.line
             var matched: [AlertRule] = []
             var reason: String?
             do throws(Refusal) {
-                matched = try trial.matches(line)
+                switch event.content {
+                case .event(let json): matched = try trial.matches(json)
+                case .fault(let text): reason = text
+                }
             } catch {
-                isWhole = false
                 let faults = error.faults.map { "\($0.parameter): \($0.kind.rawValue)" }
                 reason = faults.isEmpty ? error.message : faults.joined(separator: ", ")
             }
+            if reason != nil { isWhole = false }
             if isJSON {
                 append(number, matched, reason, to: &output)
             } else {
@@ -133,20 +150,19 @@ enum AlertCommand {
                         ? "no alert" : matched.map(\.text).joined(separator: "; "))
                 output += "line \(number): \(Printable.text(text))\n".utf8
             }
-            if output.count >= 64 * 1_024 {
+            if output.count >= 64 * 1_024 || !reader.isFile {
                 StandardStream.output.write(output)
                 output.removeAll(keepingCapacity: true)
             }
         }
-        StandardStream.output.write(output)
         return isWhole ? .done : .refused
     }
 
     private static func append(
-        _ line: Int, _ rules: [AlertRule], _ reason: String?, to output: inout [UInt8]
+        _ line: UInt64, _ rules: [AlertRule], _ reason: String?, to output: inout [UInt8]
     ) {
         var object = JSONObjectWriter(to: &output)
-        object.member("line", UInt64(line), to: &output)
+        object.member("line", line, to: &output)
         if let reason { object.member("error", reason, to: &output) }
         append(rules, named: "alerts", to: &object, &output)
         object.close(to: &output)

@@ -366,9 +366,12 @@ final class HTTPClient {
             isInHandshake ? min(nanoseconds, Self.connectNanoseconds) : nanoseconds
         do throws(SystemError) {
             try poller.modify(connection.socket.descriptor, token: 0, interest: interest)
-            let end = Clock.monotonicNanoseconds() + nanoseconds
-            while case let now = Clock.monotonicNanoseconds(), now < end {
-                try poller.wait(timeoutNanoseconds: end - now, into: &ready)
+            var timeout: IdleTimeout = IdleTimeout(nanoseconds: nanoseconds)
+            while let next = timeout.nextWait(
+                unacknowledgedBytes: connection.socket.unacknowledgedBytes,
+                now: Clock.monotonicNanoseconds())
+            {
+                try poller.wait(timeoutNanoseconds: next, into: &ready)
                 if isCancelled { break }
                 if let first = ready.first { return first }
             }

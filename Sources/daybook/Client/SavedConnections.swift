@@ -12,7 +12,10 @@ struct SavedConnection: Equatable, Sendable {
 
 /// The connections that `daybook login` keeps, in a file that its owner alone may read.
 enum SavedConnections {
-    private static let limit = 1_048_576
+    /// Bytes of the file. A longer one is neither read nor written.
+    private static let limit: Int = 16 * 1_024 * 1_024
+    /// Names that an error suggests. The others are counted.
+    private static let suggestedNames: Int = 20
 
     /// `$XDG_CONFIG_HOME/daybook/connections`, by default below `~/.config`.
     static func path() throws(CommandFailure) -> String {
@@ -36,7 +39,7 @@ enum SavedConnections {
                 "\(path) contains tokens and is accessible to other users: run chmod 600 "
                     + "\(ShellWord.quoted(path))")
         }
-        return try read(try SmallFile.read(path, limit: limit), path)
+        return try read(try TextFile.contents(of: path, limit: limit), path)
     }
 
     static func read(_ bytes: [UInt8], _ path: String) throws(CommandFailure) -> [SavedConnection] {
@@ -75,8 +78,15 @@ enum SavedConnections {
 
     static func save(_ connections: [SavedConnection]) throws {
         let path = try path()
+        let bytes: [UInt8] = encoded(connections)
+        guard bytes.count <= limit else {
+            throw CommandFailure(
+                .local,
+                "\(path) would be larger than \(limit) bytes, the limit for saved logins, and was "
+                    + "not changed: remove some with `daybook logout NAME`")
+        }
         try SmallFile.createDirectory(SmallFile.parent(of: path))
-        try SmallFile.writeDurably(path, encoded(connections), mode: 0o600)
+        try SmallFile.writeDurably(path, bytes, mode: 0o600)
     }
 
     /// The one that `--as` names; nil without the flag.
@@ -84,7 +94,10 @@ enum SavedConnections {
         guard let name = arguments.value("as") else { return nil }
         let known = try all()
         guard let connection = known.first(where: { $0.name == name }) else {
-            let names = known.map(\.name).joined(separator: ", ")
+            let more: Int = known.count - suggestedNames
+            let names: String =
+                known.prefix(suggestedNames).map(\.name).joined(separator: ", ")
+                + (more > 0 ? " and \(more) more" : "")
             throw UsageError(
                 "there is no saved login \(name): "
                     + (names.isEmpty

@@ -5,7 +5,7 @@ import Linux
 enum TextFile {
     /// Its text without the mark. Throws what the file is instead, by its name.
     static func read(_ path: String, limit: Int) throws -> String {
-        let bytes = try SmallFile.read(path, limit: limit)
+        let bytes: [UInt8] = try contents(of: path, limit: limit)
         let mark = ByteOrderMark(bytes.span, in: 0..<bytes.count)
         let rest = bytes.dropFirst(mark?.byteCount ?? 0)
         let text: String?
@@ -19,6 +19,17 @@ enum TextFile {
             throw CommandFailure(.local, "\(path) is not UTF-8 text: save it as UTF-8")
         }
         return text
+    }
+
+    /// Its bytes as they are. The error for a longer file than `limit` gives that number.
+    static func contents(of path: String, limit: Int) throws -> [UInt8] {
+        do throws(SystemError) {
+            return try SmallFile.read(path, limit: limit)
+        } catch {
+            guard error.isTooLarge else { throw error }
+            throw CommandFailure(
+                .local, "\(path) is larger than \(limit) bytes, the limit for this kind of file")
+        }
     }
 
     /// Two bytes each, the lower one at `low`.

@@ -15,7 +15,7 @@ struct ConfigurationFile: Equatable {
     }
 
     /// Bytes of a file; a longer one is refused.
-    static let limit = 64 * 1_024
+    static let limit: Int = 1_024 * 1_024
     /// The flag that names the file, which no file can set.
     static let flagName = "config"
     static let systemdHint =

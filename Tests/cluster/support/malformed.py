@@ -33,8 +33,8 @@ MALFORMED = [
     ("chunked twice", POST_LINE + b"Transfer-Encoding: chunked, chunked\r\n\r\n", None),
     ("chunked in HTTP/1.0", b"POST / HTTP/1.0\r\nTransfer-Encoding: chunked\r\n\r\n", 400),
     ("another expectation", POST_LINE + b"Expect: 200-ok\r\nContent-Length: 2\r\n\r\n", 417),
-    ("a request line of 9 KiB", b"GET /" + b"a" * 9216 + b" HTTP/1.1\r\nHost: a\r\n\r\n", 414),
-    ("a request line that never ends", b"GET /" + b"a" * 20000, 414),
+    ("a request line of 25 KiB", b"GET /" + b"a" * 25600 + b" HTTP/1.1\r\nHost: a\r\n\r\n", 414),
+    ("a request line that never ends", b"GET /" + b"a" * 40000, 414),
     ("a header of 33 KiB", b"GET / HTTP/1.1\r\nHost: a\r\nA: " + b"b" * 33792 + b"\r\n\r\n", 431),
     ("101 headers", b"GET / HTTP/1.1\r\n" + HOST + b"A: b\r\n" * 100 + b"\r\n", 431),
 ]

@@ -292,6 +292,8 @@ extension RouteParameter {
         case .flag: .flag
         case .integer: .integer(0...UInt64(Int64.max))
         case .texts: .either([.array(.text(255)), .text(255)])
+        case .filters:
+            .either([.array(.text(GatewayLimits.filterBytes)), .text(GatewayLimits.filterBytes)])
         case .values: .array(.any)
         case .view: .words(ViewDetail.allCases.map(\.rawValue))
         case .rowView: .words(ViewDetail.allCases.map(\.rawValue) + ["list"])

@@ -69,6 +69,8 @@ long daybook_send(int descriptor, const void *buffer, size_t count);
 int daybook_shutdown_write(int descriptor);
 /// 1 when a TCP connection is over, in order or by a reset; 0 before.
 int daybook_connection_is_over(int descriptor);
+/// Bytes that were written and that the peer has not acknowledged yet (SIOCOUTQ).
+int daybook_unacknowledged_bytes(int descriptor);
 /// Ends the connection once sent bytes are unacknowledged for so long (TCP_USER_TIMEOUT).
 int daybook_limit_silence(int descriptor, unsigned milliseconds);
 /// Writes "host:port" (numeric, IPv6 in brackets) of this end or of the peer. An IPv4 client of an

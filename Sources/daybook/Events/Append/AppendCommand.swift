@@ -24,12 +24,7 @@ enum AppendCommand {
                     "date-order", "ORDER",
                     "mdy, dmy or ymd (default: detected from the file, else the application's)",
                     variable: "DAYBOOK_APPEND_DATE_ORDER"),
-                .value(
-                    "columns", "NAMES",
-                    "parameter name of each column in order, or PARAMETER=COLUMN,…"),
-                .value(
-                    "encoding", "NAME",
-                    "encoding of a file that is not Unicode, such as windows-1252"),
+                .columns, .encoding,
                 .value("from-line", "N", "begin at this line of the file"),
                 .value("checkpoint", "FILE", "save the position in FILE, and resume from it"),
                 .json,
@@ -120,6 +115,13 @@ enum AppendCommand {
         let reason = failure.description.dropLast(failure.description.hasSuffix(".") ? 1 : 0)
         throw CommandFailure(failure.code, "\(reason); \(advice)")
     }
+}
+
+extension Flag {
+    static let columns: Flag = .value(
+        "columns", "NAMES", "parameter name of each column in order, or PARAMETER=COLUMN,…")
+    static let encoding: Flag = .value(
+        "encoding", "NAME", "encoding of a file that is not Unicode, such as windows-1252")
 }
 
 extension EventParameter {

@@ -12,8 +12,8 @@ enum ReportRoutes {
         summary: "Count events and sum their durations, by attribute or by time",
         permittedBy: "index",
         parameters: [
-            .optional(.searchTerm, .name), .optional(.searchAttributes, .texts),
-            .optional(.filters, .texts), .optional(.by, .texts), .optional(.every, .slug),
+            .optional(.searchTerm, .searchTerm), .optional(.searchAttributes, .texts),
+            .optional(.filters, .filters), .optional(.by, .texts), .optional(.every, .slug),
             .optional(.timeZone, .slug), .optional(.sortBy, .slug), .optional(.pageSize, .integer),
             .optional(.pageSeconds, .integer),
         ], data: CountsResponse.schema

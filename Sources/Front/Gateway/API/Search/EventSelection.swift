@@ -67,8 +67,8 @@ enum EventSelection {
             faults.append(ParameterFault("search.attributes", .unrecognized, names))
         }
         guard let term = query.text("search.term") else { return nil }
-        guard term.count <= ParameterReader.nameBytes else {
-            let detail: String = "\(ParameterReader.nameBytes) bytes of UTF-8 at most"
+        guard term.count <= GatewayLimits.searchTermBytes else {
+            let detail: String = "\(GatewayLimits.searchTermBytes) bytes of UTF-8 at most"
             faults.append(ParameterFault("search.term", .tooLong, detail))
             return nil
         }

@@ -13,8 +13,9 @@ enum SinkRoutes {
         [.post], "/v1/sinks", summary: "Create a sink, which delivers events to a receiver",
         permission: ("sinks", "create"), body: .parameters,
         parameters: [
-            .required(.name, .slug), .required(.kind, .slug), address, .optional(.filters, .texts),
-            .optional(.searchTerm, .name), .optional(.from, .integer),
+            .required(.name, .slug), .required(.kind, .slug), address,
+            .optional(.filters, .filters),
+            .optional(.searchTerm, .searchTerm), .optional(.from, .integer),
         ] + options, response: .json(SinkJSON.schema)
     ) { request, bytes, state, _ throws(Refusal) in
         try requireOwners(state)
@@ -57,7 +58,8 @@ enum SinkRoutes {
     static let update: Route = Route(
         [.post], "/v1/sinks/{name}/update", summary: "Change a sink's address, filters or options",
         permission: ("sinks", "update"), query: [name], body: .parameters,
-        parameters: [address, .optional(.filters, .texts), .optional(.searchTerm, .name)] + options,
+        parameters: [address, .optional(.filters, .filters), .optional(.searchTerm, .searchTerm)]
+            + options,
         response: .json(SinkJSON.schema), handler: withSink(SinkSettings.update))
 
     static let indexSkipped: Route = Route(

@@ -11,6 +11,10 @@ package struct SubscriptionFilter {
     init(_ request: inout Request, _ bytes: Span<UInt8>, _ state: GatewayState) {
         term = request.parameters.text(.searchTerm) ?? ""
         filters = request.parameters.texts(.filters, bytes, limit: IndexRequest.filterLimit) ?? []
+        if filters.reduce(0, { $0 + $1.utf8.count }) > GatewayLimits.storedFilterBytes {
+            request.parameters.fault(
+                .filters, .tooLong, "\(GatewayLimits.storedFilterBytes) bytes in all at most")
+        }
         let filter: EventFilter = Self.parse(
             filters, term, of: request.credential.application, &request.parameters, state)
         if filter.uniqueID != nil || filter.values.contains(where: { $0.attribute == .uniqueID }) {

@@ -3,7 +3,7 @@ import JSON
 
 /// Reads a request's parameters as its route declares them, and collects their errors.
 struct ParameterReader {
-    /// Bytes of a name, and of each text in an array. More is `too long`.
+    /// Bytes of a name, and of each text in an array other than `filters`. More is `too long`.
     static let nameBytes: Int = 255
 
     let route: Route
@@ -78,19 +78,20 @@ struct ParameterReader {
         return nil
     }
 
-    /// An array of texts of 1 to 255 bytes; a single text stands for an array of it.
+    /// An array of at most `limit` texts; a single text stands for an array of it.
     mutating func texts(
         _ name: ParameterName, _ bytes: Span<UInt8>, limit: Int = 64
     ) -> [String]? {
+        let textBytes: Int = name == .filters ? GatewayLimits.filterBytes : Self.nameBytes
         let node: Int
         switch set[name] {
         case .absent: return nil
         case .text(let range):
             guard !range.isEmpty else { return nil }
-            if range.count <= Self.nameBytes {
+            if range.count <= textBytes {
                 return [String(decoding: set.text[range], as: UTF8.self)]
             }
-            fault(name, .tooLong, "\(Self.nameBytes) bytes of UTF-8 at most")
+            fault(name, .tooLong, "\(textBytes) bytes of UTF-8 at most")
             return nil
         case .value(let found): node = found
         }
@@ -105,8 +106,8 @@ struct ParameterReader {
                 fault(name, .wrongType, "an array of strings")
                 return nil
             }
-            guard texts.count < limit, text.utf8.count <= Self.nameBytes else {
-                fault(name, .tooLong, "\(limit) strings of \(Self.nameBytes) bytes at most")
+            guard texts.count < limit, text.utf8.count <= textBytes else {
+                fault(name, .tooLong, "\(limit) strings of \(textBytes) bytes at most")
                 return nil
             }
             texts.append(text)

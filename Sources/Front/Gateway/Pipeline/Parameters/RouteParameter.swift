@@ -6,6 +6,8 @@ package struct RouteParameter: Sendable {
         case flag
         case integer
         case texts
+        /// Texts that may hold any value of an event.
+        case filters
         /// Any JSON values in an array.
         case values
         case view
@@ -34,6 +36,7 @@ extension RouteParameter.Kind {
     static let password = Self.text(1_024)
     /// 16 hexadecimal digits.
     static let id = Self.text(255)
+    static let searchTerm: Self = .text(GatewayLimits.searchTermBytes, isName: true)
     static let slug = Self.text(64, isName: true)
 }
 
@@ -46,8 +49,8 @@ extension RouteParameter {
 
     /// Those of the compatible `index` routes.
     static let index: [RouteParameter] = [
-        .optional(.view, .view), .optional(.searchTerm, .name),
-        .optional(.searchAttributes, .texts), .optional(.filters, .texts),
+        .optional(.view, .view), .optional(.searchTerm, .searchTerm),
+        .optional(.searchAttributes, .texts), .optional(.filters, .filters),
         .optional(.count, .flag), .optional(.pageSize, .integer), .optional(.pageNumber, .integer),
         .optional(.pageAfter, .text(1_024)), .optional(.sortBy, .slug),
         .optional(.sortOrder, .slug),
