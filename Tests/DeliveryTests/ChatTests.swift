@@ -264,7 +264,7 @@ import Testing
         for _ in 0..<600 where world.running.isEmpty { world.step() }
         #expect(world.running.count == 1 && world.gateways[0].outdated.isEmpty)
         #expect(world.book.notifications.map(\.reason) == ["HTTP 403"])
-        world.book.owed = []
+        world.book.removeOwed { _ in true }
         world.step()
         #expect(world.gateways[0].outdated == ["ops"])
     }

@@ -13,7 +13,7 @@ import Testing
         let order = MailOrder(recipient: "a@b.c", subject: .welcome(user.id))
         var named = user
         named.firstName = script
-        let letter = MailLetter(
+        let letter = try MailLetter(
             name: "m-1", recipient: "a@b.c", text: MailText(order, user: named), rules: rules)
         let text = String(
             decoding: letter.message(at: Timestamp(microseconds: 1_795_515_145_000_000)),
@@ -47,11 +47,11 @@ import Testing
         }
     }
 
-    @Test func `every line break of the text is CRLF`() throws {
-        let lines: [String] = try lines("a\nb\rc\r\nd")
+    @Test func `every line break of the text is CRLF, and a name adds none`() throws {
+        let lines: [String] = try lines("a\nb\rc\u{202E}d")
         let end: Int = try #require(lines.firstIndex(of: ""))
         let body: [UInt8] = try #require(Base64.decode(lines[(end + 1)...].joined()))
-        #expect(body.starts(with: "Hello a\r\nb\r\nc\r\nd,\r\n\r\nyou".utf8))
+        #expect(body.starts(with: "Hello a b c d,\r\n\r\nyou".utf8))
         #expect(body.count { $0 == 0x0A } == body.count { $0 == 0x0D })
     }
 
@@ -65,21 +65,47 @@ import Testing
 
     private func letter(from sender: String, to recipient: String) throws -> MailLetter {
         let order: MailOrder = MailOrder(recipient: recipient, subject: .welcome(UserID(1)))
-        return MailLetter(
+        return try MailLetter(
             name: "m-1", recipient: recipient, text: MailText(order, user: nil),
             rules: try MailRules("from = \(sender)"))
     }
 
-    @Test(arguments: ["a@b.c\r\nDATA", "a@b.c>", "<a@b.c", "a\t@b.c", "a\0@b.c"])
-    func `an address that would leave its brackets is invalid`(address: String) throws {
-        #expect(try letter(from: "d@e.f", to: address).hasValidRecipient == false)
+    @Test(
+        arguments: [
+            "a@b.c\r\nDATA", "a@b.c>", "<a@b.c", "a\t@b.c", "a\0@b.c", "a\u{85}@b.c", "a@b.c,d.e",
+            "a\u{202E}@b.c", "a@\u{301}b@c.d", "=?utf-8?q?a?=@b.c", "a@b.c(d)", "a@[b,c]", "@b.c",
+            "a@", "a", "",
+        ])
+    func `an address that cannot be written is given up`(address: String) {
+        let failure: MailFailure? = #expect(throws: MailFailure.self) {
+            try letter(from: "d@e.f", to: address)
+        }
+        #expect(failure?.kind == .lasting)
+    }
+
+    @Test func `mail from such an address waits for a corrected rule`() {
+        let failure: MailFailure? = #expect(throws: MailFailure.self) {
+            try letter(from: "d\u{202E}@e.f", to: "a@b.c")
+        }
+        #expect(failure?.kind == .passing)
+    }
+
+    @Test(
+        arguments: [
+            ("o'a+b=?c.d@b.c", "o'a+b=?c.d@b.c"), ("a@[192.0.2.1]", "a@[192.0.2.1]"),
+            ("a,b@b.c", #""a,b"@b.c"#), ("a..b@b.c", #""a..b"@b.c"#),
+            (#""a,\"b"@b.c"#, #""a,\"b"@b.c"#), (#""a","b"@b.c"#, #""\"a\",\"b\""@b.c"#),
+            (#""a\"@b.c"#, #""\"a\\\""@b.c"#),
+        ] as [(String, String)])
+    func `a local part is quoted where it must be`(stored: String, written: String) throws {
+        #expect(try letter(from: "d@e.f", to: stored).recipient == written)
     }
 
     @Test func `an address beyond ASCII needs SMTPUTF8, and stays out of EHLO`() throws {
         let plain: MailLetter = try letter(from: "d@e-1.f", to: "a@b.c")
         #expect(!plain.needsUTF8 && plain.domain == "e-1.f")
         let recipient: MailLetter = try letter(from: "d@e.f", to: "jörg@b.c")
-        #expect(recipient.needsUTF8 && recipient.hasValidRecipient)
+        #expect(recipient.needsUTF8 && recipient.recipient == "jörg@b.c")
         let sender: MailLetter = try letter(from: "d@müller.test", to: "a@b.c")
         #expect(sender.needsUTF8 && sender.domain == nil)
         #expect(try letter(from: "d@e/f?g", to: "a@b.c").domain == nil)

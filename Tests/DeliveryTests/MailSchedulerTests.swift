@@ -113,6 +113,20 @@ private struct Post {
         #expect(post.directory.mail.notifications.isEmpty)
     }
 
+    @Test func `a turn in which nothing changed reads no owed mail`() throws {
+        var post: Post = try Post()
+        for user in 1...200 as ClosedRange<UInt64> { try post.owe(user) }
+        try post.make(.reports((1...200).map { .failed($0, attempt: 1, reason: "down") }))
+        for _ in 0..<40 {
+            try post.turn([0])
+            post.pass(seconds: 0.1)
+        }
+        #expect(post.desks[0].dueMail.visitCount == 200 && post.attempts.isEmpty)
+        post.pass(seconds: 1)
+        try post.turn([0])
+        #expect(post.attempts.count == MailScheduler.attemptLimit)
+    }
+
     @Test func `a claim that was lost does not shorten a later lease`() throws {
         var post = try Post()
         try post.owe()

@@ -29,12 +29,13 @@ import Testing
     @Test func `a mail has Mandrill's form, and one name in all its attempts`() throws {
         let rules = try MailRules("from = The Daybook <audit@b.c>")
         let name = Mandrill.name(of: 7, cluster: Identifier(high: 1, low: 2))
-        let body = Mandrill.body(
-            key: Array("secret".utf8), name: name, recipient: "a@b.c",
-            MailText(try Self.event(), user: nil), from: rules)
+        let letter: MailLetter = try MailLetter(
+            name: name, recipient: "a@b.c", text: MailText(try Self.event(), user: nil),
+            rules: rules)
+        let body: [UInt8] = Mandrill.body(key: Array("secret".utf8), letter)
         #expect(
             String(decoding: body, as: UTF8.self) == #"""
-                {"key":"secret","message":{"subject":"Daybook: Nightly  on fms-01","text":"An event matches the rule\u000a\u000a    longer than 1 s -> a@b.c\u000a\u000ascript_name: Nightly \u000ahost_name: fms-01\u000astart_time: 2026-11-24\u000astop_time: none yet\u000aunique_id: id-1\u000aapplication: planox2\u000arevision: 2\u000asequence: 5\u000a","from_email":"audit@b.c","from_name":"The Daybook","to":[{"email":"a@b.c","type":"to"}],"headers":{"X-Daybook-Mail":"\#(name)"},"important":false,"track_opens":false,"track_clicks":false,"tags":["daybook-alert"],"metadata":{"daybook_mail":"\#(name)"}},"async":false}
+                {"key":"secret","message":{"subject":"Daybook: Nightly  on fms-01","text":"An event matches the rule\u000a\u000a    longer than 1 s -> a@b.c\u000a\u000ascript_name: Nightly \u000ahost_name: fms-01\u000astart_time: 2026-11-24\u000astop_time: none yet\u000aunique_id: id-1\u000aapplication: planox2\u000arevision: 2\u000asequence: 5\u000a","from_email":"audit@b.c","from_name":"The Daybook","to":[{"email":"a@b.c","type":"to"}],"headers":{"X-Daybook-Mail":"\#(name)"},"important":false,"track_opens":false,"track_clicks":false,"merge":false,"tags":["daybook-alert"],"metadata":{"daybook_mail":"\#(name)"}},"async":false}
                 """#)
     }
 

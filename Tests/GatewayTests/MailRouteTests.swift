@@ -32,6 +32,20 @@ import Testing
         }
     }
 
+    @Test(arguments: [("no stop_time after 1 h", true), ("longer than 1 h", false)])
+    func `an older notification says that runs may be unwatched`(
+        condition: String, mayBeLimit: Bool
+    ) throws {
+        var gateway: TestGateway = TestGateway()
+        let rule: String = "\(condition) -> a@b.c"
+        gateway.make(.mail(.heldBack(rule: rule, until: gateway.wall)), at: gateway.wall)
+        let read: TestAnswer = try TestAnswer(
+            gateway.answer(.post("notifications/read", ["id": "\"1\""])))
+        for words in ["runs are not watched", "\"reason\":\"the limit of 10000 watches"] {
+            #expect(read.text.contains(words) == mayBeLimit, "\(read.text)")
+        }
+    }
+
     @Test func `notifications are listed, searched and read once`() throws {
         var gateway = TestGateway()
         gateway.make(

@@ -118,9 +118,9 @@ import Testing
         try store.post(["a"], stops: true)
         var bytes: [UInt8] = []
         store.ledger.appendAlertSection(to: &bytes)
-        #expect(bytes.isEmpty && store.ledger.needsAlertUpgrade)
-        try store.report([.upgradeAlerts])
-        #expect(!store.ledger.needsAlertUpgrade)
+        #expect(bytes.isEmpty && store.ledger.neededAlertUpgrade == .countRuns)
+        try store.report([.countRuns])
+        #expect(store.ledger.neededAlertUpgrade == nil && store.book.hasUpgradedAlerts)
         try store.validate()
     }
 
@@ -156,8 +156,23 @@ import Testing
         try store.post(["late", "reused"], stops: true)
         try store.post(["late"])
         try store.post(["reused"], start: 5)
-        let watched: [String] = store.ledger.alerts.watches.map(\.event.uniqueID)
+        let watched: [String] = store.ledger.alerts.watches.sorted().map(\.event.uniqueID)
         #expect(watched == (isUpgraded ? ["reused"] : ["late", "reused"]))
+        try store.validate()
+    }
+
+    @Test(arguments: [false, true])
+    func `a run counts once for all its rules only after the report`(countsRuns: Bool) throws {
+        let rules: [String] = (1...10).map { Self.hung.replacing("1 h", with: "\($0) h") }
+        var store: Store = try Store(rules.joined())
+        if countsRuns { try store.report([.countRuns]) }
+        try store.post(ids("run", 1_001))
+        let expected: WatchUsage =
+            countsRuns
+            ? WatchUsage(runs: 1_001, watches: 10_010, watchLimit: 100_000)
+            : WatchUsage(runs: 1_000, watches: 10_000, watchLimit: 10_000)
+        #expect(store.ledger.watchUsage == expected)
+        #expect(store.book.notifications.map(\.state) == (countsRuns ? [] : [.heldBack]))
         try store.validate()
     }
 
@@ -206,7 +221,7 @@ import Testing
         try store.post(["a"], script: "one")
         try store.post(["b"], script: "two")
         try store.set("alert = \(conditions)no stop_time after 3 h -> slack:ops")
-        #expect(store.ledger.alerts.watches.map(\.event.uniqueID) == kept)
+        #expect(store.ledger.alerts.watches.sorted().map(\.event.uniqueID) == kept)
         let losses: [Notification] = store.book.notifications
         #expect(losses.map(\.state) == (kept.count == 2 ? [] : [.watchesDropped, .watchesDropped]))
         #expect(losses.allSatisfy { $0.reason.hasSuffix(": \(2 - kept.count)") })

@@ -221,7 +221,7 @@ import Testing
         // Another revision without one does not begin anew.
         try ledger.apply(Self.events([("a", 2, false)], &log))
         try ledger.apply(Self.events([("b", 2, true)], &log))
-        #expect(ledger.alerts.watches.map(\.event.uniqueID) == ["a"])
+        #expect(ledger.alerts.watches.sorted().map(\.event.uniqueID) == ["a"])
         #expect(try Self.again(ledger).alerts == ledger.alerts)
         let end = try #require(ledger.nextMailTime)
         #expect(abs(end.microseconds - start - 3_600_000_000) < 10)
@@ -270,7 +270,7 @@ import Testing
         try ledger.apply(Self.events([("\u{FC}", 1, false), ("u\u{308}", 1, false)], &log))
         #expect(ledger.alerts.watches.count == (version >= .v4 ? 2 : 1))
         try ledger.apply(Self.events([("u\u{308}", 2, true)], &log))
-        let watched = ledger.alerts.watches.map { Array($0.event.uniqueID.utf8) }
+        let watched = ledger.alerts.watches.sorted().map { Array($0.event.uniqueID.utf8) }
         #expect(watched == (version >= .v4 ? [[0xC3, 0xBC]] : []))
         if version == .newest { #expect(try Self.again(ledger).alerts == ledger.alerts) }
     }

@@ -13,7 +13,6 @@ from pathlib import Path
 from unittest.mock import patch
 
 from support.harness import Daybook, Suite, until
-from support.single_server import Server
 from support.smtp_alerts import (
     DEVELOPERS,
     Certificate,
@@ -26,7 +25,7 @@ from support.smtp_alerts import (
     refusal,
 )
 from support.smtp_mock import HANG_UP, SILENCE, mock_server, token_endpoint
-from support.wire import equal, holds, sensitive
+from support.wire import equal, holds
 
 INSECURE = "--insecure-plain-mail"
 SECRET = "a&b=c+ü~secret"
@@ -132,33 +131,20 @@ def check_refusals(suite: Suite, tls: Certificate) -> None:
             holds(found.startswith(reason), found)
 
 
-def register(server: Server, address: str) -> None:
-    """Creates a user who becomes a client, and so is owed a welcome."""
-    user = {"email": address, "password": "a-good-password"}
-    server.call("POST", "/api/v1/users/create", user)
-    session = sensitive(server.port, "sessions/create", {**user, "application": "planox2"}, key="login")
-    names = {"token": session.json["session"]["token"], "first_name": "Ada", "last_name": "Lovelace"}
-    sensitive(server.port, "users/client_register", names, key="register")
-
-
 def check_texts(suite: Suite, tls: Certificate) -> None:
-    with mock_server(tls) as mock, alerting(*mock.flags) as server:
-        with suite.check("subjects arrive as they were written, in short lines; the text has CRLF"):
-            for number, script in enumerate(("Übung " * 11, "x" * 80, "=?utf-8?Q?a?=")):
-                deliver(server, f"event-{number}", script_name=script)
-                content = mock.messages[number][1]
-                holds(all(len(line) <= 76 for line in content.split(b"\r\n") if b"=?" in line), content)
-                message = email.message_from_bytes(content, policy=default)
-                equal(message["Subject"], f"Daybook: {script} on fms-01", "the subject")
-                text = message.get_content()
-                holds(f"unique_id: event-{number}\r\n" in text and "\n" not in text.replace("\r\n", ""), text)
-        with suite.check("a user's address cannot add to a command"):
-            server.call("POST", "/api/v1/alerts/update", {"rules": "from = a@example.com\nwelcome = on\n"})
-            before = len(mock.commands)
-            register(server, "ada@example.com>NOTIFY=NEVER")
-            rows = until(lambda: failures(server), 60, "a notification")
-            equal([row["state"] for row in rows], ["given-up"], "the notifications")
-            equal(mock.commands[before:], [], "commands")
+    with (
+        suite.check("subjects arrive as they were written, in short lines; the text has CRLF"),
+        mock_server(tls) as mock,
+        alerting(*mock.flags) as server,
+    ):
+        for number, script in enumerate(("Übung " * 11, "x" * 80, "=?utf-8?Q?a?=")):
+            deliver(server, f"event-{number}", script_name=script)
+            content = mock.messages[number][1]
+            holds(all(len(line) <= 76 for line in content.split(b"\r\n") if b"=?" in line), content)
+            message = email.message_from_bytes(content, policy=default)
+            equal(message["Subject"], f"Daybook: {script} on fms-01", "the subject")
+            text = message.get_content()
+            holds(f"unique_id: event-{number}\r\n" in text and "\n" not in text.replace("\r\n", ""), text)
 
 
 def check_oauth(suite: Suite, tls: Certificate, directory: Path) -> None:

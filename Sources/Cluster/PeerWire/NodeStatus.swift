@@ -97,6 +97,8 @@ package struct NodeStatus: Equatable, Sendable {
     package var signing: SigningStatus?
     /// The first thing that is wrong with its files, while that is not repaired.
     package var alteration: Alteration?
+    /// nil for older nodes.
+    package var watches: WatchUsage?
 
     package init(node: NodeID) {
         self.node = node
@@ -171,6 +173,7 @@ package struct NodeStatus: Equatable, Sendable {
         if try cursor.flag(bytes) { erasedThrough = LogIndex(try cursor.integer(bytes)) }
         if try cursor.flag(bytes) { signing = try SigningStatus(&cursor, bytes) }
         if try cursor.flag(bytes) { alteration = try Alteration(&cursor, bytes) }
+        if try cursor.flag(bytes) { watches = try WatchUsage(&cursor, bytes) }
         try cursor.finish()
     }
 
@@ -220,6 +223,8 @@ package struct NodeStatus: Equatable, Sendable {
         signing?.append(to: &payload)
         payload.append(alteration == nil ? 0 : 1)
         alteration?.append(to: &payload)
+        payload.append(watches == nil ? 0 : 1)
+        watches?.append(to: &payload)
     }
 }
 

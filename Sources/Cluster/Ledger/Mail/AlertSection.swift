@@ -29,7 +29,7 @@ extension MailBook {
     /// Whether the target has a holder or owed alerts. Others cannot be claimed, which bounds the
     /// number of leases.
     func isInUse(target name: String) -> Bool {
-        targetLeases.contains { $0.name == name } || owed.contains { $0.order.target?.name == name }
+        targetLeases.contains { $0.name == name } || owedCounts.byTarget[name] != nil
     }
 
     mutating func store(_ record: LeaseRecord, ofTarget name: String) {
@@ -49,7 +49,7 @@ extension MailBook {
     func isNews(pauseOf name: String, until: Timestamp, at time: Timestamp) -> Bool {
         until > max(time, pause(ofTarget: name) ?? time)
             && until <= time.advanced(byMicroseconds: 2 * AlertLimits.longestPause)
-            && owed.contains { $0.order.target?.name == name }
+            && owedCounts.byTarget[name] != nil
     }
 
     mutating func pause(target name: String, until: Timestamp, at time: Timestamp) {
@@ -60,12 +60,12 @@ extension MailBook {
 
     /// Why `order` cannot be owed; nil if there is room. Mail and chat do not crowd each other out.
     func overflow(of order: MailOrder) -> String? {
-        let chat: Int = owed.count { $0.order.target != nil }
+        let chat: Int = owedCounts.chat
         guard let target = order.target else {
             return owed.count - chat < MailLimits.owed
                 ? nil : "\(MailLimits.owed) mails are owed already"
         }
-        guard owed.count(where: { $0.order.target?.name == target.name }) < AlertLimits.owedToTarget
+        guard owedCounts.byTarget[target.name, default: 0] < AlertLimits.owedToTarget
         else { return "\(AlertLimits.owedToTarget) alerts are owed to \(target.name) already" }
         return chat < AlertLimits.owedToTargets
             ? nil : "\(AlertLimits.owedToTargets) alerts are owed to chat targets already"
@@ -81,7 +81,7 @@ extension MailBook {
         guard hasUpgradedAlerts || !targetPauses.isEmpty || !targetLeases.isEmpty else {
             return false
         }
-        bytes += [Self.sectionTag, hasUpgradedAlerts ? 1 : 0]
+        bytes += [Self.sectionTag, countsRuns ? 2 : hasUpgradedAlerts ? 1 : 0]
         bytes.append(littleEndian: UInt32(targetPauses.count))
         for pause in targetPauses {
             bytes.append(counted: pause.name)
@@ -102,7 +102,9 @@ extension MailBook {
     ) throws(ByteDefect) -> Bool {
         guard cursor.remaining > 0, bytes[cursor.offset] == Self.sectionTag else { return false }
         _ = try cursor.take(1)
-        hasUpgradedAlerts = try cursor.flag(bytes)
+        let stage: UInt8 = try cursor.integer(bytes)
+        guard stage <= 2 else { throw ByteDefect(offset: cursor.offset - 1) }
+        (hasUpgradedAlerts, countsRuns) = (stage >= 1, stage == 2)
         for _ in 0..<(try cursor.integer(bytes, as: UInt32.self)) {
             let name: String = try cursor.text(bytes)
             targetPauses.append(TargetPause(name: name, until: try cursor.time(bytes)))

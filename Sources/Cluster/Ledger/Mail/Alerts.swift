@@ -4,16 +4,7 @@ import Records
 // Invariants:
 // - a function of the applied entries alone, judged by the rules that stand in front of each
 // - `marks` is nil until an entry has `MailReport.upgradeAlerts`: older entries keep their results
-// - watches stand in the order in which they end, and no more than `MailLimits.watches`
-
-/// An event that has no stop_time yet, as a rule waits for it.
-struct AlertWatch: Equatable, Sendable {
-    let endsAt: Timestamp
-    let event: AlertedEvent
-    let recipients: [String]
-    /// The rule's text, whole.
-    let rule: String
-}
+// - no event, erasure or passing of time visits the watches of other runs, beyond a path in the heap
 
 /// How much mail a rule has made in its present period.
 struct AlertUse: Equatable, Sendable {
@@ -24,11 +15,8 @@ struct AlertUse: Equatable, Sendable {
 
 /// What the alert rules remember besides mail that is owed. Gateways do not need it.
 struct Alerts: Equatable, Sendable {
-    private(set) var watches: [AlertWatch] = []
+    private(set) var watches: WatchTable = WatchTable()
     private(set) var uses: [AlertUse] = []
-    /// Watches of each unique_id, so that most events are passed by at once. All Unicode spellings
-    /// of an id share one count.
-    private var watched: [String: Int] = [:]
     /// In place of the rules' `uses` after `MailReport.upgradeAlerts`.
     private var quotas: [AlertQuota] = []
     private var stops: RecentStops = RecentStops()
@@ -36,12 +24,12 @@ struct Alerts: Equatable, Sendable {
     init() {}
 
     /// When the first watch ends.
-    var nextEnd: Timestamp? { watches.first?.endsAt }
+    var nextEnd: Timestamp? { watches.nextDeadline }
 
     /// Judges an event that was applied at `time` by the rules `version`; appends what follows.
     mutating func judge(
         _ record: RecordView, in bytes: Span<UInt8>, sequence: Sequence, by rules: MailRules,
-        _ version: LogRules, marks: ClosedMark?, at time: Timestamp,
+        _ version: LogRules, marks: ClosedMark?, countsRuns: Bool, at time: Timestamp,
         into changes: inout [MailChange]
     ) {
         if !watches.isEmpty, record.stopTime != nil {
@@ -55,8 +43,10 @@ struct Alerts: Equatable, Sendable {
             let event = AlertedEvent(record, in: bytes, sequence: sequence, rule: rule)
             if let delay = rule.delay {
                 if let marks, hasStopped(record, in: bytes, marks) { continue }
-                let end = time.advanced(byMicroseconds: delay)
-                watch(event, rule, version, until: end, at: time, into: &changes)
+                let watch: AlertWatch = AlertWatch(
+                    endsAt: time.advanced(byMicroseconds: delay), event: event,
+                    recipients: rule.recipients, rule: rule.text)
+                begin(watch, version, countsRuns: countsRuns, at: time, into: &changes)
             } else {
                 owe(event, to: rule.recipients, of: rule.text, marks, at: time, into: &changes)
             }
@@ -74,40 +64,34 @@ struct Alerts: Equatable, Sendable {
 
     /// Appends what follows from the watches that have ended by `time`.
     mutating func pass(to time: Timestamp, marks: ClosedMark?, into changes: inout [MailChange]) {
-        while let first = watches.first, first.endsAt <= time {
-            remove(at: 0)
+        while let first = watches.popFirst(endedBy: time) {
             owe(first.event, to: first.recipients, of: first.rule, marks, at: time, into: &changes)
         }
     }
 
     /// The event has its stop_time, or is erased.
     mutating func end(_ uniqueID: String, _ version: LogRules) {
-        guard let count = watched[uniqueID] else { return }
-        let before = watches.count
-        watches.removeAll { version.isSameID($0.event.uniqueID, uniqueID) }
-        let left = count - (before - watches.count)
-        watched[uniqueID] = left == 0 ? nil : left
+        watches.removeAll(of: uniqueID, version)
     }
 
     /// Forgets what belongs to rules that are gone.
     mutating func keep(_ rules: MailRules) {
         let texts = rules.alerts.map(\.text)
         uses.removeAll { !texts.contains($0.rule) }
-        for place in watches.indices.reversed() where !texts.contains(watches[place].rule) {
-            remove(at: place)
-        }
+        watches = WatchTable(watches.sorted().filter { texts.contains($0.rule) })
     }
 
     /// The same after `MailReport.upgradeAlerts`: watches move to the rules that replace theirs.
     mutating func transfer(
-        from before: MailRules, to after: MailRules, into changes: inout [MailChange]
+        from before: MailRules, to after: MailRules, limit: Int, into changes: inout [MailChange]
     ) {
-        let transfer: WatchTransfer = WatchTransfer(watches, from: before, to: after)
-        changes += transfer.losses
-        watches = transfer.watches
-        watched = [:]
-        for watch in watches { watched[watch.event.uniqueID, default: 0] += 1 }
         let texts: [String] = after.alerts.map(\.text)
+        if before.alerts.contains(where: { $0.delay != nil && !texts.contains($0.text) }) {
+            let transfer: WatchTransfer = WatchTransfer(
+                watches.sorted(), from: before, to: after, limit: limit)
+            changes += transfer.losses
+            watches = WatchTable(transfer.watches)
+        }
         uses.removeAll { !texts.contains($0.rule) }
         quotas.removeAll { !texts.contains($0.rule) }
         if !after.alerts.contains(where: { $0.delay != nil }) { stops = RecentStops() }
@@ -118,38 +102,29 @@ struct Alerts: Equatable, Sendable {
 
     mutating func restart() { self = Alerts() }
 
-    private mutating func watch(
-        _ event: AlertedEvent, _ rule: AlertRule, _ version: LogRules, until end: Timestamp,
-        at time: Timestamp, into changes: inout [MailChange]
+    private mutating func begin(
+        _ watch: AlertWatch, _ version: LogRules, countsRuns: Bool, at time: Timestamp,
+        into changes: inout [MailChange]
     ) {
+        let event: AlertedEvent = watch.event
+        let watching: [String] = watches.rules(watching: event.uniqueID, version)
         // A later revision without a stop_time does not begin anew.
-        let isKnown =
-            watched[event.uniqueID] != nil
-            && watches.contains {
-                version.isSameID($0.event.uniqueID, event.uniqueID) && $0.rule == rule.text
-            }
-        guard !isKnown else { return }
-        guard watches.count < MailLimits.watches else {
-            if count("", at: time) == 1 {
-                changes.append(
-                    .heldBack(
-                        rule: event.rule,
-                        until: time.advanced(byMicroseconds: MailLimits.alertPeriod)))
-            }
-            return
+        guard !watching.contains(watch.rule) else { return }
+        let hasTooManyRuns: Bool = watching.isEmpty && watches.runCount >= MailLimits.watchedRuns
+        guard hasTooManyRuns || watches.count >= MailLimits.watchLimit(countsRuns: countsRuns)
+        else { return watches.insert(watch) }
+        // One notification in a period, for all rules together.
+        guard count("", at: time) == 1 else { return }
+        guard countsRuns else {
+            let until: Timestamp = time.advanced(byMicroseconds: MailLimits.alertPeriod)
+            return changes.append(.heldBack(rule: event.rule, until: until))
         }
-        let place = watches.partition { $0.endsAt <= end }
-        watches.insert(
-            AlertWatch(
-                endsAt: end, event: event, recipients: rule.recipients, rule: rule.text),
-            at: place)
-        watched[event.uniqueID, default: 0] += 1
-    }
-
-    private mutating func remove(at place: Int) {
-        let id = watches.remove(at: place).event.uniqueID
-        let count = (watched[id] ?? 1) - 1
-        watched[id] = count == 0 ? nil : count
+        // These texts are part of the replicated state.
+        let reason: String =
+            hasTooManyRuns
+            ? "the limit of \(MailLimits.watchedRuns) watched runs is reached"
+            : "the limit of \(MailLimits.watches) watches (one for each run and rule) is reached"
+        changes.append(.notWatched(rule: event.rule, sequence: event.sequence, reason: reason))
     }
 
     private mutating func owe(
@@ -211,16 +186,17 @@ struct Alerts: Equatable, Sendable {
     // MARK: - The state table
 
     init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
+        var previousEnd: Timestamp?
         for _ in 0..<(try cursor.integer(bytes, as: UInt32.self)) {
             let place = cursor.offset
             let watch = AlertWatch(
                 endsAt: try cursor.time(bytes), event: try AlertedEvent(&cursor, bytes),
                 recipients: try cursor.texts(bytes), rule: try cursor.text(bytes))
-            guard watches.last.map({ $0.endsAt <= watch.endsAt }) ?? true else {
+            guard previousEnd.map({ $0 <= watch.endsAt }) ?? true else {
                 throw ByteDefect(offset: place)
             }
-            watches.append(watch)
-            watched[watch.event.uniqueID, default: 0] += 1
+            watches.insert(watch)
+            previousEnd = watch.endsAt
         }
         for _ in 0..<(try cursor.integer(bytes, as: UInt32.self)) {
             uses.append(
@@ -232,7 +208,7 @@ struct Alerts: Equatable, Sendable {
 
     func append(to bytes: inout [UInt8]) {
         bytes.append(littleEndian: UInt32(watches.count))
-        for watch in watches {
+        for watch in watches.sorted() {
             bytes.append(littleEndian: watch.endsAt.microseconds)
             watch.event.append(to: &bytes)
             bytes.append(texts: watch.recipients)
@@ -264,17 +240,5 @@ extension LogRules {
     /// Whether alerts treat two unique_ids as one. Older rules ignored how an accent is spelled.
     func isSameID(_ left: String, _ right: String) -> Bool {
         self >= .v4 ? left.hasSameBytes(as: right) : left == right
-    }
-}
-
-extension [AlertWatch] {
-    /// The first place at which the condition, which holds for a beginning, does not hold.
-    fileprivate func partition(_ holds: (AlertWatch) -> Bool) -> Int {
-        var (low, high) = (0, count)
-        while low < high {
-            let middle = (low + high) / 2
-            if holds(self[middle]) { low = middle + 1 } else { high = middle }
-        }
-        return low
     }
 }

@@ -25,7 +25,8 @@ extension Ledger {
         var changes: [MailChange] = []
         alerts.judge(
             record, in: entry.bytes.span, sequence: sequence, by: directory.mail.rules,
-            rules.version, marks: alertMarks, at: time, into: &changes)
+            rules.version, marks: alertMarks, countsRuns: directory.mail.countsRuns, at: time,
+            into: &changes)
         derive(changes, at: time)
     }
 
@@ -33,17 +34,26 @@ extension Ledger {
     mutating func replacedAlertRules(_ before: MailRules, at time: Timestamp) {
         guard directory.mail.hasUpgradedAlerts else { return alerts.keep(directory.mail.rules) }
         var changes: [MailChange] = []
-        alerts.transfer(from: before, to: directory.mail.rules, into: &changes)
+        let limit: Int = watchUsage.watchLimit
+        alerts.transfer(from: before, to: directory.mail.rules, limit: limit, into: &changes)
         derive(changes, at: time)
     }
 
-    /// Whether the leader has to propose `MailReport.upgradeAlerts`.
-    package var needsAlertUpgrade: Bool {
-        rules.version >= .v4 && hasAlerts && !directory.mail.hasUpgradedAlerts
+    /// The report that the leader has to propose to bring alerts up to date, if any.
+    package var neededAlertUpgrade: MailReport? {
+        guard rules.version >= .v4, hasAlerts, !directory.mail.countsRuns else { return nil }
+        if directory.mail.rules.alerts.contains(where: { $0.delay != nil }) { return .countRuns }
+        return directory.mail.hasUpgradedAlerts ? nil : .upgradeAlerts
     }
 
-    /// Events that a rule waits for.
+    /// Pairs of a run and a rule that waits for it.
     package var watchCount: Int { alerts.watches.count }
+
+    package var watchUsage: WatchUsage {
+        WatchUsage(
+            runs: alerts.watches.runCount, watches: watchCount,
+            watchLimit: MailLimits.watchLimit(countsRuns: directory.mail.countsRuns))
+    }
 
     private var alertMarks: ClosedMark? { directory.mail.hasUpgradedAlerts ? marks : nil }
 
@@ -56,6 +66,7 @@ extension Ledger {
         let version = rules.version
         alerts.end(id, version)
         if let marks = alertMarks { alerts.forgetStops(of: marks.mark(of: uniqueID)) }
+        guard directory.mail.owedCounts.byEvent[id] != nil else { return }
         let ids = directory.mail.owed.lazy.compactMap(\.eventID)
         guard ids.contains(where: { version.isSameID($0, id) }) else { return }
         derive([version >= .v4 ? .eraseExactly(uniqueID: id) : .erase(uniqueID: id)], at: time)

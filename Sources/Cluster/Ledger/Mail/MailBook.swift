@@ -16,13 +16,19 @@ package enum MailLimits {
     package static let alertsOfRule: UInt32 = 100
     /// Microseconds.
     package static let alertPeriod = 600 * 1_000_000
-    /// Events at once that wait for their stop_time. Further ones are not watched: a notification
+    /// Runs at once that wait for their stop_time. Further ones are not watched: a notification
     /// says so.
-    package static let watches = 10_000
+    package static let watchedRuns: Int = 10_000
+    /// Pairs of such a run and a rule, likewise. Each is a row of the state table.
+    package static let watches: Int = 100_000
+    /// The same before `MailReport.countRuns`.
+    package static let olderWatches: Int = 10_000
     /// Microseconds after which mail that could not be handed over is given up.
     package static let lifetime = 86_400 * 1_000_000
     /// Microseconds for which one gateway is the one that delivers, before rules 4.
     package static let lease = 20 * 1_000_000
+
+    static func watchLimit(countsRuns: Bool) -> Int { countsRuns ? watches : olderWatches }
 }
 
 /// One mail to one address that has yet to be handed over.
@@ -81,6 +87,8 @@ package struct Notification: Equatable, Identifiable, Sendable {
         case witnessConflict = 20
         /// An edit of the rules left running events without a rule that waits for them.
         case watchesDropped = 30
+        /// A `no stop_time` rule met the limit of watched runs, or of watches.
+        case notWatched = 31
 
         package var slug: String {
             switch self {
@@ -99,6 +107,7 @@ package struct Notification: Equatable, Identifiable, Sendable {
             case .filesAltered: "files-altered"
             case .witnessConflict: "witness-conflict"
             case .watchesDropped: "watches-dropped"
+            case .notWatched: "not-watched"
             }
         }
     }
@@ -126,12 +135,15 @@ package struct MailBook: Equatable, Sendable {
     package internal(set) var rules = MailRules.none
     package internal(set) var lease: MailLease?
     /// In ascending order of numbers.
-    package internal(set) var owed: [OwedMail] = []
+    package private(set) var owed: [OwedMail] = []
+    private(set) var owedCounts: OwedCounts = OwedCounts()
     package internal(set) var notifications: [Notification] = []
     var mailCount: UInt64 = 0
     var notificationCount: UInt64 = 0
     /// Whether an entry had `MailReport.upgradeAlerts`.
     var hasUpgradedAlerts: Bool = false
+    /// Whether an entry had `MailReport.countRuns`.
+    var countsRuns: Bool = false
     var targetPauses: [TargetPause] = []
     /// In ascending order of names.
     var targetLeases: [TargetLease] = []
@@ -139,7 +151,21 @@ package struct MailBook: Equatable, Sendable {
     package init() {}
 
     package func owed(_ id: UInt64) -> OwedMail? {
-        owed.first { $0.id == id }
+        offset(ofOwed: id).map { owed[$0] }
+    }
+
+    /// Whether mail about the event with this sequence is owed. Alerts to chat targets do not count.
+    package func owesMail(about sequence: Sequence) -> Bool {
+        owedCounts.mailBySequence[sequence] != nil
+    }
+
+    private func offset(ofOwed id: UInt64) -> Int? {
+        var (low, high): (Int, Int) = (0, owed.count)
+        while low < high {
+            let middle: Int = (low + high) / 2
+            if owed[middle].id < id { low = middle + 1 } else { high = middle }
+        }
+        return low < owed.count && owed[low].id == id ? low : nil
     }
 
     /// Whether nobody tries the mail any more, though it was not handed over.
@@ -183,6 +209,7 @@ package struct MailBook: Equatable, Sendable {
             return owed(id).map { $0.attempts < attempt } ?? false
         case .overdue(let id), .slow(let id): return owed(id).map { !$0.isReported } ?? false
         case .upgradeAlerts: return !hasUpgradedAlerts
+        case .countRuns: return !countsRuns
         case .targetBusy(let name, let until): return isNews(pauseOf: name, until: until, at: time)
         case .witnessConflict(let witness, let size):
             // One for each conflict, and one unread at most, whatever sizes a witness names.
@@ -219,13 +246,17 @@ package struct MailBook: Equatable, Sendable {
             }
         case .owe(let orders): for order in orders { owe(order, at: time) }
         case .erase(let uniqueID):
-            owed.removeAll { $0.eventID == uniqueID }
+            removeOwed { $0.eventID == uniqueID }
         case .eraseExactly(let uniqueID):
-            owed.removeAll { $0.eventID?.hasSameBytes(as: uniqueID) ?? false }
+            removeOwed { $0.eventID?.hasSameBytes(as: uniqueID) ?? false }
         case .eraseHosts(let ids):
             notifications.removeAll { $0.state == .wrongSetting && ids.contains($0.id) }
         case .throttled(let rule, let sequence, let reason):
             notify(.heldBack, at: time, reason: reason) {
+                ($0.rule, $0.sequence) = (rule, sequence)
+            }
+        case .notWatched(let rule, let sequence, let reason):
+            notify(.notWatched, at: time, reason: reason) {
                 ($0.rule, $0.sequence) = (rule, sequence)
             }
         case .watchesDropped(let rule, let count):
@@ -245,12 +276,27 @@ package struct MailBook: Equatable, Sendable {
             return
         }
         mailCount += 1
-        owed.append(OwedMail(id: mailCount, order: order, owedAt: time, dueAt: time))
+        addOwed(OwedMail(id: mailCount, order: order, owedAt: time, dueAt: time))
+    }
+
+    mutating func addOwed(_ mail: OwedMail) {
+        owed.append(mail)
+        owedCounts.insert(mail.order)
+    }
+
+    mutating func removeOwed(where isGone: (OwedMail) -> Bool) {
+        for mail in owed where isGone(mail) { owedCounts.remove(mail.order) }
+        owed.removeAll(where: isGone)
+    }
+
+    private mutating func removeOwed(_ id: UInt64) {
+        guard let offset = offset(ofOwed: id) else { return }
+        owedCounts.remove(owed.remove(at: offset).order)
     }
 
     /// The user is gone: nobody writes there any more, nor remembers the address.
     mutating func forget(_ user: UserID) {
-        owed.removeAll { $0.order.subject == .welcome(user) }
+        removeOwed { $0.order.subject == .welcome(user) }
         for place in notifications.indices where notifications[place].user == user {
             notifications[place].recipient = ""
         }
@@ -258,7 +304,7 @@ package struct MailBook: Equatable, Sendable {
 
     /// For a new cluster on the log of an old one, which writes its mail itself.
     mutating func restart() {
-        owed = []
+        removeOwed { _ in true }
         (targetPauses, targetLeases) = ([], [])
         lease = nil
     }
@@ -270,7 +316,7 @@ package struct MailBook: Equatable, Sendable {
                 gateway: gateway, until: time.advanced(byMicroseconds: MailLimits.lease))
         case .release: lease = nil
         case .delivered(let id):
-            owed.removeAll { $0.id == id }
+            removeOwed(id)
             update(id, at: time) { $0.state = .delivered }
         case .failed(let id, let attempt, let reason):
             postpone(id, attempt, reason, by: MailRetries.pause(after: attempt), at: time)
@@ -281,15 +327,16 @@ package struct MailBook: Equatable, Sendable {
             postpone(id, attempt, reason, by: 0, at: time)
             giveUp(id, at: time)
         case .overdue(let id):
-            guard let place = owed.firstIndex(where: { $0.id == id }) else { return }
+            guard let place = offset(ofOwed: id) else { return }
             let hint: String? = owed[place].order.target.map {
                 ": one needs the file \($0.name) in --sink-secrets"
             }
             tell(of: place, "no gateway has tried it yet\(hint ?? "")", at: time)
         case .upgradeAlerts: hasUpgradedAlerts = true
+        case .countRuns: (hasUpgradedAlerts, countsRuns) = (true, true)
         case .targetBusy(let name, let until): pause(target: name, until: until, at: time)
         case .slow(let id):
-            guard let place = owed.firstIndex(where: { $0.id == id }) else { return }
+            guard let place = offset(ofOwed: id) else { return }
             tell(of: place, "Mandrill has not answered yet", at: time)
         case .witnessConflict(let witness, let size):
             notify(.witnessConflict, at: time, reason: Self.conflictReason(size)) {
@@ -303,7 +350,7 @@ package struct MailBook: Equatable, Sendable {
     private mutating func postpone(
         _ id: UInt64, _ attempt: UInt32, _ reason: String, by pause: Int, at time: Timestamp
     ) {
-        guard let place = owed.firstIndex(where: { $0.id == id }) else { return }
+        guard let place = offset(ofOwed: id) else { return }
         owed[place].attempts = attempt
         owed[place].dueAt = time.advanced(byMicroseconds: pause)
         tell(of: place, reason, at: time)
@@ -333,7 +380,7 @@ package struct MailBook: Equatable, Sendable {
 
     /// Nobody tries the mail any more, and somebody has to know.
     private mutating func giveUp(_ id: UInt64, at time: Timestamp) {
-        owed.removeAll { $0.id == id }
+        removeOwed(id)
         update(id, at: time) {
             $0.state = .givenUp
             $0.readAt = nil

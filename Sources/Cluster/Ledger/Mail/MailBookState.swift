@@ -20,7 +20,7 @@ extension MailBook {
         }
         mailCount = try cursor.counter(bytes)
         for _ in 0..<(try cursor.integer(bytes, as: UInt32.self)) {
-            owed.append(try OwedMail(&cursor, bytes))
+            addOwed(try OwedMail(&cursor, bytes))
         }
         notificationCount = try cursor.counter(bytes)
         for _ in 0..<(try cursor.integer(bytes, as: UInt32.self)) {

@@ -5,27 +5,31 @@ import Records
 /// The watch of a rule that is gone moves to every new `no stop_time` rule that is known to match
 /// its event, with that rule's recipients and time. A watch that moves nowhere is counted.
 struct WatchTransfer {
-    private struct Key: Hashable {
-        let uniqueID: [UInt8]
-        let rule: String
-    }
-
     /// In the order in which they end.
     private(set) var watches: [AlertWatch] = []
     /// For each rule that lost watches, in the order of the old rules.
     private(set) var losses: [MailChange] = []
-    private var moved: Set<Key> = []
+    /// For each unique_id, the bits of the new rules that watch it.
+    private var moved: [[UInt8]: UInt64] = [:]
+    /// Of `watches`.
+    private let limit: Int
 
-    init(_ old: [AlertWatch], from before: MailRules, to after: MailRules) {
+    init(_ old: [AlertWatch], from before: MailRules, to after: MailRules, limit: Int) {
+        self.limit = limit
         let oldTexts: Set<String> = Set(before.alerts.map(\.text))
         let newTexts: Set<String> = Set(after.alerts.map(\.text))
         let added: [AlertRule] = after.alerts.filter { !oldTexts.contains($0.text) }
+        precondition(added.count <= UInt64.bitWidth, "\(added.count) rules")
+        // Rules with the same text share a bit.
+        let bits: [UInt64] = added.map { (rule: AlertRule) -> UInt64 in
+            1 << UInt64(added.prefix { $0.text != rule.text }.count)
+        }
         watches = old.filter { newTexts.contains($0.rule) }
         var handled: Set<String> = newTexts
         for (offset, rule) in before.alerts.enumerated() where handled.insert(rule.text).inserted {
             var lost: UInt32 = 0
             for watch in old where watch.rule == rule.text {
-                if !move(watch, from: rule, to: added) { lost += 1 }
+                if !move(watch, from: rule, to: added, bits: bits) { lost += 1 }
             }
             guard lost > 0 else { continue }
             // Not its text: the edit may have been made to erase what the rule quotes.
@@ -40,23 +44,26 @@ struct WatchTransfer {
 
     /// Whether one of `rules` watches the event afterwards.
     private mutating func move(
-        _ watch: AlertWatch, from old: AlertRule, to rules: [AlertRule]
+        _ watch: AlertWatch, from old: AlertRule, to rules: [AlertRule], bits: [UInt64]
     ) -> Bool {
         guard let oldDelay = old.delay else { return false }
+        let id: [UInt8] = Array(watch.event.uniqueID.utf8)
+        var watching: UInt64 = moved[id] ?? 0
         var isWatched: Bool = false
-        for rule in rules {
+        for (rule, bit) in zip(rules, bits) where !isWatched || watching & bit == 0 {
             guard let delay = rule.delay, rule.isKnown(toMatch: watch.event, matchedBy: old)
             else { continue }
-            let key: Key = Key(uniqueID: Array(watch.event.uniqueID.utf8), rule: rule.text)
-            if watches.count < MailLimits.watches, moved.insert(key).inserted {
+            if watches.count < limit, watching & bit == 0 {
+                watching |= bit
                 let end: Int64 = watch.endsAt.microseconds &+ Int64(delay - oldDelay)
                 watches.append(
                     AlertWatch(
                         endsAt: Timestamp(microseconds: end), event: watch.event.matched(by: rule),
                         recipients: rule.recipients, rule: rule.text))
             }
-            isWatched = isWatched || moved.contains(key)
+            isWatched = isWatched || watching & bit != 0
         }
+        moved[id] = watching
         return isWatched
     }
 }

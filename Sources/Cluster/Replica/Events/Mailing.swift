@@ -28,7 +28,7 @@ extension Replica {
         where mailing.reports.count < PendingMail.limit && !mailing.reports.contains(report) {
             if case .witnessConflict = report, log.ledger.rules.version < .v4 { continue }
             if case .targetBusy = report, log.ledger.rules.version < .v4 { continue }
-            if case .upgradeAlerts = report { continue }
+            if report == .upgradeAlerts || report == .countRuns { continue }
             mailing.reports.append(report)
             if case .sink(let report) = report, case .released = report.news {
                 subscribing.forget(report.sink)
@@ -51,7 +51,7 @@ extension Replica {
         mailing.deadline = nil
         guard log.serves, mailing.proposed <= log.ledger.applied else { return }
         let time = log.nextTimestamp(turn)
-        if log.ledger.needsAlertUpgrade { mailing.reports.insert(.upgradeAlerts, at: 0) }
+        if let upgrade = log.ledger.neededAlertUpgrade { mailing.reports.insert(upgrade, at: 0) }
         if keepsLeases { mailing.reports.removeAll(where: \.isAboutLease) }
         let news = mailing.reports.filter { log.ledger.directory.isNews($0, at: time) }
         let reports = Array(news.prefix(MailReport.limit))

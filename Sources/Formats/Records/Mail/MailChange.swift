@@ -144,6 +144,9 @@ package enum MailReport: Equatable, Sendable {
     /// From this entry on alerts have a quota for each script, survive edits of their rule, and
     /// ignore a start that follows its stop. The leader proposes it by itself, from `LogRules.v4` on.
     case upgradeAlerts
+    /// Implies `upgradeAlerts`. From this entry on a run counts once towards the limit of watched
+    /// runs, however many rules watch it. The leader proposes it by itself, from `LogRules.v4` on.
+    case countRuns
     /// The chat target of this name wants no request before this time. From `LogRules.v4` on.
     case targetBusy(String, until: Timestamp)
 
@@ -155,7 +158,7 @@ package enum MailReport: Equatable, Sendable {
             .failed(mail, attempt: attempt, reason: reason)
         case .slow(let mail): .overdue(mail)
         case .witnessConflict: nil
-        case .upgradeAlerts, .targetBusy: nil
+        case .upgradeAlerts, .countRuns, .targetBusy: nil
         case .doubt, .sink, .compactionPassed: nil
         case .claim, .delivered, .failed, .overdue, .release: self
         }
@@ -190,6 +193,7 @@ package enum MailReport: Equatable, Sendable {
         case 10: self = .sink(try SinkReport(&cursor, bytes))
         case 40: self = .compactionPassed(try cursor.sequences(bytes))
         case 30: self = .upgradeAlerts
+        case 32: self = .countRuns
         case 31:
             let name: String = try cursor.text(bytes)
             guard ChatTarget.isName(name) else { throw ByteDefect(offset: place) }
@@ -235,6 +239,7 @@ package enum MailReport: Equatable, Sendable {
             bytes.append(10)
             report.append(to: &bytes)
         case .upgradeAlerts: bytes.append(30)
+        case .countRuns: bytes.append(32)
         case .targetBusy(let name, let until):
             bytes.append(31)
             bytes.append(counted: name)
@@ -282,11 +287,15 @@ package enum MailChange: Equatable, Sendable {
     case throttled(rule: String, sequence: Sequence, reason: String)
     /// The rule was edited or removed, and so many events that it waited for are not watched any more.
     case watchesDropped(rule: String, count: UInt32)
+    /// The rule does not watch this event because of the limit that `reason` names. Only after
+    /// `MailReport.countRuns`.
+    case notWatched(rule: String, sequence: Sequence, reason: String)
 
     /// Whether nobody may ask for it: the log's entries bring it about.
     package var isDerived: Bool {
         switch self {
         case .owe, .erase, .eraseExactly, .eraseHosts, .heldBack, .throttled, .watchesDropped: true
+        case .notWatched: true
         case .rules, .read, .reports, .integrity: false
         }
     }
@@ -317,6 +326,10 @@ package enum MailChange: Equatable, Sendable {
         case 31:
             let rule: String = try cursor.text(bytes)
             self = .watchesDropped(rule: rule, count: try cursor.integer(bytes))
+        case 32:
+            let rule: String = try cursor.text(bytes)
+            let sequence: Sequence = Sequence(try cursor.integer(bytes))
+            self = .notWatched(rule: rule, sequence: sequence, reason: try cursor.text(bytes))
         case 20:
             let isRepaired: Bool = try cursor.integer(bytes, as: UInt8.self) != 0
             let sequence = Sequence(try cursor.integer(bytes))
@@ -357,6 +370,11 @@ package enum MailChange: Equatable, Sendable {
             bytes.append(31)
             bytes.append(counted: rule)
             bytes.append(littleEndian: count)
+        case .notWatched(let rule, let sequence, let reason):
+            bytes.append(32)
+            bytes.append(counted: rule)
+            bytes.append(littleEndian: sequence.value)
+            bytes.append(counted: reason)
         case .eraseExactly(let uniqueID):
             bytes.append(7)
             bytes.append(counted: uniqueID)

@@ -153,7 +153,9 @@ package struct ChatScheduler: Sendable {
         let since: Instant = state.unclaimedSince ?? now
         state.unclaimedSince = since
         guard now.nanoseconds(since: since) >= Self.unclaimedNanoseconds else { return }
-        for alert in due where !alert.isReported && !outcomes.contains(.overdue(alert.id)) {
+        var reported: Set<UInt64> = []
+        for case .overdue(let id) in outcomes { reported.insert(id) }
+        for alert in due where !alert.isReported && !reported.contains(alert.id) {
             outcomes.append(.overdue(alert.id))
         }
     }

@@ -5,21 +5,33 @@ package import Records
 package struct MailLetter: Sendable {
     /// The same in all attempts, whichever gateway makes them.
     package let name: String
+    /// Both addresses are quoted where they need it.
+    package let sender: String
     package let recipient: String
-    package let text: MailText
-    /// Has the sender.
-    package let rules: MailRules
+    /// Empty where the rules have none.
+    let senderName: String
+    let text: MailText
 
-    package init(name: String, recipient: String, text: MailText, rules: MailRules) {
+    /// Throws if an address cannot be written. The sender's can still be corrected in the rules.
+    package init(
+        name: String, recipient: String, text: MailText, rules: MailRules
+    ) throws(MailFailure) {
+        guard let recipient = MailAddress.encoded(recipient) else {
+            throw MailFailure(.lasting, "the address has characters that mail does not allow")
+        }
+        guard let sender = MailAddress.encoded(rules.sender) else {
+            throw MailFailure(.passing, "the rules have no valid address in `from`")
+        }
         self.name = name
+        self.sender = sender
         self.recipient = recipient
+        senderName = MailText.oneLine(rules.senderName)
         self.text = text
-        self.rules = rules
     }
 
     /// The sender's domain, if it is a plain host name: EHLO and Message-ID take no other.
     package var domain: String? {
-        let domain: [UInt8] = Array(rules.sender.utf8.drop { $0 != UInt8(ascii: "@") }.dropFirst())
+        let domain: [UInt8] = Array(sender.utf8.drop { $0 != UInt8(ascii: "@") }.dropFirst())
         let isPlain: Bool = domain.split(separator: 0x2E, omittingEmptySubsequences: false)
             .allSatisfy { (label: ArraySlice<UInt8>) in
                 !label.isEmpty && label.allSatisfy { $0.isLetterOrDigit || $0 == 0x2D }
@@ -27,14 +39,8 @@ package struct MailLetter: Sendable {
         return isPlain ? String(decoding: domain, as: UTF8.self) : nil
     }
 
-    /// Whether the recipient fits between the angle brackets of a command or header. The rules check
-    /// their own addresses, but those of users can contain line breaks.
-    package var hasValidRecipient: Bool {
-        recipient.utf8.allSatisfy { $0 > 0x20 && $0 != 0x7F && !"<>".utf8.contains($0) }
-    }
-
     /// Whether the server must support SMTPUTF8 (RFC 6531).
-    package var needsUTF8: Bool { (rules.sender + recipient).utf8.contains { $0 >= 0x80 } }
+    package var needsUTF8: Bool { (sender + recipient).utf8.contains { $0 >= 0x80 } }
 
     /// The mail as servers take it (RFC 5322, RFC 2045): short lines, of which none begins with a
     /// full stop. Only the addresses can be other than ASCII.
@@ -42,7 +48,7 @@ package struct MailLetter: Sendable {
         var date = HTTPDate()
         date.advance(to: time)
         var lines = [
-            Self.header("From", name: rules.senderName, address: rules.sender),
+            Self.header("From", name: senderName, address: sender),
             Self.header("To", name: text.recipientName, address: recipient),
             "Subject: \(Self.subject(text.subject))",
             // Such a zone is what RFC 5322 calls obsolete, and takes.
@@ -94,10 +100,6 @@ package struct MailLetter: Sendable {
 
     /// Text with CRLF for each line break, as it must be before encoding (RFC 2049 section 4).
     private static func canonical(_ text: String) -> [UInt8] {
-        let breaks: [Character] = ["\n", "\r", "\r\n"]
-        let lines: [Substring] = text.split(omittingEmptySubsequences: false) {
-            breaks.contains($0)
-        }
-        return Array(lines.joined(separator: "\r\n").utf8)
+        text.utf8.flatMap { (byte: UInt8) -> [UInt8] in byte == 0x0A ? [0x0D, 0x0A] : [byte] }
     }
 }

@@ -64,7 +64,7 @@ package struct MailScheduler: Sendable {
     private var waits: [MailWait] = []
     private var lastReport: Instant?
     private var lease: Lease
-    private var retries: MailRetryTimes = MailRetryTimes()
+    private(set) var dueMail: DueMail = DueMail()
 
     /// For the leader, in this turn: first the reports, then the requests.
     package var reports: [MailReport] = []
@@ -85,7 +85,7 @@ package struct MailScheduler: Sendable {
 
     /// The mail that a new event owes; what was tried already, while its receipt was on the way, too.
     package static func owed(for sequence: Sequence, in book: MailBook?) -> [UInt64] {
-        guard let book, !book.owed.isEmpty else { return [] }
+        guard let book, book.owesMail(about: sequence) else { return [] }
         return book.owed.filter { mail in
             guard case .alert(let event) = mail.order.subject else { return false }
             return event.sequence == sequence && mail.order.target == nil
@@ -158,16 +158,11 @@ package struct MailScheduler: Sendable {
     }
 
     private mutating func deliver(_ book: MailBook, now: Instant, wall: Timestamp) {
-        let waiting = book.owed.filter { mail in
-            mail.order.target == nil && !inFlight.contains { $0.mail.id == mail.id }
-                && !outcomes.contains { $0.mail == mail.id }
-        }
         let moment: Moment = Moment(now: now, wall: wall)
-        retries.observe(book, now: now)
-        let due = waiting.filter { retries.dueTime(of: $0, at: moment) <= now }
-            .sorted { ($0.attempts, $0.dueAt, $0.id) < ($1.attempts, $1.dueAt, $1.id) }
-        let later: [Instant] = waiting.map { retries.dueTime(of: $0, at: moment) }
-        if let next = later.filter({ $0 > now }).min() { wake(at: next) }
+        let busy: Set<UInt64> = Set(inFlight.map(\.mail.id) + outcomes.compactMap(\.mail))
+        dueMail.update(book, busy: busy, at: moment)
+        let due: [OwedMail] = dueMail.first
+        if let next = dueMail.nextTime { wake(at: next) }
         guard !due.isEmpty || !inFlight.isEmpty else { return }
         if let request = lease.request(rules: rules, at: moment) { leaseRequests.append(request) }
         wake(at: lease.nextRequest(now: now))
@@ -242,7 +237,7 @@ extension MailReport {
             .refused(let mail, _, _):
             mail
         case .witnessConflict: nil
-        case .upgradeAlerts, .targetBusy: nil
+        case .upgradeAlerts, .countRuns, .targetBusy: nil
         case .claim, .overdue, .release, .slow, .doubt, .sink, .compactionPassed: nil
         }
     }

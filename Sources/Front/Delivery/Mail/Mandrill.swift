@@ -17,8 +17,8 @@ package struct MailText: Equatable, Sendable {
     package init(_ order: MailOrder, user: UserRow?, console: String? = nil) {
         switch order.subject {
         case .welcome:
-            let name = [user?.firstName ?? "", user?.lastName ?? ""].filter { !$0.isEmpty }
-                .joined(separator: " ")
+            let names: [String] = [user?.firstName ?? "", user?.lastName ?? ""]
+            let name: String = MailText.oneLine(names.filter { !$0.isEmpty }.joined(separator: " "))
             recipientName = name
             tag = "daybook-welcome"
             subject = "Welcome to Daybook"
@@ -59,15 +59,12 @@ package struct MailText: Equatable, Sendable {
         }.joined()
     }
 
-    /// Control characters and ends of lines become spaces: nothing in an event may look like more of a mail
-    /// than it is.
-    private static func oneLine(_ text: String) -> String {
-        var plain = ""
+    /// Control characters, line breaks and bidi controls become spaces, so that a text cannot add a
+    /// line or reorder its neighbours.
+    static func oneLine(_ text: String) -> String {
+        var plain: String = ""
         for scalar in text.unicodeScalars {
-            switch scalar.properties.generalCategory {
-            case .control, .lineSeparator, .paragraphSeparator: plain.append(" ")
-            default: plain.unicodeScalars.append(scalar)
-            }
+            plain.unicodeScalars.append(scalar.isControl ? " " : scalar)
         }
         return plain
     }
@@ -86,26 +83,27 @@ package enum Mandrill {
     }
 
     /// The body of `messages/send`.
-    package static func body(
-        key: [UInt8], name: String, recipient: String, _ text: MailText, from rules: MailRules
-    ) -> [UInt8] {
+    package static func body(key: [UInt8], _ letter: MailLetter) -> [UInt8] {
+        let (name, text): (String, MailText) = (letter.name, letter.text)
         var body: [UInt8] = []
         var object = JSONObjectWriter(to: &body)
         object.member("key", String(decoding: key, as: UTF8.self), to: &body)
         object.name("message", to: &body)
         var message = JSONObjectWriter(to: &body)
-        message.member("subject", text.subject, to: &body)
+        message.member("subject", headerText(text.subject), to: &body)
         message.member("text", text.body, to: &body)
-        message.member("from_email", rules.sender, to: &body)
-        if !rules.senderName.isEmpty {
-            message.member("from_name", rules.senderName, to: &body)
+        message.member("from_email", letter.sender, to: &body)
+        if !letter.senderName.isEmpty {
+            message.member("from_name", headerText(letter.senderName), to: &body)
         }
         message.name("to", to: &body)
         var recipients = JSONArrayWriter(to: &body)
         recipients.element(to: &body)
         var person = JSONObjectWriter(to: &body)
-        person.member("email", recipient, to: &body)
-        if !text.recipientName.isEmpty { person.member("name", text.recipientName, to: &body) }
+        person.member("email", letter.recipient, to: &body)
+        if !text.recipientName.isEmpty {
+            person.member("name", headerText(text.recipientName), to: &body)
+        }
         person.member("type", "to", to: &body)
         person.close(to: &body)
         recipients.close(to: &body)
@@ -116,6 +114,8 @@ package enum Mandrill {
         message.member("important", false, to: &body)
         message.member("track_opens", false, to: &body)
         message.member("track_clicks", false, to: &body)
+        // Or `*|NAME|*` in an event would be a merge tag.
+        message.member("merge", false, to: &body)
         message.member("tags", [text.tag], to: &body)
         message.name("metadata", to: &body)
         var metadata = JSONObjectWriter(to: &body)
@@ -125,6 +125,17 @@ package enum Mandrill {
         object.member("async", false, to: &body)
         object.close(to: &body)
         return body
+    }
+
+    /// Text that Mandrill puts into a header, perhaps unchanged. An invisible word joiner within
+    /// each `=?` keeps readers from decoding an encoded word (RFC 2047).
+    private static func headerText(_ text: String) -> String {
+        var inert: String = ""
+        for scalar in text.unicodeScalars {
+            if scalar == "?", inert.unicodeScalars.last == "=" { inert += "\u{2060}" }
+            inert.unicodeScalars.append(scalar)
+        }
+        return inert
     }
 
     /// Why an answer does not take the mail; nil when it does. It goes into the log, so neither `key` nor

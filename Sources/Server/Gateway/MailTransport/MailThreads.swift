@@ -9,7 +9,10 @@ import Records
 final class MailThreads: Sendable {
     struct Job: Sendable {
         let attempt: MailScheduler.Attempt
-        let letter: MailLetter
+        /// As in `MailLetter`.
+        let name: String
+        let text: MailText
+        let rules: MailRules
         let thread: Int
     }
 
@@ -32,21 +35,26 @@ final class MailThreads: Sendable {
     }
 
     private static func run(_ job: Job, _ delivery: MailDelivery) -> Result {
-        let failure: MailFailure? =
+        let failure: MailFailure?
+        do throws(MailFailure) {
+            let letter: MailLetter = try MailLetter(
+                name: job.name, recipient: job.attempt.mail.order.recipient, text: job.text,
+                rules: job.rules)
             switch delivery.way {
-            case .mandrill(let key): post(job.letter, delivery, key)
+            case .mandrill(let key): failure = post(letter, delivery, key)
             case .smtp(let encryption, let login):
-                SMTPExchange.post(job.letter, by: delivery, encryption, login)
+                failure = SMTPExchange.post(letter, by: delivery, encryption, login)
             }
+        } catch {
+            failure = error
+        }
         return Result(attempt: job.attempt, failure: failure, thread: job.thread)
     }
 
     private static func post(
         _ letter: MailLetter, _ delivery: MailDelivery, _ key: [UInt8]
     ) -> MailFailure? {
-        let body = Mandrill.body(
-            key: key, name: letter.name, recipient: letter.recipient, letter.text,
-            from: letter.rules)
+        let body: [UInt8] = Mandrill.body(key: key, letter)
         let outcome = MailExchange.post(
             body, by: delivery, nanoseconds: MailScheduler.attemptNanoseconds,
             answerBytes: Mandrill.answerBytes)

@@ -40,12 +40,11 @@ struct MailWorkers {
             let order = attempt.mail.order
             var user: UserRow?
             if case .welcome(let id) = order.subject { user = directory.user(id) }
-            let letter = MailLetter(
-                name: Mandrill.name(of: attempt.mail.id, cluster: cluster),
-                recipient: order.recipient,
+            let job: MailThreads.Job = MailThreads.Job(
+                attempt: attempt, name: Mandrill.name(of: attempt.mail.id, cluster: cluster),
                 text: MailText(order, user: user, console: core.state.settings.consoleURL),
-                rules: directory.mail.rules)
-            threads.perform(.init(attempt: attempt, letter: letter, thread: thread))
+                rules: directory.mail.rules, thread: thread)
+            threads.perform(job)
         }
         desk.attempts.removeAll()
     }

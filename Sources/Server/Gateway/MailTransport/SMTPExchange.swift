@@ -13,11 +13,8 @@ enum SMTPExchange {
         _ letter: MailLetter, by delivery: MailDelivery, _ encryption: SMTPEncryption,
         _ login: MailLogin?
     ) -> MailFailure? {
-        guard letter.hasValidRecipient else {
-            return MailFailure(.lasting, "the address has characters that SMTP does not allow")
-        }
         var mail: CurlMail = CurlMail(
-            domain: letter.domain, sender: letter.rules.sender, recipient: letter.recipient,
+            domain: letter.domain, sender: letter.sender, recipient: letter.recipient,
             message: letter.message(at: Timestamp(microseconds: Clock.wallMicroseconds())))
         mail.startTLS = encryption == .opportunistic ? .ifOffered : .required
         do throws(MailFailure) { mail.login = try resolve(login) } catch { return error }

@@ -53,9 +53,20 @@ extension Notification {
 
     private var isOfChat: Bool { user == nil && ChatTarget(recipient) != nil }
 
+    /// Before `MailReport.countRuns` the log has the same notification for the limit of watches as
+    /// for a rule's older quota. The rule's text may be cut before its `no stop_time`.
+    private var mayBeWatchLimit: Bool {
+        state == .heldBack && sequence == nil
+            && (rule.contains("stop_time") || rule.utf8.count + 4 > AlertedEvent.textBytes)
+    }
+
     /// The log's text for slow mail names Mandrill, whichever service delivers.
     var shownReason: String {
-        reason == "Mandrill has not answered yet" ? "the mail service has not answered yet" : reason
+        if mayBeWatchLimit {
+            return "the limit of \(MailLimits.olderWatches) watches is reached, or \(reason)"
+        }
+        return reason == "Mandrill has not answered yet"
+            ? "the mail service has not answered yet" : reason
     }
 
     /// A sentence for people.
@@ -68,6 +79,12 @@ extension Notification {
         case .dropped where isOfChat:
             "Too many alerts wait for webhooks: further ones are not sent."
         case .watchesDropped: "A rule was changed: it no longer waits for some running events."
+        case .notWatched:
+            "Too many runs wait for a stop_time: further ones are not watched, and raise no alert."
+        case .heldBack where mayBeWatchLimit:
+            "Either the limit of \(MailLimits.olderWatches) watches (one for each run and rule) was "
+                + "reached and further runs are not watched, or the rule matched too many events "
+                + "and further alerts are held back."
         case .retrying: "Mail could not be handed over; that is tried again."
         case .delivered: "Mail was handed over late."
         case .givenUp: "Mail was given up: it was refused for good, or unconfirmed for 24 hours."
