@@ -18,6 +18,8 @@ struct SinkCursor: Sendable {
     private(set) var erasedThrough: LogIndex = .zero
     /// The read that is under way.
     var question: ExchangeID?
+    /// Whether the last read reached the end of the log and selected nothing.
+    private(set) var isIdle: Bool = false
     private var rows: [UInt8] = []
     /// After the rows that are done with.
     private var offset: Int = 0
@@ -41,7 +43,7 @@ struct SinkCursor: Sendable {
 
     /// Forgets the rows that were not delivered and the read under way, so that they are read again.
     mutating func discardRows() {
-        (rows, offset, question) = ([], 0, nil)
+        (rows, offset, question, isIdle) = ([], 0, nil, false)
         if PlantedBug.droppedRowsNotReread.isPlanted, resend == nil, next > position { return }
         next = resend?.sequences.lowerBound ?? position
     }
@@ -62,6 +64,7 @@ struct SinkCursor: Sendable {
         (rows, offset) = (slice.rows, 0)
         next = min(slice.head.next, resend?.sequences.upperBound ?? .greatest)
         known = max(known, slice.head.end)
+        isIdle = rows.isEmpty && resend == nil && next >= known
         if rows.isEmpty || PlantedBug.positionBeforeResponse.isPlanted, resend == nil {
             position = next
         }

@@ -25,6 +25,9 @@ package struct SinkScheduler: Sendable {
     private static let courtesyNanoseconds: UInt64 = 300_000_000
     /// Between two looks at all sinks while nothing happens.
     private static let lookNanoseconds: UInt64 = 50_000_000
+    /// Between two rounds of reads for idle sinks, for each further sink of this gateway. So together
+    /// they make about 1,000 reads a second, however many events pass that they do not select.
+    private static let idleReadNanoseconds: UInt64 = 1_000_000
     /// Without news from the cluster for so long, no attempt begins: an event may have been erased.
     private static let silenceNanoseconds: UInt64 = 3_000_000_000
     /// Bytes of rows that are read at a time.
@@ -85,7 +88,11 @@ package struct SinkScheduler: Sendable {
     /// Of the directory at the last look.
     private var version: UInt64 = 0
     private var isDue: Bool = true
+    /// When idle sinks may read again.
+    private var idleReadAt: Instant = .zero
 
+    /// When `advance` has a read to begin although nothing arrives.
+    package private(set) var deadline: Instant?
     /// To be carried out now.
     package var attempts: [Attempt] = []
     package var questions: [Question] = []
@@ -124,27 +131,29 @@ package struct SinkScheduler: Sendable {
     /// Decides what is to be done, by the directory as it is now.
     package mutating func advance(_ directory: Directory, at moment: Moment) {
         let isLate: Bool = moment.now.nanoseconds(since: lastLook.now) >= Self.lookNanoseconds
-        guard isDue || isLate || directory.version != version else { return }
-        (isDue, lastLook, version) = (false, moment, directory.version)
+        let hasIdleReads: Bool = deadline.map { $0 <= moment.now } ?? false
+        guard isDue || isLate || hasIdleReads || directory.version != version else { return }
+        (isDue, lastLook, version, deadline) = (false, moment, directory.version, nil)
         // The state of a deleted sink stays until its attempt ends, for a new one of the same name.
         for (id, state) in states where state.flight == nil && directory.subscription(id) == nil {
             states[id] = nil
         }
         let heldCount: Int = states.values.count { $0.lease.isValid(now: moment.now) }
+        let mayReadIdle: Bool = moment.now >= idleReadAt
         for row in directory.sinks {
             guard let sink = row.sink else { continue }
             var state: SinkState =
                 states.removeValue(forKey: row.id)
                 ?? SinkState(
                     row, sink, lease: Lease(holder: gateway, record: row.lease, now: moment.now))
-            advance(&state, row, sink, heldCount: heldCount, at: moment)
+            advance(&state, row, sink, heldCount: heldCount, mayReadIdle: mayReadIdle, at: moment)
             states[row.id] = state
         }
     }
 
     private mutating func advance(
         _ state: inout SinkState, _ row: SubscriptionRow, _ sink: Sink, heldCount: Int,
-        at moment: Moment
+        mayReadIdle: Bool, at moment: Moment
     ) {
         let now: Instant = moment.now
         state.observe(row, sink, now: now)
@@ -178,6 +187,14 @@ package struct SinkScheduler: Sendable {
             guard now.nanoseconds(since: heardAt) <= Self.silenceNanoseconds else { return }
             beginAttempt(&state, row, sink)
         } else if state.cursor.question == nil {
+            if state.cursor.isIdle {
+                guard mayReadIdle else {
+                    deadline = idleReadAt
+                    return
+                }
+                let others: UInt64 = UInt64(max(heldCount - 1, 0))
+                idleReadAt = now.advanced(byNanoseconds: others * Self.idleReadNanoseconds)
+            }
             beginRead(&state, row, sink)
         }
     }

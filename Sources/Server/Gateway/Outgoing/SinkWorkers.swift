@@ -12,6 +12,8 @@ struct SinkWorkers {
     private static let secretsNanoseconds: UInt64 = 5_000_000_000
 
     var desk: SinkScheduler
+    /// The desk's deadline, if this turn advanced it.
+    var deadline: Instant?
     var metrics = SinkMetrics()
     private let delivery: SinkDelivery?
     private let cluster: Identifier
@@ -128,6 +130,7 @@ struct SinkWorkers {
 extension GatewayServer {
     /// Does what is due about sinks.
     func advanceSinks(now: Instant) {
+        sinks.deadline = nil
         guard sinks.isOn, let directory = core.state.directory else { return }
         sinks.keep(directory.sinkIDs)
         sinks.note(erasedThrough: cluster.erasedThrough, heardAt: core.state.heardAt)
@@ -136,6 +139,7 @@ extension GatewayServer {
         sinks.desk.rules = core.state.logRules
         for grant in cluster.leaseGrants { sinks.desk.receive(grant) }
         sinks.desk.advance(directory, at: moment(now))
+        sinks.deadline = sinks.desk.deadline
         sinks.perform(now: now)
         for question in sinks.desk.questions {
             cluster.query(
