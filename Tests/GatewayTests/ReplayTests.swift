@@ -62,6 +62,18 @@ import Testing
             driver.query?.slice.from == Sequence(4) && driver.query?.slice.until == Sequence(10))
     }
 
+    @Test func `a replay from the end searches for no match, and then applies its filter`() throws {
+        var plain: ReplayDriver = try ReplayDriver("/v1/events?newest=0&follow=true")
+        var driver: ReplayDriver = try ReplayDriver("/v1/events?newest=0&follow=true&host_name=a")
+        plain.start()
+        driver.start()
+        let unfiltered: EventFilter = try #require(plain.query?.slice.filter)
+        #expect(driver.query?.slice.filter == unfiltered && driver.query?.slice.matchLimit == 1)
+        #expect(driver.reply([6], next: 6, end: 7) == [])
+        driver.step(.outputDrained)
+        #expect(driver.query?.slice.from == Sequence(7) && driver.query?.slice.filter != unfiltered)
+    }
+
     @Test func `an event stream from the end says where it is`() throws {
         var driver: ReplayDriver = try ReplayDriver(
             "/v1/events?newest=0&follow=true", headers: Self.eventStream)

@@ -20,6 +20,12 @@ struct StartSearch: Equatable, Sendable {
         if range.form != .export { request.form = .places }
         request.matchLimit = max(remaining, 1)
         request.until = until ?? range.until
+        if remaining == 0 {
+            // Only the end of the log is wanted. Conditions would make the node search for a match.
+            request.filter = EventFilter()
+            request.filter.resources = range.filter.resources
+            request.filter.reach = range.filter.reach
+        }
         return request
     }
 
