@@ -118,6 +118,35 @@ struct RetentionCommandTests {
         #expect(code(request("/v1/holds", "", token: application, method: "GET")) == 403)
     }
 
+    @Test func `a batch needs rules 4, and names each unique_id once, by its bytes`() throws {
+        let body: String = #"{"unique_ids":["\u00fc","u\u0308","\u00fc"],"reason":"r"}"#
+        var gateway: TestGateway = TestGateway()
+        gateway.core.state.logRules = .v3
+        guard
+            case .respond(let refusal) = gateway.admit(request("/v1/erasures/batch", body))
+                .admission
+        else {
+            Issue.record("older rules take a batch")
+            return
+        }
+        #expect(refusal.status == 400)
+        gateway.core.state.logRules = .v4
+        guard case .command(let plan) = gateway.admit(request("/v1/erasures/batch", body)).admission
+        else {
+            Issue.record("the batch is refused")
+            return
+        }
+        let ids: [[UInt8]] = [[0xC3, 0xBC], [0x75, 0xCC, 0x88]]
+        #expect(plan.command.change == .eraseBatch(ErasureBatch(uniqueIDs: ids, reason: "r")))
+        let statuses: [Int] = [[.held, .refused], [.held]].map { outcomes in
+            CommandOutcomeResponse.response(
+                .erasures(ErasureResults(index: LogIndex(3), outcomes: outcomes)), to: plan,
+                requestID: "r-1", gateway.core.state
+            ).status
+        }
+        #expect(statuses == [200, 500])
+    }
+
     static let answers: [(CommandReply.Outcome, status: Int, contains: String)] = [
         (.done(.compacting(LogIndex(7))), 200, "{\"run\":7}"),
         (.done(.held), 200, "{\"held\":true}"), (.done(.released), 200, "{\"held\":false}"),

@@ -263,7 +263,7 @@ import Testing
         #expect(erased.sequences == [Sequence(0), Sequence(2)])
         #expect(ledger.retention.hidden(in: Sequence(1)..<Sequence(9)) == [Sequence(2)])
         #expect(ledger.retention.hidden(in: Sequence(0)..<Sequence(2)) == [Sequence(0)])
-        let places = ledger.retention.pendingPlaces
+        let places = ledger.retention.pendingPlaces(before: erase.next)
         #expect(places.sequences == erased.sequences && places.entries == [erase])
         try expectTable(of: ledger)
         // A step of the run has to wait.
@@ -276,13 +276,13 @@ import Testing
                     policyVersion: ledger.retention.version,
                     timeBound: Timestamp(microseconds: .max), generation: 1)), &ledger, &log)
         #expect(ledger.retention.open?.index == index)
-        #expect(ledger.retention.erased(before: index).map(\.mark) == [Self.mark])
+        #expect(ledger.retention.erasures.rows(before: index).map(\.mark) == [Self.mark])
         _ = try control(
             .compactDone(compaction: index, outputs: Self.digests(2, 5)), &ledger, &log)
         _ = try control(.collect(compaction: index), &ledger, &log)
         #expect(ledger.retention.pending.isEmpty)
         #expect(ledger.retention.erased.first?.removedBy == index)
-        #expect(ledger.retention.pendingPlaces.entries.isEmpty)
+        #expect(ledger.retention.pendingPlaces(before: erase.next).entries.isEmpty)
         #expect(ledger.isClosed(Self.id))
         #expect(ledger.retention.run?.doneCount == 0)
         _ = try control(step(ledger), &ledger, &log)
@@ -297,9 +297,40 @@ import Testing
         try ledger.apply(log.directory(Self.command(3, .removeHold(id))))
         let erase = try erase(&ledger, &log)
         #expect(
-            ledger.retention.pendingPlaces.entries == [
+            ledger.retention.pendingPlaces(before: erase.next).entries == [
                 LogIndex(erase.value - 2), LogIndex(erase.value - 1), erase,
             ])
+    }
+
+    private func boundedStep(_ bound: LogIndex) -> ControlPayload {
+        .compact(
+            Compaction(
+                inputs: Self.digests(1), cut: Sequence(3), policy: 0, policyVersion: 0,
+                timeBound: Timestamp(microseconds: .max), generation: 1, erasureBound: bound))
+    }
+
+    @Test func `a compaction with a bound leaves later erasures for the next round`() throws {
+        var (ledger, log) = try begin(seals: 0)
+        let deletion: LogIndex = try deleteUser(&ledger, &log)
+        _ = try control(boundedStep(deletion.next), &ledger, &log)
+        #expect(ledger.retention.open == nil, "its bound is after the last SEAL")
+        try ledger.apply(log.entry(.seal))
+        _ = try control(boundedStep(deletion), &ledger, &log)
+        #expect(ledger.retention.open == nil, "nothing waits before its bound")
+        let index: LogIndex = try control(boundedStep(ledger.retention.lastSeal), &ledger, &log)
+        let later: LogIndex = try erase(&ledger, &log)
+        let hold: NamedID = NamedID(uniqueID: Array("y".utf8))
+        try ledger.apply(log.directory(Self.command(2, .addHold(hold, reason: "r"))))
+        let open: OpenCompaction = try #require(ledger.retention.open)
+        #expect(open.index == index && ledger.retention.erased(by: open).isEmpty)
+        try expectTable(of: ledger)
+        _ = try control(.compactDone(compaction: index, outputs: Self.digests(1)), &ledger, &log)
+        #expect(ledger.retention.erased(through: index).isEmpty)
+        _ = try control(.collect(compaction: index), &ledger, &log)
+        #expect(ledger.retention.erased(through: index).isEmpty)
+        #expect(ledger.retention.deletions.isEmpty && ledger.retention.oldestErasure == later)
+        #expect(ledger.retention.pendingPlaces(before: later.next).entries == [later])
+        try expectTable(of: ledger)
     }
 
     // MARK: - Deleted users

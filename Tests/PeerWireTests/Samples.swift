@@ -65,11 +65,13 @@ struct Sample: Sendable {
             schedule: schedule,
             oldestEvent: .event(Sequence(8), recordedAt: Timestamp(microseconds: 9)))
         status.retention?.segmentsToRecord = 10
+        status.retention?.oldestErasure = LogIndex(11)
         status.connectivity = Connectivity(
             uptimeMilliseconds: 16,
             peers: [.init(id: NodeID(1), silentMilliseconds: 17, stalledMilliseconds: 18)])
         status.connectivity?.isChangingMembers = true
         status.connectivity?.transferStalledMilliseconds = 19
+        status.watches = WatchUsage(runs: 20, watches: 21, watchLimit: 22)
         status.members = [
             NodeStatus.Member(id: NodeID(1), address: "a:1", durable: LogIndex(6)),
             NodeStatus.Member(id: NodeID(2), address: "b:2", durable: LogIndex(10)),
@@ -141,7 +143,8 @@ struct Sample: Sendable {
             id: TokenID(7), kind: .application, application: "planox2", name: "n",
             permissions: ["*", "events/*"], secretDigest: [UInt8](repeating: 3, count: 32),
             createdAt: .absent)
-        return [.createToken(row), .revokeToken(TokenID(9))].map {
+        let batch: ErasureBatch = ErasureBatch(uniqueIDs: [[1], [2, 3]], reason: "r")
+        return [.createToken(row), .revokeToken(TokenID(9)), .eraseBatch(batch)].map {
             CommandRequest(
                 id: 5, record: record,
                 command: DirectoryCommand(
@@ -155,6 +158,13 @@ struct Sample: Sendable {
         .done(.erased(3)), .unknownID, .running, .held, .closed, .full,
         .done(.user(UserID(4))), .done(.session(TokenID(5))), .done(.changed),
         .objected(.emailTaken),
+        .erasures(
+            ErasureResults(
+                index: LogIndex(7),
+                outcomes: [
+                    .erased(events: 2, newest: Sequence(5)), .erased(events: 1, newest: nil), .held,
+                    .unknownID, .refused,
+                ])),
     ]
 
     static let reports = [

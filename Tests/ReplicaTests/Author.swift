@@ -92,19 +92,23 @@ extension ScriptedNode {
         }
     }
 
-    mutating func erase(_ id: String, by author: Author) throws -> CommandReply.Outcome? {
+    /// Sends a command in the author's name, without ending the turn.
+    mutating func command(_ change: DirectoryCommand.Change, by author: Author) {
         var record: [UInt8] = []
         RecordEncoder.appendAdministration(
-            action: "erasures/create", subject: id, details: Array("{}".utf8),
+            action: "erasures/create", subject: "", details: Array("{}".utf8),
             application: author.application,
             writtenBy: Writer.text(author.credential, user: author.user), to: &record)
         posts += 1
         let command = DirectoryCommand(
-            request: Identifier(high: 1, low: posts), author: author.credential,
-            change: .erase(uniqueID: Array(id.utf8), reason: "r"))
+            request: Identifier(high: 1, low: posts), author: author.credential, change: change)
         replica.command(
             CommandRequest(id: posts, record: record, command: command), from: Self.gateway,
             &current)
+    }
+
+    mutating func erase(_ id: String, by author: Author) throws -> CommandReply.Outcome? {
+        command(.erase(uniqueID: Array(id.utf8), reason: "r"), by: author)
         turn()
         try write()
         return try replies().last?.outcome

@@ -62,7 +62,7 @@ CASES = {
     "search progress that overflows": ("search", {"data": {"searched": {"events": 2**63 - 1, "of": 1}}}, 0),
     "erased events that overflow": (
         "erase --search a --at-most 2 --reason r",
-        [ROW | {"events": LARGEST}, ROW | {"unique_id": "other"}],
+        [ROW | {"results": [{"outcome": "erased", "events": LARGEST}] * 2}, ROW | {"unique_id": "other"}],
         0,
     ),
     "a row with the last sequence": ("replay --wait 0", [ROW | {"sequence": LARGEST}], 3),

@@ -84,6 +84,27 @@ def erase(world):
             expect_status(response, 404)
 
 
+def outcome(model, unique_id):
+    if unique_id in model.holds:
+        return "held"
+    return "erased" if unique_id in model.erased or unique_id in model.events else "not-found"
+
+
+def erase_batch(world):
+    """Erases a few events with one request, and does not wait for the files."""
+    model = world.model
+    ids = [values.unique_id(world) for _ in range(world.random.randint(1, 5))]
+    response = world.change("POST", "/v1/erasures/batch", {"unique_ids": ids, "reason": "request"})
+    results = expect_status(response, 200).json["results"]
+    expected = [(unique_id, outcome(model, unique_id)) for unique_id in dict.fromkeys(ids)]
+    expect([(row["unique_id"], row["outcome"]) for row in results], expected, "a batch reports other results")
+    for row in (row for row in results if row["outcome"] == "erased"):
+        if row["unique_id"] not in model.erased:
+            sequences = [entry.sequence for entry in model.events[row["unique_id"]]]
+            expect((row["events"], row["sequence"]), (len(sequences), sequences[-1]), "a batch miscounts")
+        model.erase(row["unique_id"])
+
+
 def check_named_nodes(world, report):
     """`erase --wait` names every node, and one that it calls checked has no bytes from then on."""
     numbers = {name: NODES.get(name, 1) for name in world.cluster.nodes}
@@ -102,11 +123,13 @@ def confirm(world, ids, report):
 
 
 def erase_and_wait(world):
-    unique_id = values.pick(world, [name for name in world.model.events if name not in world.model.holds])
-    if unique_id is None:
+    """One event, or a list of up to three."""
+    free = [name for name in world.model.events if name not in world.model.holds]
+    if not free:
         return False
-    done = world.command("erase", unique_id, "--reason", "request", "--wait", "--json")
-    confirm(world, [unique_id], json.loads(done.stdout))
+    ids = world.random.sample(free, min(len(free), world.random.choice((1, 1, 2, 3))))
+    done = world.command("erase", *ids, "--at-most", len(ids), "--reason", "request", "--wait", "--json")
+    confirm(world, ids, json.loads(done.stdout))
     return True
 
 

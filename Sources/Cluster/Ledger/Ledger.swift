@@ -295,7 +295,7 @@ package struct Ledger {
         else { throw .malformed(header.index, offset: start) }
         switch command.change {
         case .compact, .addHold, .removeHold: return applyRetention(command, at: header)
-        case .erase, .eraseRecords: throw .malformed(header.index, offset: start)
+        case .erase, .eraseRecords, .eraseBatch: throw .malformed(header.index, offset: start)
         case .look(let uniqueID):
             guard uniqueID.isEmpty else { throw .malformed(header.index, offset: start) }
             return

@@ -47,14 +47,7 @@ extension Ledger {
     /// Makes finished erasures pending again if one of their events is among `stored`, whose bytes
     /// are still in the segments. That happens on a node that lagged behind the majority.
     package mutating func reopenErasures(of stored: Set<Sequence>) {
-        for (offset, erased) in retention.erased.enumerated()
-        where erased.removedBy != nil && erased.sequences.contains(where: stored.contains) {
-            retention.erased[offset].removedBy = nil
-            let after: Int? = retention.naming.firstIndex { $0.index > erased.index }
-            retention.naming.insert(
-                Retention.Naming(mark: erased.mark, index: erased.index),
-                at: after ?? retention.naming.count)
-        }
+        retention.reopenErasures { $0.sequences.contains(where: stored.contains) }
     }
 }
 

@@ -21,7 +21,7 @@ extension Ledger {
 
     /// What is left of the unique_id, when it was erased.
     package func erased(_ uniqueID: [UInt8]) -> Erased? {
-        retention.hasClosed ? retention.erased(mark(of: uniqueID)) : nil
+        retention.hasClosed ? retention.erasures[mark(of: uniqueID)] : nil
     }
 
     private func mark(of bytes: Span<UInt8>, _ range: Range<Int>) -> Digest {
@@ -58,7 +58,7 @@ extension Ledger {
         case .removeHold(let id):
             retention.removeHold(id, at: header)
             answers.remember(command.request, .released, at: header.index)
-        case .createToken, .revokeToken, .erase, .eraseRecords, .look, .directory:
+        case .createToken, .revokeToken, .erase, .eraseRecords, .eraseBatch, .look, .directory:
             preconditionFailure("no command of retention: \(command.change)")
         }
     }
@@ -76,10 +76,13 @@ extension Ledger {
         }
         let id = erasure.uniqueID
         let sequences = try sequences(of: id.span, 0..<id.count)
-        // A hold that is open names few; an erasure is rare.
-        let marks = (retention.open?.held ?? []).filter { mark(of: $0) == erasure.closedMark }
-        retention.erase(erasure, sequences: sequences, at: header) { marks.contains($0) }
+        // Without the unique_id, only its mark tells which hold was about it.
+        let named: [[UInt8]] =
+            id.isEmpty
+            ? (retention.open?.held ?? []).filter { mark(of: $0) == erasure.closedMark } : [id]
+        retention.erase(erasure, sequences: sequences, at: header) { named.contains($0) }
         eraseMail(about: id, at: header.timestamp)
+        if rules.version >= .v4, erasure.request == ErasureBatch.request { return }
         answers.remember(
             erasure.request, .erased(UInt64(sequences.count)), at: header.index)
     }

@@ -4,7 +4,8 @@ package import Records
 
 // Invariants:
 // - everything here is a function of the applied entries alone
-// - at most one compaction is open; a change of what it would make voids it until it is done
+// - at most one compaction is open; a change of what it would make voids it until it is done. One
+//   with an erasure bound depends only on entries before that, so nothing voids it
 // - a run goes over the segments in their order, from the first
 // - a unique_id is held or erased, never both; an erased one stays closed for ever
 // - hidden events are those of erased unique_ids and erased administrative records, in ascending order
@@ -18,19 +19,6 @@ package struct Hold: Equatable, Sendable {
     package let reason: String
     package let author: TokenID
     package let since: Timestamp
-}
-
-/// A unique_id that was erased, or the records of a `RecordErasure`, by what is left of it.
-package struct Erased: Equatable, Sendable {
-    package let mark: Digest
-    /// The ERASE entry.
-    package let index: LogIndex
-    package let author: TokenID
-    package let erasedAt: Timestamp
-    /// All its events, in ascending order.
-    package let sequences: [Sequence]
-    /// The compaction that took its bytes out of the segments, once a majority has swapped.
-    package internal(set) var removedBy: LogIndex?
 }
 
 /// A command of an administrator or the schedule to compact all sealed segments, in steps.
@@ -71,6 +59,9 @@ package struct OpenCompaction: Equatable, Sendable {
     package internal(set) var outputs: [Digest] = []
 
     package var isDone: Bool { !outputs.isEmpty }
+
+    /// It takes the erasures before this entry out of its inputs.
+    package var erasureBound: LogIndex { compaction.erasureBound ?? index }
 }
 
 /// How a run ended.
@@ -105,8 +96,7 @@ package struct Retention: Equatable, Sendable {
     package internal(set) var version: UInt32 = 0
     /// In the order of their unique_ids' bytes.
     package internal(set) var holds: [Hold] = []
-    /// In log order.
-    package internal(set) var erased: [Erased] = []
+    package internal(set) var erasures: ErasureTable = ErasureTable()
     package internal(set) var run: CompactionRun?
     package internal(set) var open: OpenCompaction?
     package internal(set) var lastResult: RunResult?
@@ -125,55 +115,65 @@ package struct Retention: Equatable, Sendable {
     /// third rules alone; the UPGRADE to them stands for all deletions before.
     package internal(set) var deletions: [LogIndex] = []
 
-    // Derived.
-    private(set) var marks: Set<Digest> = []
-    private(set) var hidden: [Sequence] = []
-
     package init() {}
 
     // MARK: - Asking
 
     package func isClosed(_ mark: Digest) -> Bool {
-        marks.contains(mark) && !PlantedBug.erasedIDReopened.isPlanted
+        erasures.contains(mark) && !PlantedBug.erasedIDReopened.isPlanted
     }
 
-    package var hasClosed: Bool { !marks.isEmpty }
+    package var hasClosed: Bool { !erasures.rows.isEmpty }
 
     package func hold(of uniqueID: [UInt8]) -> Hold? {
         let place = place(ofHold: uniqueID)
         return place < holds.count && holds[place].uniqueID == uniqueID ? holds[place] : nil
     }
 
-    package func erased(_ mark: Digest) -> Erased? { erased.first { $0.mark == mark } }
+    /// In log order.
+    package var erased: [Erased] { erasures.rows }
 
     /// Erased unique_ids whose bytes are in segments yet.
-    package var pending: [Erased] { erased.filter { $0.removedBy == nil } }
+    package var pending: [Erased] { erasures.pending }
 
     /// The newest entry that takes something out of segments where it still is; nil: there is none.
     package var newestErasure: LogIndex? {
-        [pending.last?.index, deletions.last].compactMap { $0 }.max()
+        [erasures.newestPending, deletions.last].compactMap { $0 }.max()
+    }
+
+    /// The oldest such entry.
+    package var oldestErasure: LogIndex? {
+        [erasures.oldestPending, deletions.first].compactMap { $0 }.min()
     }
 
     /// The events in `range` that nobody may see any more.
-    package func hidden(in range: Range<Sequence>) -> ArraySlice<Sequence> {
-        hidden[place(ofHidden: range.lowerBound)..<place(ofHidden: range.upperBound)]
+    package func hidden(in range: Range<Sequence>) -> [Sequence] {
+        erasures.hidden.elements(in: range)
     }
 
-    package func isHidden(_ sequence: Sequence) -> Bool {
-        !hidden(in: sequence..<sequence.advanced(by: 1)).isEmpty
+    package func isHidden(_ sequence: Sequence) -> Bool { erasures.hidden.contains(sequence) }
+
+    /// The erasures that were pending when `step` began, and that it removes.
+    package func erased(by step: OpenCompaction) -> [Erased] {
+        erasures.rows(before: step.erasureBound).filter { $0.removedBy ?? step.index >= step.index }
     }
 
-    /// The erased unique_ids that the compaction at `index` takes out.
-    package func erased(before index: LogIndex) -> [Erased] {
-        erased.filter { $0.index < index }
+    /// The erasures whose bytes are gone from an archive that shows the compaction at `index`.
+    package func erased(through index: LogIndex) -> [Erased] {
+        if let open, open.index == index { return Array(erasures.rows(before: open.erasureBound)) }
+        return erasures.rows.filter { row in row.removedBy.map { $0 <= index } ?? false }
     }
 
-    /// What a compaction of `pending` has to reach: entries that hold or name what is erased.
-    package var pendingPlaces: (sequences: [Sequence], entries: [LogIndex]) {
-        let pending = pending
-        let sequences = pending.flatMap(\.sequences).sorted()
-        let entries = naming.filter { named in pending.contains { $0.mark == named.mark } }
-        return (sequences, entries.map(\.index))
+    /// What a compaction of the pending erasures before `bound` has to reach: their events, and the
+    /// entries that name them.
+    package func pendingPlaces(
+        before bound: LogIndex
+    ) -> (sequences: [Sequence], entries: [LogIndex]) {
+        let entries: [Naming] = naming.filter { named in
+            guard named.index < bound, let row = erasures[named.mark] else { return false }
+            return row.removedBy == nil && row.index < bound
+        }
+        return (pending.prefix { $0.index < bound }.flatMap(\.sequences), entries.map(\.index))
     }
 
     // MARK: - Applying commands
@@ -233,7 +233,7 @@ package struct Retention: Equatable, Sendable {
     ) {
         naming.append(Naming(mark: erasure.closedMark, index: header.index))
         guard !isClosed(erasure.closedMark) else { return }
-        erased.append(
+        erasures.append(
             Erased(
                 mark: erasure.closedMark, index: header.index, author: erasure.author,
                 erasedAt: header.timestamp, sequences: sequences))
@@ -241,7 +241,6 @@ package struct Retention: Equatable, Sendable {
         // node that has its part still to do takes over what the others made.
         open?.held.removeAll(where: isNamed)
         change()
-        derive()
     }
 
     /// Commands in segments may describe users who are gone. What an open compaction makes it goes on
@@ -254,7 +253,7 @@ package struct Retention: Equatable, Sendable {
     /// What an open compaction would make is another thing now: it is void, unless it is done.
     private mutating func change() {
         version += 1
-        if let open, !open.isDone { self.open = nil }
+        if let open, !open.isDone, open.compaction.erasureBound == nil { self.open = nil }
     }
 
     // MARK: - Applying compactions
@@ -262,6 +261,10 @@ package struct Retention: Equatable, Sendable {
     /// Why the compaction of an entry is void where it stands in the log; nil when it opens.
     package func objection(to compaction: Compaction) -> String? {
         guard open == nil else { return "another compaction is open" }
+        if let bound = compaction.erasureBound {
+            let isDue: Bool = bound <= lastSeal && oldestErasure ?? bound < bound
+            return isDue ? nil : "no erasure waits before its bound"
+        }
         guard compaction.policyVersion == version else {
             return "retention \(version) and not \(compaction.policyVersion)"
         }
@@ -277,21 +280,23 @@ package struct Retention: Equatable, Sendable {
 
     /// `users` are those of the directory, `rules` those of the log.
     mutating func open(
-        _ compaction: Compaction, at header: EntryHeader, users: [UserRow], rules: LogRules
+        _ compaction: Compaction, at header: EntryHeader, users: RowTable<UserRow>, rules: LogRules
     ) {
-        guard objection(to: compaction) == nil else { return }
+        guard objection(to: compaction) == nil, compaction.erasureBound == nil || rules >= .v4
+        else { return }
         open = makeStep(
             compaction, at: header.index, time: header.timestamp, users: users, rules: rules)
     }
 
     /// The compaction that a COMPACT entry with this index and time opens.
     func makeStep(
-        _ compaction: Compaction, at index: LogIndex, time: Timestamp, users: [UserRow],
+        _ compaction: Compaction, at index: LogIndex, time: Timestamp, users: RowTable<UserRow>,
         rules: LogRules
     ) -> OpenCompaction {
         OpenCompaction(
             index: index, startedAt: time, compaction: compaction,
-            follows: compactedThrough, held: holds.map(\.uniqueID),
+            follows: compactedThrough,
+            held: compaction.erasureBound == nil ? holds.map(\.uniqueID) : [],
             users: deletions.isEmpty ? nil : users.map(\.id), keepsWriters: rules >= .v3,
             settled: rules >= .v3 && !compaction.isBaseline ? previousSeal : .zero)
     }
@@ -327,27 +332,26 @@ package struct Retention: Equatable, Sendable {
                 run: last.run, policy: last.policy, startedAt: last.startedAt,
                 endedAt: header.timestamp, segmentCount: 0, outcome: .stopped)
         }
-        for offset in erased.indices where erased[offset].removedBy ?? .zero > kept {
-            erased[offset].removedBy = nil
-            naming.append(Naming(mark: erased[offset].mark, index: erased[offset].index))
-        }
-        naming.sort { $0.index < $1.index }
+        reopenErasures { $0.removedBy ?? .zero > kept }
         // The state no longer says which commands describe deleted users or name erased
         // unique_ids. A deletion has the leader search all segments for both.
         deletedUsers(at: header.index)
+    }
+
+    /// Makes finished erasures pending again.
+    mutating func reopenErasures(where hasBytes: (Erased) -> Bool) {
+        naming += erasures.reopen(where: hasBytes).map { Naming(mark: $0.mark, index: $0.index) }
+        naming.sort { $0.index < $1.index }
     }
 
     mutating func collect(_ index: LogIndex, at header: EntryHeader) {
         guard let open, open.index == index, open.isDone else { return }
         self.open = nil
         if open.compaction.policy == CompactionPolicy.erasures.rawValue {
-            deletions.removeAll { $0 < index }
-            for place in erased.indices
-            where erased[place].index < index && erased[place].removedBy == nil {
-                erased[place].removedBy = index
-                let mark = erased[place].mark
-                naming.removeAll { $0.mark == mark && $0.index < index }
-            }
+            let bound: LogIndex = open.erasureBound
+            deletions.removeAll { $0 < bound }
+            erasures.finish(before: bound, by: index)
+            naming = naming.filter { $0.index >= bound || erasures[$0.mark]?.removedBy != index }
         } else if open.compaction.isStepOfRun {
             run?.doneCount += UInt64(open.compaction.inputs.count)
             endRunIfComplete(at: header.timestamp)
@@ -367,35 +371,7 @@ package struct Retention: Equatable, Sendable {
         self.run = nil
     }
 
-    // MARK: - Places
-
-    /// Makes what follows from the rest.
-    mutating func derive() {
-        marks = Set(erased.map(\.mark))
-        hidden = erased.flatMap(\.sequences).sorted()
-    }
-
     private func place(ofHold uniqueID: [UInt8]) -> Int {
-        var low = 0
-        var high = holds.count
-        while low < high {
-            let middle = (low + high) / 2
-            if holds[middle].uniqueID.lexicographicallyPrecedes(uniqueID) {
-                low = middle + 1
-            } else {
-                high = middle
-            }
-        }
-        return low
-    }
-
-    private func place(ofHidden sequence: Sequence) -> Int {
-        var low = 0
-        var high = hidden.count
-        while low < high {
-            let middle = (low + high) / 2
-            if hidden[middle] < sequence { low = middle + 1 } else { high = middle }
-        }
-        return low
+        holds.partitionPoint { $0.uniqueID.lexicographicallyPrecedes(uniqueID) }
     }
 }

@@ -54,7 +54,7 @@ extension Retention {
             holds.append(hold)
         }
         for _ in 0..<(try cursor.integer(bytes, as: UInt32.self)) {
-            erased.append(try Erased(&cursor, bytes))
+            erasures.append(try Erased(&cursor, bytes))
         }
         for _ in 0..<(try cursor.integer(bytes, as: UInt32.self)) {
             let mark = try Digest(&cursor, bytes)
@@ -63,7 +63,6 @@ extension Retention {
         if try cursor.flag(bytes) { run = try CompactionRun(&cursor, bytes) }
         if try cursor.flag(bytes) { open = try OpenCompaction(&cursor, bytes) }
         if try cursor.flag(bytes) { lastResult = try RunResult(&cursor, bytes) }
-        derive()
         guard format >= .removals else { return }
         previousSeal = LogIndex(try cursor.counter(bytes))
         let settled = LogIndex(try cursor.counter(bytes))
@@ -99,15 +98,16 @@ extension Retention {
         deletions = deletions.isEmpty ? [] : [seal.index]
         // The last event records the restore. Its sequence may have been that of an erased event.
         let restored = Sequence(max(seal.nextSequence.value, 1) - 1)
-        erased = erased.map { one in
+        var table: ErasureTable = ErasureTable()
+        for one in erased {
             var kept = Erased(
                 mark: one.mark, index: min(one.index, seal.index), author: one.author,
                 erasedAt: one.erasedAt,
                 sequences: one.sequences.filter { $0 < restored })
             kept.removedBy = one.removedBy.map { min($0, seal.index) }
-            return kept
+            table.append(kept)
         }
-        derive()
+        erasures = table
     }
 }
 

@@ -7,6 +7,8 @@ package import Records
 package struct CommandRequest: Equatable, Sendable {
     /// Bytes of a command. A longer one is malformed.
     static let byteLimit = 128 * 1_024
+    /// The same for an `ErasureBatch`.
+    static let batchByteLimit: Int = 3 * byteLimit
     /// Sequences that the record of an erasure lists. Older events are not named.
     package static let erasedSequenceLimit = 1_000
 
@@ -22,7 +24,9 @@ package struct CommandRequest: Equatable, Sendable {
     }
 
     package init(_ payload: Range<Int>, _ bytes: Span<UInt8>) throws(ByteDefect) {
-        guard payload.count <= Self.byteLimit else { throw ByteDefect(offset: payload.lowerBound) }
+        guard payload.count <= Self.batchByteLimit else {
+            throw ByteDefect(offset: payload.lowerBound)
+        }
         var cursor = ByteCursor(payload)
         id = try cursor.integer(bytes)
         let place = try cursor.counted(bytes)
@@ -31,6 +35,8 @@ package struct CommandRequest: Equatable, Sendable {
         self.record = record
         command = try DirectoryCommand(&cursor, bytes)
         try cursor.finish()
+        if case .eraseBatch = command.change { return }
+        guard payload.count <= Self.byteLimit else { throw ByteDefect(offset: payload.lowerBound) }
     }
 
     /// Whether these are the bytes of one administrative event.
@@ -48,7 +54,7 @@ package struct CommandRequest: Equatable, Sendable {
         switch command.change {
         case .look(let uniqueID): return uniqueID.isEmpty || recordCanGrow(by: markBytes)
         case .addHold, .removeHold: return recordCanGrow(by: markBytes)
-        case .erase:
+        case .erase, .eraseBatch:
             // A sequence has 19 digits at most, and a comma.
             let listBytes = ",\"sequences\":[]".utf8.count + 20 * Self.erasedSequenceLimit
             return recordCanGrow(by: markBytes + listBytes)
@@ -113,6 +119,8 @@ package struct CommandReply: Equatable, Sendable {
         case full
         /// The directory does not take the change.
         case objected(DirectoryObjection)
+        /// Of an `ErasureBatch`, which only gateways of protocol 6 send.
+        case erasures(ErasureResults)
     }
 
     package let id: UInt64
@@ -142,6 +150,7 @@ package struct CommandReply: Equatable, Sendable {
                 throw ByteDefect(offset: cursor.offset - 1)
             }
             outcome = .objected(objection)
+        case 12: outcome = .erasures(try ErasureResults(&cursor, bytes))
         default: throw ByteDefect(offset: cursor.offset)
         }
         try cursor.finish()
@@ -163,6 +172,9 @@ package struct CommandReply: Equatable, Sendable {
         case .closed: payload.append(9)
         case .full: payload.append(10)
         case .objected(let objection): payload.append(contentsOf: [11, objection.rawValue])
+        case .erasures(let results):
+            payload.append(12)
+            results.append(to: &payload)
         }
     }
 }

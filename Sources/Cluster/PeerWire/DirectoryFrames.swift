@@ -31,7 +31,7 @@ extension AppliedChange {
         switch change {
         case .createToken, .revokeToken, .directory:
             self.init(version: version, time: time, change: change)
-        case .compact, .addHold, .removeHold, .erase, .eraseRecords, .look:
+        case .compact, .addHold, .removeHold, .erase, .eraseRecords, .eraseBatch, .look:
             throw ByteDefect(offset: payload.lowerBound)
         }
     }

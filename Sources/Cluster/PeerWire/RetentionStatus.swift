@@ -30,6 +30,8 @@ package struct RetentionStatus: Equatable, Sendable {
     package let oldestEvent: OldestEvent
     /// Segments whose existing stubs still have to be recorded.
     package var segmentsToRecord: UInt64 = 0
+    /// The oldest erasure or deletion whose bytes are still in segments; zero if there is none.
+    package var oldestErasure: LogIndex = .zero
 
     package init(schedule: Schedule?, oldestEvent: OldestEvent) {
         self.schedule = schedule
@@ -48,6 +50,7 @@ package struct RetentionStatus: Equatable, Sendable {
         default: throw ByteDefect(offset: cursor.offset - 1)
         }
         segmentsToRecord = try cursor.integer(bytes)
+        oldestErasure = LogIndex(try cursor.integer(bytes))
     }
 
     func append(to payload: inout [UInt8]) {
@@ -62,6 +65,7 @@ package struct RetentionStatus: Equatable, Sendable {
             payload.append(littleEndian: recordedAt.microseconds)
         }
         payload.append(littleEndian: segmentsToRecord)
+        payload.append(littleEndian: oldestErasure.value)
     }
 }
 

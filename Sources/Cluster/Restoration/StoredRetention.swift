@@ -17,6 +17,6 @@ package struct StoredRetention {
             let ledger = try? StateTable.decode(state, clusterID: clusterID, index: nil)
         else { return }
         hasBaseline = ledger.hasRemovalBaseline
-        hidden = Array(ledger.retention.hidden(in: Sequence.zero..<Sequence.greatest))
+        hidden = ledger.retention.hidden(in: Sequence.zero..<Sequence.greatest)
     }
 }

@@ -157,13 +157,16 @@ package struct Compaction: Equatable, Sendable {
     package let timeBound: Timestamp
     /// Of the outputs.
     package let generation: UInt32
+    /// Only with the policy `erasures`, from `LogRules.v4` on: a SEAL. The compaction removes the
+    /// erasures before it, and no hold or later erasure makes it void. nil: it removes all.
+    package let erasureBound: LogIndex?
 
     package var isBaseline: Bool { policy == Self.baselinePolicy }
     package var isStepOfRun: Bool { policy != CompactionPolicy.erasures.rawValue && !isBaseline }
 
     package init(
         inputs: [Digest], cut: Sequence, policy: UInt32, policyVersion: UInt32,
-        timeBound: Timestamp, generation: UInt32
+        timeBound: Timestamp, generation: UInt32, erasureBound: LogIndex? = nil
     ) {
         self.inputs = inputs
         self.cut = cut
@@ -171,6 +174,7 @@ package struct Compaction: Equatable, Sendable {
         self.policyVersion = policyVersion
         self.timeBound = timeBound
         self.generation = generation
+        self.erasureBound = erasureBound
     }
 
     init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
@@ -181,6 +185,8 @@ package struct Compaction: Equatable, Sendable {
         generation = try cursor.integer(bytes)
         guard generation > 0 else { throw ByteDefect(offset: cursor.offset - 4) }
         inputs = try cursor.digests(bytes)
+        let isBounded: Bool = policy == CompactionPolicy.erasures.rawValue && cursor.remaining > 0
+        erasureBound = isBounded ? LogIndex(try cursor.integer(bytes)) : nil
     }
 
     func append(to body: inout [UInt8]) {
@@ -190,6 +196,7 @@ package struct Compaction: Equatable, Sendable {
         body.append(littleEndian: policyVersion)
         body.append(littleEndian: generation)
         body.append(digests: inputs)
+        if let erasureBound { body.append(littleEndian: erasureBound.value) }
     }
 }
 

@@ -91,6 +91,8 @@ package struct DirectoryCommand: Equatable, Sendable {
         case erase(uniqueID: [UInt8], reason: String)
         /// The same for administrative records, from `LogRules.v4` on.
         case eraseRecords(RecordErasure)
+        /// The same for many unique_ids, from `LogRules.v4` on.
+        case eraseBatch(ErasureBatch)
         /// Somebody looks at events: nothing changes, and the record of it stays. From `LogRules.v3` on. The
         /// unique_id that was asked for stands in it on the way to the leader only.
         case look(at: [UInt8])
@@ -190,6 +192,7 @@ extension DirectoryCommand.Change {
             let uniqueID = try NamedID(&cursor, bytes).uniqueID
             self = .erase(uniqueID: uniqueID, reason: try cursor.text(bytes))
         case 40: self = .eraseRecords(try RecordErasure(&cursor, bytes))
+        case 41: self = .eraseBatch(try ErasureBatch(&cursor, bytes))
         case 25:
             let uniqueID = try cursor.counted(bytes)
             guard uniqueID.count <= Limits.shortStringBytes else {
@@ -238,6 +241,9 @@ extension DirectoryCommand.Change {
         case .eraseRecords(let order):
             bytes.append(40)
             order.append(to: &bytes)
+        case .eraseBatch(let batch):
+            bytes.append(41)
+            batch.append(to: &bytes)
         case .look(let uniqueID):
             bytes.append(25)
             bytes.append(counted: uniqueID)

@@ -123,11 +123,13 @@ package struct ErasedEvents: Equatable, Sendable {
     }
 
     private let marks: [Digest]
+    private let markSet: Set<Digest>
     /// In ascending order of sequences.
     let events: [(sequence: Sequence, mark: Int)]
 
     package init(_ erased: [Erased]) {
         marks = erased.map(\.mark)
+        markSet = Set(marks)
         var events: [(sequence: Sequence, mark: Int)] = []
         for (place, one) in erased.enumerated() {
             for sequence in one.sequences { events.append((sequence, place)) }
@@ -149,7 +151,7 @@ package struct ErasedEvents: Equatable, Sendable {
     }
 
     /// Whether a control entry that names the unique_id of this mark loses it.
-    func covers(_ mark: Digest) -> Bool { marks.contains(mark) }
+    func covers(_ mark: Digest) -> Bool { markSet.contains(mark) }
 
     /// The place in `events` of the first that is not before `sequence`.
     func firstPlace(from sequence: Sequence) -> Int {

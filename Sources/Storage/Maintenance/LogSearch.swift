@@ -29,12 +29,12 @@ package struct EventSearch: Equatable, Sendable {
 
     let purpose: Purpose
     let from: Sequence
-    /// Erased events whose records are still in the files.
-    let erased: Set<Sequence>
+    /// Erased events, whose records may still be in the files.
+    let erased: SortedSequences
     let tail: [SegmentDescriptor]
 
     package init(
-        _ purpose: Purpose, from: Sequence, erased: Set<Sequence>, tail: [SegmentDescriptor]
+        _ purpose: Purpose, from: Sequence, erased: SortedSequences, tail: [SegmentDescriptor]
     ) {
         self.purpose = purpose
         self.from = from

@@ -11,6 +11,8 @@ struct Command: Sendable {
     var operandCount: Int = 0
     /// Whether the last operand may be omitted.
     var isLastOptional: Bool = false
+    /// Whether the last operand may be given any number of times.
+    var repeatsLast: Bool = false
     let summary: String
     var details: String = ""
     let flags: [Flag]

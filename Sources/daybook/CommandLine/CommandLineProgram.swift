@@ -82,7 +82,7 @@ enum CommandLineProgram {
         _ command: Command, _ arguments: Arguments
     ) throws(UsageError) {
         let count = arguments.positional.count
-        if count > command.operandCount {
+        if count > command.operandCount, !command.repeatsLast {
             throw UsageError(
                 "unexpected argument \"\(arguments.positional[command.operandCount])\" for "
                     + "`\(command.name)`")

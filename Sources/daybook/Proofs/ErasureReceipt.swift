@@ -26,14 +26,13 @@ struct RecordedErasure {
 
 /// `daybook erase --receipt`: an export that proves the records of erasures.
 enum ErasureReceipt {
-    /// Of unique_ids in the order in which they were erased, now or earlier, and of the
-    /// administrative records that were erased after them.
+    /// Covers the erasures of these unique_ids, of those with these newest events and of these
+    /// administrative records, now or earlier, and all in between.
     static func save(
-        of ids: [String], records: [UInt64], to path: String, _ client: HTTPClient
+        of ids: [String], events: [UInt64], records: [UInt64], to path: String, _ client: HTTPClient
     ) throws {
-        let ends: [String] = Array(ids.prefix(1) + ids.suffix(1))
-        let search = ErasureSearch(
-            for: Set(try ends.map { try newestEvent(of: $0, client) } + records))
+        let newest: [UInt64] = try ids.map { try newestEvent(of: $0, client) } + events
+        let search = ErasureSearch(for: Set(newest + records))
         var query = ReplayQuery()
         query.resource = "administration"
         query.from = search.events.min()
@@ -48,6 +47,11 @@ enum ErasureReceipt {
                 "cannot write a receipt: the erasure was made by an older release, which did not "
                     + "record the erased events"
             )
+        }
+        if case let count = newest.count(where: search.events.contains), count > 0 {
+            StandardStream.error.write(
+                "warning: the receipt lacks \(Counted.text(count, "erasure")) by an "
+                    + "older release, which did not record the erased events\n")
         }
         (query.isExport, query.format, query.from, query.until) = (
             true, "tar", from, end.saturatingAdd(1)
@@ -90,7 +94,8 @@ enum ErasureReceipt {
 
 /// Finds the erasures of some events among administrative ones.
 private final class ErasureSearch: RowOutput {
-    let events: Set<UInt64>
+    /// Those whose erasure was not found yet.
+    private(set) var events: Set<UInt64>
     private(set) var found: [UInt64] = []
 
     init(for events: Set<UInt64>) { self.events = events }
@@ -98,8 +103,11 @@ private final class ErasureSearch: RowOutput {
     func expect(until: UInt64) {}
 
     func write(_ rows: [UInt8], _ range: Range<Int>) {
-        found += rows[range].split(separator: 0x0A).compactMap(RecordedErasure.init)
-            .filter { $0.erased.contains(where: events.contains) }.map(\.sequence)
+        for erasure in rows[range].split(separator: 0x0A).compactMap(RecordedErasure.init)
+        where erasure.erased.contains(where: events.contains) {
+            found.append(erasure.sequence)
+            events.subtract(erasure.erased)
+        }
     }
 
     func finish() {}

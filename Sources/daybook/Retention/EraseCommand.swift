@@ -9,12 +9,15 @@ import Records
 enum EraseCommand {
     static let commands: [Command] = [
         Command(
-            words: ["erase"], operands: "[UNIQUE_ID]", operandCount: 1, isLastOptional: true,
+            words: ["erase"], operands: "[UNIQUE_ID...]", operandCount: 1, isLastOptional: true,
+            repeatsLast: true,
             summary: "permanently erase events with all their revisions",
             details: """
                 The events are hidden at once, and removed from the files of all nodes soon after.
                 Nothing more can be recorded under their unique_ids. Events under a legal hold are
                 not erased.
+
+                Confirm the number of several UNIQUE_IDs with --at-most, or list them in a file.
 
                 Without UNIQUE_ID, --search and --filter select the events of which any revision
                 matches. List them with --dry-run, then confirm their number with --at-most.
@@ -24,6 +27,8 @@ enum EraseCommand {
                 """,
             flags: Flag.connection + [
                 .reason,
+                .value(
+                    "ids-from", "FILE", "erase these unique_ids, one a line (- for standard input)"),
                 .value("search", "TERM", "only events that contain this text"),
                 .value("attribute", "NAME", "apply --search to this attribute only"), .filter,
                 .toggle("dry-run", "list the unique_ids that would be erased, and change nothing"),
@@ -34,6 +39,7 @@ enum EraseCommand {
             ],
             examples: [
                 "daybook erase nightly-import-17 --reason 'request 12' --wait",
+                "daybook erase --ids-from ids.txt --reason 'request 12' --receipt receipt.tar",
                 "daybook erase --search ada@example.com --dry-run",
                 "daybook erase --search ada@example.com --at-most 1277 --reason 'request 12'",
             ], isDestructive: { !$0.isSet("dry-run") }, run: run)
@@ -42,25 +48,55 @@ enum EraseCommand {
     static func run(_ arguments: Arguments) throws -> ExitCode {
         let selects =
             arguments.value("search") != nil || !arguments.all("filter").isEmpty
-        if let id = arguments.positional.first {
-            guard !selects, !arguments.isSet("dry-run") else {
+        let file: String? = arguments.value("ids-from")
+        guard file != nil || !arguments.positional.isEmpty else {
+            guard selects else {
                 throw UsageError(
-                    "UNIQUE_ID cannot be combined with --search, --filter or --dry-run")
+                    "nothing to erase: give a UNIQUE_ID, --ids-from, --search or --filter")
             }
-            guard arguments.value("attribute") == nil else {
-                throw UsageError(
-                    "--attribute only limits --search. A single attribute cannot be erased: "
-                        + "without --attribute, the whole event is")
-            }
-            guard arguments.value("at-most").flatMap({ UInt64($0) }) != 0 else {
-                throw UsageError("--at-most 0 allows no erasure, so nothing was erased")
-            }
-            return try eraseOne(id, arguments)
+            return try eraseMatching(arguments)
         }
-        guard selects else {
-            throw UsageError("nothing to erase: give a UNIQUE_ID, --search or --filter")
+        guard !selects, !arguments.isSet("dry-run") else {
+            throw UsageError(
+                "\(file == nil ? "UNIQUE_ID" : "--ids-from") cannot be combined with --search, "
+                    + "--filter or --dry-run")
         }
-        return try eraseMatching(arguments)
+        guard arguments.value("attribute") == nil else {
+            throw UsageError(
+                "--attribute only limits --search. A single attribute cannot be erased: "
+                    + "without --attribute, the whole event is")
+        }
+        guard arguments.value("at-most").flatMap({ UInt64($0) }) != 0 else {
+            throw UsageError("--at-most 0 allows no erasure, so nothing was erased")
+        }
+        guard file == nil, arguments.positional.count == 1 else {
+            return try eraseListed(in: file, arguments)
+        }
+        return try eraseOne(arguments.positional[0], arguments)
+    }
+
+    private static func eraseListed(in file: String?, _ arguments: Arguments) throws -> ExitCode {
+        let most: UInt64? = try arguments.number("at-most", in: 1...UInt64(MatchedEvents.limit))
+        guard file == nil || arguments.positional.isEmpty else {
+            throw UsageError("UNIQUE_ID cannot be combined with --ids-from")
+        }
+        // The words of a reason without quotes must not be taken for unique_ids.
+        guard file != nil || most != nil else {
+            throw UsageError(
+                "unexpected argument \"\(arguments.positional[1])\" for `erase`: to erase "
+                    + "several unique_ids, confirm their number with --at-most")
+        }
+        let reason: String = try reason(arguments)
+        let ids: [String] =
+            try file.map { try ListedIDs(file: $0).ids }
+            ?? ListedIDs(operands: arguments.positional).ids
+        if let most, ids.count > most {
+            throw CommandFailure(
+                .refused,
+                "\(ids.count) unique_ids are given, more than --at-most \(most): nothing was erased"
+            )
+        }
+        return try erase(ids, areMatches: false, reason, try HTTPClient(arguments), arguments)
     }
 
     private static func reason(_ arguments: Arguments) throws(UsageError) -> String {
@@ -73,7 +109,7 @@ enum EraseCommand {
     private static func eraseOne(_ id: String, _ arguments: Arguments) throws -> ExitCode {
         let reason = try reason(arguments)
         let client = try HTTPClient(arguments)
-        let answer = try JSONAnswer(try client.answer(to: request(id, reason)))
+        let answer = try JSONAnswer(try client.answer(to: ErasureRun.request(id, reason)))
         let events = answer.text("events", answer.document.root)
         let files: CheckedNodes? = try settle(through: logIndex(answer), client, arguments)
         if arguments.isSet("json") {
@@ -108,19 +144,16 @@ enum EraseCommand {
     }
 
     private static func saveReceipt(
-        of ids: [String], records: [UInt64] = [], _ files: CheckedNodes?, _ client: HTTPClient,
+        of ids: [String], events: [UInt64] = [], records: [UInt64] = [], _ files: CheckedNodes?,
+        _ client: HTTPClient,
         _ arguments: Arguments
     ) throws {
         guard let path = arguments.value("receipt") else { return }
-        guard !ids.isEmpty || !records.isEmpty else {
+        guard !ids.isEmpty || !events.isEmpty || !records.isEmpty else {
             return StandardStream.error.write("no receipt was written: nothing was erased\n")
         }
-        try ErasureReceipt.save(of: ids, records: records, to: path, client)
+        try ErasureReceipt.save(of: ids, events: events, records: records, to: path, client)
         if let files { ErasureReceipt.save(files, beside: path) }
-    }
-
-    private static func request(_ id: String, _ reason: String) -> HTTPRequest {
-        IdempotentRequest.post("/v1/erasures", [("unique_id", id), ("reason", reason)])
     }
 
     /// Waits for the files of the nodes that respond; nil if that was not asked for.
@@ -130,8 +163,14 @@ enum EraseCommand {
     ) throws -> CheckedNodes? {
         guard arguments.isSet("wait") else { return nil }
         let end: UInt64 = index == nil ? try nextSequence(client) : 0
-        let state: ClusterState = try Settling.wait(client) {
-            $0.includes(entry: index ?? 0) && $0.includes(eventsBefore: end) && $0.hasErased
+        // What others erase after this entry is not waited for.
+        var last: UInt64?
+        let state: ClusterState = try Settling.wait(client) { state in
+            guard state.includes(entry: index ?? 0), state.includes(eventsBefore: end) else {
+                return false
+            }
+            last = last ?? state.applied
+            return state.hasErased(through: last ?? .max)
         }
         return CheckedNodes(state)
     }
@@ -192,7 +231,7 @@ enum EraseCommand {
                 "\(Counted.text(matched.ids.count, "unique_id matches", "unique_ids match")), more than "
                     + "--at-most \(most ?? 0): nothing was erased")
         }
-        return try erase(matched.ids, reason, client, arguments)
+        return try erase(matched.ids, areMatches: true, reason, client, arguments)
     }
 
     /// The texts of events by which the command selects: its search, or else its filters' values.
@@ -220,66 +259,49 @@ enum EraseCommand {
 
     /// Searches the cluster's own records. Only `--search` with a reason erases them.
     private static func quotes(
-        erasingFor reason: String?, _ client: HTTPClient, _ arguments: Arguments
+        erasingFor reason: String?, retries: Bool = false, _ client: HTTPClient,
+        _ arguments: Arguments
     ) throws -> ErasedQuotes {
         let isSearch: Bool = !(arguments.value("search") ?? "").isEmpty
         var quotes: ErasedQuotes = ErasedQuotes()
         for text in texts(arguments) {
-            try quotes.search(for: text, reason: isSearch ? reason : nil, client)
+            try quotes.search(for: text, reason: isSearch ? reason : nil, retries: retries, client)
         }
         if !isSearch { quotes.keep(because: "only --search erases these") }
         return quotes
     }
 
-    /// One after the other. One compaction then takes the bytes of all of them out of the files.
+    /// `areMatches`: a search found the unique_ids, so none of them was erased before.
     private static func erase(
-        _ ids: [String], _ reason: String, _ client: HTTPClient, _ arguments: Arguments
+        _ ids: [String], areMatches: Bool, _ reason: String, _ client: HTTPClient,
+        _ arguments: Arguments
     ) throws -> ExitCode {
-        var progress = ProgressLine(
-            total: nil, isShown: StandardStream.error.isTerminal, now: Clock.monotonicNanoseconds())
-        var (erased, events) = (0, UInt64(0))
-        var refused: [String] = []
-        var index: UInt64 = 0
-        for id in ids {
-            do throws(CommandFailure) {
-                let answer = try JSONAnswer(try client.answer(to: request(id, reason)))
-                events = events.saturatingAdd(
-                    UInt64(answer.text("events", answer.document.root)) ?? 0)
-                erased += 1
-                index = max(index, logIndex(answer))
-            } catch {
-                progress.clear()
-                guard error.code == .refused else {
-                    throw CommandFailure(
-                        error.code,
-                        "\(error); \(erased) of \(ids.count) unique_ids were erased: run the "
-                            + "command again to continue"
-                    )
-                }
-                refused.append(id)
-                StandardStream.error.write(Printable.text("\(id): \(error)") + "\n")
-            }
-            progress.say("erasing: \(erased) of \(ids.count) unique_ids")
-        }
-        progress.clear()
+        var run: ErasureRun = ErasureRun(ids, reason: reason, client)
+        try run.run()
         // Who looked for an event that has to stay is part of its history.
         var quotes: ErasedQuotes = try quotes(
-            erasingFor: refused.isEmpty ? reason : nil, client, arguments)
-        if !refused.isEmpty { quotes.keep(because: "they are kept while a matching event is") }
-        index = max(index, quotes.logIndex)
+            erasingFor: run.refused.isEmpty ? reason : nil, retries: run.erasedCount > 0, client,
+            arguments)
+        if !run.refused.isEmpty { quotes.keep(because: "they are kept while a matching event is") }
+        let index: UInt64 = max(run.logIndex, quotes.logIndex)
         // Also if nothing matched: what an earlier command hid may still be in files.
         let files: CheckedNodes? = try settle(
-            through: erased > 0 || index > 0 ? index : nil, client, arguments)
-        report((erased, events, refused), quotes, files, isJSON: arguments.isSet("json"))
-        let kept = Set(refused.map { Array($0.utf8) })
+            through: run.erasedCount > 0 || index > 0 ? index : nil, client, arguments)
+        report(
+            (run.erasedCount, run.eventCount, run.refused), areMatches ? quotes : nil, files,
+            isJSON: arguments.isSet("json"))
+        // The records of matches lie between those of the first and the last request.
+        let unlocated: [String] = run.unlocatedIDs
+        let margin: Int = run.usesBatches ? ErasureBatch.limit : 1
+        let needsAll: Bool = !areMatches || unlocated.count <= 2 * margin
         try saveReceipt(
-            of: ids.filter { !kept.contains(Array($0.utf8)) }, records: quotes.erasedSequences,
-            files, client, arguments)
-        return refused.isEmpty ? .done : .refused
+            of: needsAll ? unlocated : Array(unlocated.prefix(margin) + unlocated.suffix(margin)),
+            events: run.newestEvents, records: quotes.erasedSequences, files, client, arguments)
+        return run.refused.isEmpty ? .done : .refused
     }
 
     private static func report(
-        _ result: (ids: Int, events: UInt64, refused: [String]), _ quotes: ErasedQuotes,
+        _ result: (ids: Int, events: UInt64, refused: [String]), _ searched: ErasedQuotes?,
         _ files: CheckedNodes?, isJSON: Bool
     ) {
         if isJSON {
@@ -289,11 +311,12 @@ enum EraseCommand {
             object.member("events", result.events, to: &output)
             object.member("refused", result.refused, to: &output)
             files?.append(&object, to: &output)
-            quotes.append(&object, to: &output)
+            searched?.append(&object, to: &output)
             object.close(to: &output)
             StandardStream.output.write(output + [0x0A])
             return
         }
+        let quotes: ErasedQuotes = searched ?? ErasedQuotes()
         let bytes: String = result.ids > 0 ? "the bytes" : "bytes of earlier erasures"
         var end: String = result.ids > 0 || files != nil ? ending(files, bytes: bytes) : "\n"
         if let files, quotes.isIncomplete {

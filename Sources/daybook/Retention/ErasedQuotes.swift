@@ -32,12 +32,15 @@ struct ErasedQuotes {
     var isEmpty: Bool { records.isEmpty && notificationCount == 0 }
 
     /// Searches for `text`, and with a `reason` erases what can be erased.
-    mutating func search(for text: String, reason: String?, _ client: HTTPClient) throws {
+    mutating func search(
+        for text: String, reason: String?, retries: Bool, _ client: HTTPClient
+    ) throws {
         var from: UInt64? = 0
         while let start = from {
             let page: JSONAnswer
             do throws(CommandFailure) {
-                page = try JSONAnswer(try client.answer(to: Self.request(text, reason, start)))
+                let request: HTTPRequest = Self.request(text, reason, start)
+                page = try ErasureRun.send(request, retries: retries, client)
             } catch {
                 // An older gateway does not have the route, and the user may lack the permission.
                 guard error.code == .refused else { throw error }

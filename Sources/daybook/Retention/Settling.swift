@@ -46,6 +46,20 @@ struct ClusterState {
         return answer.text("pending_erasures", log) == "0" && isSettled
     }
 
+    /// The same for the erasures up to this entry, while later ones may wait for their round.
+    func hasErased(through index: UInt64) -> Bool {
+        let root: Int = answer.document.root
+        let oldest: UInt64? = answer.member("retention", root).flatMap {
+            UInt64(answer.text("oldest_pending_erasure", $0))
+        }
+        return hasErased || oldest ?? 0 > index && answer.isTrue("serves", root) && isSettled
+    }
+
+    /// The newest entry that the leader has applied; nil unless it serves.
+    var applied: UInt64? {
+        answer.isTrue("serves", answer.document.root) ? leaderValue("applied") : nil
+    }
+
     /// Whether the leader's status includes this entry: another gateway may have an earlier one.
     func includes(entry index: UInt64) -> Bool { leaderValue("applied") >= index }
 

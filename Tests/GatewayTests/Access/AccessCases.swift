@@ -304,6 +304,8 @@ enum AccessCases {
         erasure("POST /v1/erasures", "an event of planox2", AccessEvents.ofToken),
         erasure("POST /v1/erasures", "an event of planoorder", AccessEvents.ofOtherToken),
         AccessCase(
+            route: "POST /v1/erasures/batch", body: "{\"unique_ids\":[\"a\"],\"reason\":\"r\"}"),
+        AccessCase(
             route: "POST /v1/erasures/records", body: "{\"search.term\":\"a\",\"reason\":\"r\"}"),
         AccessCase(route: "GET /tlog/checkpoint"),
         AccessCase(route: "GET /tlog/vkey"),

@@ -7,7 +7,7 @@ import SegmentLog
 // Invariants:
 // - a request is answered once, and what is not in the log then only behind a confirmation that this node
 //   led after the request came
-// - one directory command is in the log and not applied at a time
+// - one directory command is in the log and not applied at a time, or one step of a batch of erasures
 
 /// What clients want of a leader beside events: commands of the directory, and commands about the cluster.
 struct Administration {
@@ -33,6 +33,7 @@ struct Administration {
             case handsOver
             /// The maintainer looks at segments for it.
             case estimates
+            case erasing(ErasureProgress)
             case refused(CommandReply.Outcome)
         }
 
@@ -110,10 +111,13 @@ struct Administration {
     /// Clients whose requests are done with what is applied.
     func clientsDone(_ log: ReplicatedLog) -> [ClientID] {
         requests.compactMap { request in
-            guard case .proposed(let index, _) = request.stage, index <= log.ledger.applied else {
-                return nil
-            }
-            return request.client
+            let entry: LogIndex? =
+                switch request.stage {
+                case .proposed(let index, _): index
+                case .erasing(let progress): progress.lastEntry
+                default: nil
+                }
+            return entry.flatMap { $0 <= log.ledger.applied ? request.client : nil }
         }
     }
 
@@ -148,6 +152,7 @@ struct Administration {
             guard index <= log.ledger.applied else { return nil }
             return known.map { .cluster($0) } ?? result(of: request.wish, at: index, log, turn.now)
         case .handsOver, .estimates: return nil
+        case .erasing(let progress): return advance(progress, of: &request, &log, &turn)
         case .refused(let result): return request.ticket == nil ? .command(result) : nil
         }
         switch request.wish {
@@ -169,6 +174,9 @@ struct Administration {
         switch wish {
         case .command(let request):
             if case .look = request.command.change { return .command(.done(.changed)) }
+            if case .erase(let id, _) = request.command.change, let erased = log.ledger.erased(id) {
+                return .command(.done(.erased(UInt64(erased.sequences.count))))
+            }
             guard let known = log.ledger.answers.answer(to: request.command.request) else {
                 preconditionFailure("command at \(index) is applied without an answer")
             }
@@ -265,7 +273,7 @@ extension Administration.Request {
     /// Whoever leads next may find it done.
     fileprivate var isBegun: Bool {
         switch stage {
-        case .proposed, .handsOver: true
+        case .proposed, .handsOver, .erasing: true
         case .arrived, .waits, .estimates, .refused: false
         }
     }

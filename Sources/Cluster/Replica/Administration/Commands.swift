@@ -14,6 +14,11 @@ extension Administration {
         _ turn: inout Turn
     ) -> Answer? {
         guard let result = log.refusal(of: command, &turn) else {
+            if case .eraseBatch(let batch) = command.command.change {
+                request.stage = .erasing(ErasureProgress(batch, of: command, log.ledger))
+                turn.wantsTurn = true
+                return nil
+            }
             if case .compact(let order) = command.command.change, order.sealsFirst {
                 log.seal(&turn)
             }
@@ -27,6 +32,29 @@ extension Administration {
         if case .done = result { return .command(result) }
         if request.ticket == nil { return .command(result) }
         request.stage = .refused(result)
+        return nil
+    }
+
+    /// Proposes the next erasures of a batch, or returns its results.
+    mutating func advance(
+        _ progress: ErasureProgress, of request: inout Request, _ log: inout ReplicatedLog,
+        _ turn: inout Turn
+    ) -> Answer? {
+        if progress.lastEntry != nil { compactions.continueBatch(now: turn.now) }
+        guard progress.lastEntry ?? .zero <= log.ledger.applied else { return nil }
+        if progress.isProposed {
+            // As with other refusals, a majority has to confirm that no other leader knew better.
+            return request.ticket == nil ? .command(.erasures(progress.results(log.ledger))) : nil
+        }
+        guard log.serves, log.openCommand == nil else { return nil }
+        var next: ErasureProgress = progress
+        guard next.proposeNext(&log, &turn) else {
+            return .command(next.lastEntry == nil ? .none : .unknown)
+        }
+        if progress.lastEntry == nil, next.lastEntry != nil {
+            compactions.beginBatch(log, now: turn.now)
+        }
+        request.stage = .erasing(next)
         return nil
     }
 }
@@ -45,8 +73,13 @@ extension ReplicatedLog {
 
     /// Whether an erasure of the unique_id in `range` is proposed; it is closed at once.
     func isErasing(_ bytes: Span<UInt8>, _ range: Range<Int>) -> Bool {
-        guard case .erase(let id, _) = openCommand?.change else { return false }
-        return bytes.equals(id.span, in: range)
+        switch openCommand?.change {
+        case .erase(let id, _): return bytes.equals(id.span, in: range)
+        case .eraseBatch(let batch):
+            for id in batch.uniqueIDs where bytes.equals(id.span, in: range) { return true }
+            return false
+        default: return false
+        }
     }
 
     /// Why the command is not proposed, or its answer when it was proposed before.
@@ -54,7 +87,8 @@ extension ReplicatedLog {
         -> CommandReply
         .Outcome?
     {
-        if let known = ledger.answers.answer(to: request.command.request) {
+        if !request.command.isBatch, let known = ledger.answers.answer(to: request.command.request)
+        {
             return .done(known.answer)
         }
         guard request.isWithinLimits else { return .refused }
@@ -93,26 +127,30 @@ extension ReplicatedLog {
             return isKnown || ledger.retention.holds.count < Retention.holdLimit ? nil : .full
         case .removeHold(let id):
             return ledger.retention.hold(of: id.uniqueID) == nil ? .unknownID : nil
-        case .erase(let id, _):
-            if let erased = ledger.erased(id) {
-                return .done(.erased(UInt64(erased.sequences.count)))
-            }
-            let key = ledger.index.key(id.span, 0..<id.count)
-            do {
-                let newest = try ledger.index.newest(of: key, withOverlay: true)
-                if let newest {
-                    guard let mayErase = try mayErase(request, newest, &turn) else {
-                        return CommandReply.Outcome.none
-                    }
-                    guard mayErase else { return .refused }
+        case .erase(let id, _): return refusal(ofErasing: id, request, checksOwner: true, &turn)
+        case .eraseBatch: return ledger.rules.version >= .v4 ? nil : .refused
+        }
+    }
+
+    /// Why the erasure of `id` is not proposed, or its result if it was erased before.
+    mutating func refusal(
+        ofErasing id: [UInt8], _ request: CommandRequest, checksOwner: Bool, _ turn: inout Turn
+    ) -> CommandReply.Outcome? {
+        if let erased = ledger.erased(id) { return .done(.erased(UInt64(erased.sequences.count))) }
+        let key = ledger.index.key(id.span, 0..<id.count)
+        do {
+            if checksOwner, let newest = try ledger.index.newest(of: key, withOverlay: true) {
+                guard let mayErase = try mayErase(request, newest, &turn) else {
+                    return CommandReply.Outcome.none
                 }
-                if ledger.retention.hold(of: id) != nil { return .held }
-                // Damage of the index is met here, before a record names too few events.
-                return events(of: id, &turn).isEmpty || turn.failure != nil ? .unknownID : nil
-            } catch {
-                turn.failure = .index(error.reason)
-                return .refused
+                guard mayErase else { return .refused }
             }
+            if ledger.retention.hold(of: id) != nil { return .held }
+            // Damage of the index is met here, before a record names too few events.
+            return events(of: id, &turn).isEmpty || turn.failure != nil ? .unknownID : nil
+        } catch {
+            turn.failure = .index(error.reason)
+            return .refused
         }
     }
 
@@ -142,6 +180,7 @@ extension ReplicatedLog {
             DirectoryCommand(
                 request: command.request, author: command.author, change: .look(at: [])
             ).append(to: &payload)
+        case .eraseBatch: preconditionFailure("a batch is proposed as single erasures")
         case .eraseRecords(let order):
             kind = .erase
             let entry: RecordErasureEntry = RecordErasureEntry(order, request, ledger)
@@ -228,4 +267,9 @@ extension ReplicatedLog {
             writtenBy: text(view.writtenBy), to: &made)
         return made
     }
+}
+
+extension DirectoryCommand {
+    /// A batch has no stored result: it is validated again, and finds what it erased before.
+    fileprivate var isBatch: Bool { if case .eraseBatch = change { true } else { false } }
 }

@@ -9,60 +9,10 @@ import SegmentLog
 // The leader's part in compactions: it proposes the entries. Everything is decided on applied state,
 // one entry at a time, so that a new leader goes on where the last one was.
 
-/// Which segments describe deleted users: their commands are in no index, and may be older than what
-/// the log remembers of deletions.
-struct DeletedUserSearch {
-    /// Of the retention: with the next deletion everything is looked at again.
-    let version: UInt32
-    let knownUsers: Set<UserID>
-    /// Of waiting erasures: the state forgets their holds when they are first carried out.
-    let erasedMarks: Set<Digest>
-    /// Of the segment that is looked at next.
-    private(set) var place = 0
-    private(set) var found: [Int] = []
-    var isAsked = false
-
-    init(_ ledger: Ledger) {
-        version = ledger.retention.version
-        knownUsers = Set(ledger.directory.users.map(\.id))
-        erasedMarks = Set(ledger.retention.pending.map(\.mark))
-    }
-
-    /// The maintainer has looked at a segment, maybe for an earlier search.
-    mutating func looked(at place: Int, _ version: UInt32, _ describesOthers: Bool) {
-        guard isAsked, place == self.place, version == self.version else { return }
-        if describesOthers { found.append(place) }
-        self.place += 1
-        isAsked = false
-    }
-}
-
-/// Erasures that come one soon after the other, as when a person's events go.
-struct ErasureBurst {
-    /// In so many pauses the bytes go in any case.
-    private static let longestPauses: UInt64 = 30
-
-    private var newest = LogIndex.zero
-    private var heard = Instant.zero
-    private var since = Instant.zero
-    /// Whether the newest one followed another within the pause.
-    private var isGoingOn = false
-
-    /// Whether more may be about to come behind `erasure`, the newest.
-    mutating func mayGoOn(_ erasure: LogIndex, pause: UInt64, now: Instant) -> Bool {
-        if erasure != newest {
-            isGoingOn = newest > .zero && now.nanoseconds(since: heard) < pause
-            if !isGoingOn { since = now }
-            (newest, heard) = (erasure, now)
-        }
-        return isGoingOn && now.nanoseconds(since: heard) < pause
-            && now.nanoseconds(since: since) < Self.longestPauses * pause
-    }
-}
-
 /// What a leader knows of the compaction that is open, and when it begins the next.
 struct CompactionLead {
-    private var userSearch: DeletedUserSearch?
+    /// The compaction of erasures that is being prepared.
+    private var round: ErasureRound?
     /// How far the members are, as they said last.
     private var reports: [NodeID: CompactionReport] = [:]
     /// The newest entry that this leader proposed for a compaction.
@@ -81,21 +31,32 @@ struct CompactionLead {
 
     /// The maintainer has looked at a segment.
     mutating func looked(at place: Int, _ version: UInt32, describesOthers: Bool) {
-        userSearch?.looked(at: place, version, describesOthers)
+        round?.looked(at: place, version, describesOthers: describesOthers)
     }
+
+    /// A batch has proposed its first erasures.
+    mutating func beginBatch(_ log: ReplicatedLog, now: Instant) {
+        burst.expectMore(pause: log.settings.erasurePauseNanoseconds, now: now)
+    }
+
+    /// Such a batch has no results yet.
+    mutating func continueBatch(now: Instant) { burst.extend(now: now) }
 
     mutating func advance(_ log: inout ReplicatedLog, _ turn: inout Turn) {
         guard log.serves else { return }
         scheduled.follow(log, &turn)
+        if let newest = log.ledger.retention.newestErasure {
+            burst.note(newest, pause: log.settings.erasurePauseNanoseconds, now: turn.now)
+        }
+        if round != nil || log.ledger.retention.open != nil { burst.restart(now: turn.now) }
         guard proposed <= log.ledger.applied else { return }
         if let kept = lostOutputs.compactionToKeep(reports, log, now: turn.now) {
+            round = nil
             propose(.compactAbandoned(compaction: kept, .outputsLost), &log, &turn)
         } else if let open = log.ledger.retention.open {
             judge(open, &log, &turn)
         } else if let newest = log.ledger.retention.newestErasure {
-            let pause = log.settings.erasurePauseNanoseconds
-            guard !burst.mayGoOn(newest, pause: pause, now: turn.now) else { return }
-            beginErasure(through: newest, &log, &turn)
+            advanceRound(newest: newest, &log, &turn)
         } else if let baseline = log.ledger.pendingBaseline, turn.now >= baselineRetryAt {
             beginStep(of: baseline, &log, &turn)
         } else if let run = log.ledger.retention.run {
@@ -168,64 +129,33 @@ struct CompactionLead {
 
     // MARK: - Beginning one
 
-    private mutating func beginErasure(
-        through newest: LogIndex, _ log: inout ReplicatedLog, _ turn: inout Turn
+    /// Works towards the compaction of the erasures that were there when the round began.
+    private mutating func advanceRound(
+        newest: LogIndex, _ log: inout ReplicatedLog, _ turn: inout Turn
     ) {
         guard turn.now >= retryAt else { return }
-        guard log.ledger.retention.lastSeal > newest else {
-            return sealOnce(behind: newest, &log, &turn)
+        if round?.isOvertaken(log.ledger) == true { round = nil }
+        if round == nil, !burst.mayGoOn(pause: log.settings.erasurePauseNanoseconds, now: turn.now)
+        {
+            round = ErasureRound(through: newest, log.ledger.retention)
         }
-        guard log.hasCompacted, log.catalogue.archive.lastIndex > newest else { return }
-        // Two state tables are kept, and one of them may be damaged: both have to stand behind the
-        // erasure, so that none holds a hold that was removed, and no start reads an entry again
-        // that has lost what it names.
-        if log.catalogue.archive.segments.dropLast().last?.lastIndex ?? .zero <= newest {
-            guard log.catalogue.archive.lastIndex == log.ledger.retention.lastSeal else { return }
-            return sealOnce(behind: newest, &log, &turn)
+        guard let target = round?.target, let step = round?.nextStep(log, &turn) else { return }
+        switch step {
+        case .wait: break
+        case .seal: sealOnce(behind: target, &log, &turn)
+        case .compact(let inputs, let bound):
+            round = nil
+            guard inputs.count <= Records.Compaction.inputLimit else {
+                retryAt = turn.now.advanced(byNanoseconds: log.settings.compactionNanoseconds)
+                let reason: String =
+                    "\(inputs.count) segments hold what is erased, more than an entry can name"
+                return turn.notices.append(.compactionFailed(target, reason))
+            }
+            begin(
+                inputs, CompactionPolicy.erasures.rawValue,
+                cut: log.ledger.retention.sealedSequence, timeBound: Timestamp(microseconds: .max),
+                erasureBound: log.ledger.rules.version >= .v4 ? bound : nil, &log, &turn)
         }
-        guard var places = placesOfDeletedUsers(log, &turn) else { return }
-        let (sequences, entries) = log.ledger.retention.pendingPlaces
-        for sequence in sequences {
-            if let place = log.catalogue.archive.place(holding: sequence) { places.append(place) }
-        }
-        for index in entries {
-            if let place = log.catalogue.archive.place(holding: index) { places.append(place) }
-        }
-        let segments = log.catalogue.archive.segments
-        var inputs = Set(places).sorted().map { segments[$0] }
-        // That there is nobody to be taken out the log learns from a compaction too.
-        if inputs.isEmpty, let smallest = segments.min(by: { $0.byteCount < $1.byteCount }) {
-            inputs = [smallest]
-        }
-        guard inputs.count <= Records.Compaction.inputLimit else {
-            retryAt = turn.now.advanced(byNanoseconds: log.settings.compactionNanoseconds)
-            let reason = "\(inputs.count) segments hold what is erased, more than an entry can name"
-            return turn.notices.append(.compactionFailed(newest, reason))
-        }
-        begin(
-            inputs, CompactionPolicy.erasures.rawValue, cut: log.ledger.retention.sealedSequence,
-            timeBound: Timestamp(microseconds: .max), &log, &turn)
-    }
-
-    /// The places of the segments that describe deleted users; nil while they are looked for.
-    private mutating func placesOfDeletedUsers(_ log: ReplicatedLog, _ turn: inout Turn) -> [Int]? {
-        guard let newest = log.ledger.retention.deletions.last else { return [] }
-        var search = userSearch ?? DeletedUserSearch(log.ledger)
-        if search.version != log.ledger.retention.version { search = DeletedUserSearch(log.ledger) }
-        defer { userSearch = search }
-        let segments = log.catalogue.archive.segments
-        guard search.place < segments.count, segments[search.place].firstIndex <= newest else {
-            return search.found
-        }
-        if !search.isAsked {
-            search.isAsked = true
-            turn.maintenance.append(
-                .compaction(
-                    .lookForUsers(
-                        place: search.place, version: search.version,
-                        knownUsers: search.knownUsers, erasedMarks: search.erasedMarks)))
-        }
-        return nil
     }
 
     private mutating func beginStep(
@@ -259,7 +189,8 @@ struct CompactionLead {
 
     private mutating func begin(
         _ inputs: [SegmentDescriptor], _ policy: UInt32, cut: Sequence,
-        timeBound: Timestamp, _ log: inout ReplicatedLog, _ turn: inout Turn
+        timeBound: Timestamp, erasureBound: LogIndex? = nil, _ log: inout ReplicatedLog,
+        _ turn: inout Turn
     ) {
         let generation = inputs.reduce(0) { max($0, $1.generation) } + 1
         propose(
@@ -267,7 +198,7 @@ struct CompactionLead {
                 Records.Compaction(
                     inputs: inputs.map(\.digest), cut: cut, policy: policy,
                     policyVersion: log.ledger.retention.version, timeBound: timeBound,
-                    generation: generation)), &log, &turn)
+                    generation: generation, erasureBound: erasureBound)), &log, &turn)
     }
 
     /// Seals the open segment behind the entry, with an entry of no meaning in one that is empty.
@@ -291,7 +222,7 @@ struct CompactionLead {
 
 extension ReplicatedLog {
     /// Whether this node's own archive is where the log says; else there is nothing to name yet.
-    fileprivate var hasCompacted: Bool {
+    var hasCompacted: Bool {
         catalogue.archive.compactedThrough >= ledger.retention.compactedThrough
     }
 }

@@ -116,9 +116,9 @@ extension RunningEstimate {
 
 extension ReplicatedLog {
     func holds(after uniqueID: [UInt8]) -> HoldsPage {
-        let behind = ledger.retention.holds.drop { hold in
-            !uniqueID.isEmpty && !uniqueID.lexicographicallyPrecedes(hold.uniqueID)
-        }
+        let holds: [Hold] = ledger.retention.holds
+        let start: Int = holds.partitionPoint { !uniqueID.lexicographicallyPrecedes($0.uniqueID) }
+        let behind: ArraySlice<Hold> = holds[start...]
         let rows = behind.prefix(HoldsPage.limit).map { hold in
             HoldsPage.Row(
                 uniqueID: hold.uniqueID, reason: hold.reason, author: hold.author,

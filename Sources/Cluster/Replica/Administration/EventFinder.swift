@@ -33,7 +33,7 @@ struct EventFinder {
         else { return }
         state = .waiting
         let search: EventSearch = EventSearch(
-            purpose, from: next, erased: Set(log.ledger.retention.pending.flatMap(\.sequences)),
+            purpose, from: next, erased: log.ledger.retention.erasures.hidden,
             tail: log.tailSegments(through: last.index))
         turn.maintenance.append(.compaction(.findEvent(search)))
     }
@@ -57,17 +57,21 @@ struct OldestEventWatch {
 
     private(set) var oldest: RetentionStatus.OldestEvent = .unknown
     private var finder: EventFinder = EventFinder(.oldest, from: .zero)
-    /// The newest compaction and the number of erasures when the search began.
-    private var basis: (compaction: LogIndex, erasures: Int) = (.zero, 0)
+    /// The newest compaction when the search began.
+    private var basis: LogIndex = .zero
     private var retryAt: Instant = .zero
 
     mutating func advance(_ log: ReplicatedLog, _ turn: inout Turn) {
         guard log.serves, log.settings.findsOldestEvent else { return oldest = .unknown }
         guard finder.state != .waiting else { return }
-        let current: (compaction: LogIndex, erasures: Int) = (
-            log.catalogue.archive.compactedThrough, log.ledger.retention.erased.count
-        )
-        if current != basis || finder.state == .unreadable && turn.now >= retryAt {
+        let current: LogIndex = log.catalogue.archive.compactedThrough
+        let isOutdated: Bool =
+            switch finder.state {
+            case .found: log.ledger.retention.isHidden(finder.next)
+            case .unreadable: turn.now >= retryAt
+            case .searching, .waiting: false
+            }
+        if current != basis || isOutdated {
             basis = current
             finder = EventFinder(.oldest, from: finder.next)
         }

@@ -28,7 +28,8 @@ struct StepCompletion {
 
     /// Proposes the entry and returns its index; nil while it has to wait for a command.
     func propose(_ log: inout ReplicatedLog, _ turn: inout Turn) -> LogIndex? {
-        if removals != nil, Self.mayVoidStep(log.openCommand?.change) { return nil }
+        let canBeVoided: Bool = open.compaction.erasureBound == nil
+        if removals != nil, canBeVoided, Self.mayVoidStep(log.openCommand?.change) { return nil }
         reportPassedReaders(&log, &turn)
         let records: [RemovalRecord] = records(log.ledger)
         var body: [UInt8] = []

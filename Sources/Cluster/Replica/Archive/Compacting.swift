@@ -132,16 +132,16 @@ struct Compacting {
 extension CompactionRules {
     /// The rules of a step, or of its preview; nil for a policy that this version does not know.
     init?(_ step: OpenCompaction, _ retention: Retention) {
+        let earlier: ArraySlice<Erased> = retention.erasures.rows(before: step.erasureBound)
+        // What earlier rounds removed are stubs already, so a round costs only its own erasures.
+        let erased: [Erased] =
+            step.compaction.erasureBound == nil ? Array(earlier) : retention.erased(by: step)
         self.init(
             step.compaction, at: step.index, held: HeldIDs(step.held),
-            erased: ErasedEvents(
-                retention.erased(before: step.index).map {
-                    .init(mark: $0.mark, sequences: $0.sequences)
-                }), knownUsers: step.users.map { Set($0) },
-            keepsWriters: step.keepsWriters, settled: step.settled)
-        quotesErasedBefore =
-            retention.erased(before: step.index).last { RecordErasure.isMark($0.mark) }?.index
-            ?? .zero
+            erased: ErasedEvents(erased.map { .init(mark: $0.mark, sequences: $0.sequences) }),
+            knownUsers: step.users.map { Set($0) }, keepsWriters: step.keepsWriters,
+            settled: step.settled)
+        quotesErasedBefore = earlier.last { RecordErasure.isMark($0.mark) }?.index ?? .zero
     }
 }
 
@@ -281,9 +281,7 @@ extension Archive {
             return replaceInputs(&turn)
         }
         // Those of earlier erasures are out of the index already.
-        let erased = log.ledger.retention.erased(before: part.open.index).filter {
-            $0.removedBy ?? part.open.index >= part.open.index
-        }
+        let erased: [Erased] = log.ledger.retention.erased(by: part.open)
         // Where users were deleted alone, no event goes.
         if erased.isEmpty { return replaceInputs(&turn) }
         forget(erased, for: part.open.index, &turn)
@@ -392,7 +390,7 @@ extension Archive {
             let input = log.catalogue.archive.segments.first(where: {
                 failure.isDamage(of: $0.file)
             }), !compacting.parts[0].damagedInputs.contains(input.firstIndex),
-            repair(input, &log, &turn)
+            repair(unreadable: input, &log, &turn)
         else { return }
         compacting.parts[0].damagedInputs.append(input.firstIndex)
         compacting.parts[0].phase = .waiting

@@ -54,7 +54,8 @@ extension Archive {
         status.doneThrough = retention.compactedThrough
         status.swappedThrough = log.catalogue.archive.compactedThrough
         status.isSettled = compacting.isSettled && retention.open == nil
-        status.pendingErasures = UInt32(retention.pending.count + retention.deletions.count)
+        status.pendingErasures = UInt32(
+            clamping: retention.erasures.pendingCount + retention.deletions.count)
         status.holds = UInt32(retention.holds.count)
         return status
     }

@@ -109,7 +109,7 @@ extension Archive {
     mutating func advanceOutputs(_ log: ReplicatedLog, _ turn: inout Turn) {
         guard case .segments(_, let compaction) = outputs?.phase, compacting.forgetting == nil
         else { return }
-        forget(log.ledger.retention.erased(before: compaction), for: compaction, &turn)
+        forget(log.ledger.retention.erased(through: compaction), for: compaction, &turn)
     }
 
     /// The rows have left that go with `compaction`. False when that is not what the outputs wait for: this

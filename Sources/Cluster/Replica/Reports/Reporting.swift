@@ -105,6 +105,8 @@ extension Replica {
             schedule: administration.compactions.scheduled.status(log),
             oldestEvent: oldestEvent.oldest)
         status.retention?.segmentsToRecord = log.ledger.pendingBaseline?.remainingCount ?? 0
+        status.watches = log.ledger.watchUsage
+        status.retention?.oldestErasure = log.ledger.retention.oldestErasure ?? .zero
         status.erasedThrough = log.ledger.retention.erased.last?.index ?? .zero
         status.membersIndex = log.ledger.membership.index
         status.members = log.memberStatuses(now: now)
@@ -147,7 +149,7 @@ extension Replica {
         care.lastScrub = archive.scrub.lastPass
         care.repairedChunks = log.settings.repairedChunks + archive.repairedChunks
         care.repairedEntries = log.settings.repairedEntries
-        care.damaged = archive.repairs.map { $0.firstIndex...$0.lastIndex }
+        care.damaged = (archive.repairs + archive.unreadable).map { $0.firstIndex...$0.lastIndex }
         return care
     }
 

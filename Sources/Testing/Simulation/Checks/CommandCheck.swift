@@ -33,7 +33,9 @@ struct CommandCheck {
             }
         }
         for command in log.commands
-        where mayBeThere[command.request] == nil && command.author != Self.schedule {
+        where mayBeThere[command.request] == nil && command.author != Self.schedule
+            && command.request != ErasureBatch.request
+        {
             throw Violation("request \(command.request) was answered as not done and is done")
         }
         try checkRevocations()

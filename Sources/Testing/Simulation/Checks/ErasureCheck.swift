@@ -15,17 +15,45 @@ struct ErasureCheck {
             }
         }
         try checkAnswers()
+        try checkBatches()
+    }
+
+    /// A batch reports as erased only what the log erased, with all its events. An entry of a batch is
+    /// there only if some batch named its unique_id, and did not report that it stays.
+    private func checkBatches() throws(Violation) {
+        var allowed: Set<[UInt8]> = []
+        for operation in history.operations {
+            guard case .command(let command) = operation.request,
+                case .eraseBatch(let batch) = command.change
+            else { continue }
+            guard case .command(.erasures(let results)) = operation.answer else {
+                allowed.formUnion(batch.uniqueIDs)
+                continue
+            }
+            for case (let id, .erased(let events, _)) in zip(batch.uniqueIDs, results.outcomes) {
+                guard let erased = log.retention.erased[id], erased.index <= results.index,
+                    log.rows.count(where: { !$0.isAdministration && $0.uniqueID == id }) == events
+                else { throw Violation("a batch reports an erasure that the log does not have") }
+                allowed.insert(id)
+            }
+        }
+        for command in log.commands where command.request == ErasureBatch.request {
+            guard case .erase(let id, _) = command.change, !allowed.contains(id) else { continue }
+            throw Violation("a batch erased a unique_id that it reported as kept")
+        }
     }
 
     private func checkAnswers() throws(Violation) {
         var asked: [[UInt8]: Int] = [:]
         var done: [[UInt8]: Int] = [:]
         for operation in history.operations {
-            guard case .command(let command) = operation.request,
-                case .erase(let uniqueID, _) = command.change
+            guard case .command(let command) = operation.request else { continue }
+            for uniqueID in command.idsToErase {
+                asked[uniqueID] = min(asked[uniqueID] ?? .max, operation.invoked)
+            }
+            guard case .command(let outcome) = operation.answer, let moment = operation.completed
             else { continue }
-            asked[uniqueID] = min(asked[uniqueID] ?? .max, operation.invoked)
-            if case .command(.done) = operation.answer, let moment = operation.completed {
+            for uniqueID in command.erasedIDs(by: outcome) {
                 done[uniqueID] = min(done[uniqueID] ?? .max, moment)
             }
         }
@@ -69,6 +97,28 @@ struct ErasureCheck {
             guard !event.isAdministration, let erased = done[event.uniqueID], erased < moment
             else { continue }
             throw Violation("sequence \(row.sequence) is shown after it was erased")
+        }
+    }
+}
+
+extension DirectoryCommand {
+    fileprivate var idsToErase: [[UInt8]] {
+        switch change {
+        case .erase(let uniqueID, _): [uniqueID]
+        case .eraseBatch(let batch): batch.uniqueIDs
+        default: []
+        }
+    }
+
+    /// The unique_ids whose erasure `outcome` acknowledges.
+    func erasedIDs(by outcome: CommandReply.Outcome) -> [[UInt8]] {
+        switch outcome {
+        case .done: idsToErase
+        case .erasures(let results):
+            zip(idsToErase, results.outcomes).compactMap { id, result in
+                if case .erased = result { id } else { nil }
+            }
+        default: []
         }
     }
 }

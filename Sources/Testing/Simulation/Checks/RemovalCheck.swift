@@ -16,7 +16,7 @@ package struct RemovalCheck {
         for range in records.flatMap(\.ranges) {
             ranges.insert(range)
             let expected: RemovalBitmaps = Self.bitmaps(range.sequences) {
-                model.remains(of: rows[$0], at: $0)
+                model.remainsInOutputs(of: rows[$0], at: $0)
             }
             guard violation == nil, isVoid || expected.range != range else { continue }
             violation = Violation(

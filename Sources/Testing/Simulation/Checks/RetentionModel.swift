@@ -82,6 +82,14 @@ package struct RetentionModel {
         return compacted.contains(sequence) ? .compacted : .whole
     }
 
+    /// What is left of it in the outputs of the open compaction, which spares later erasures.
+    func remainsInOutputs(of row: LogAudit.Row, at sequence: Int) -> LogAudit.Remains {
+        guard !row.isAdministration, let bound = open?.compaction.erasureBound,
+            let erased = erased[row.uniqueID], erased.index > bound
+        else { return remains(of: row, at: sequence) }
+        return compacted.contains(sequence) ? .compacted : .whole
+    }
+
     // MARK: - Entries
 
     mutating func begin(cluster: Identifier) { marks = ClosedMark(genesis: cluster) }
@@ -123,7 +131,7 @@ package struct RetentionModel {
     mutating func apply(_ command: DirectoryCommand, at header: EntryHeader) {
         switch command.change {
         case .directory(let change): follow(change, at: header)
-        case .createToken, .revokeToken, .eraseRecords, .look: break
+        case .createToken, .revokeToken, .eraseRecords, .eraseBatch, .look: break
         case .compact(let order):
             noteBound(of: order, isScheduled: command.author == TokenID(0), at: header)
             begin(order, at: header)
@@ -174,7 +182,7 @@ package struct RetentionModel {
 
     private mutating func change() {
         version += 1
-        if open?.isDone == false {
+        if open?.isDone == false, open?.compaction.erasureBound == nil {
             open = nil
             reached.append(.compactionVoidedByChange)
         }
@@ -211,7 +219,8 @@ package struct RetentionModel {
     }
 
     private mutating func begin(_ compaction: Records.Compaction, at header: EntryHeader) {
-        guard open == nil, compaction.policyVersion == version else { return }
+        guard open == nil, compaction.erasureBound != nil || compaction.policyVersion == version
+        else { return }
         let next = Open(
             index: header.index, compaction: compaction, held: held, term: header.term,
             keepsWriters: rules >= .v3)
@@ -273,9 +282,13 @@ package struct RetentionModel {
 
     private mutating func collect(_ open: Open) {
         if open.isErasure {
-            deletions.removeAll { $0 < open.index }
-            for id in erased.keys where erased[id].map({ $0.index < open.index }) ?? false {
+            let bound: LogIndex = open.compaction.erasureBound ?? open.index
+            deletions.removeAll { $0 < bound }
+            for id in erased.keys where erased[id].map({ $0.index < bound }) ?? false {
                 if erased[id]?.removedBy == nil { erased[id]?.removedBy = open.index }
+            }
+            if erased.values.contains(where: { (bound..<open.index).contains($0.index) }) {
+                reached.append(.erasureLeftForNextRound)
             }
             return
         }

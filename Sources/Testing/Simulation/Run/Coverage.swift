@@ -29,7 +29,7 @@ package enum CoverageCase: String, CaseIterable, Sendable {
     case compactionVoidedByChange, collectedAfterLeaderChange, eventCompacted
     case eventErased, compactedThenErased, duplicateOfCompacted, lateRetryOfErased
     case compactedRowRead, erasedRowRead, holdKeptEvent, eraseRefusedByHold, userForgotten
-    case compactionsUndone, earlierRemovalsRecorded
+    case compactionsUndone, earlierRemovalsRecorded, batchErased, erasureLeftForNextRound
 
     // Members.
     case memberAdded, learnerPromoted, learnerRemoved, voterRemoved, formerLeaderRemoved

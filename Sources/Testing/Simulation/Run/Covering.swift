@@ -93,6 +93,7 @@ extension Simulation {
             if case .command(let command) = request, case .erase = command.change {
                 statistics.cover(.eraseRefusedByHold)
             }
+        case .command(.erasures): statistics.cover(.batchErased)
         case .cluster(.leads): statistics.cover(.transferCompleted)
         case .cluster(.refused(.olderRelease, detail: _)): statistics.cover(.upgradeRefused)
         default: break

@@ -64,11 +64,9 @@ extension Simulation {
             process.scheduler.take(slice, of: exchange, now: process.clock(at: now))
         case .noRows(let exchange) where SinkScheduler.isOfSink(exchange):
             process.scheduler.take(nil, of: exchange, now: process.clock(at: now))
-        case .command(let exchange, .done):
-            if case .command(let command) = history.operations[Int(exchange.value)].request,
-                case .erase(let uniqueID, _) = command.change
-            {
-                process.acknowledgedErasures.insert(uniqueID)
+        case .command(let exchange, let outcome):
+            if case .command(let command) = history.operations[Int(exchange.value)].request {
+                process.acknowledgedErasures.formUnion(command.erasedIDs(by: outcome))
             }
             return false
         default: return false

@@ -3,7 +3,7 @@ import Records
 
 /// Erasure of events, and of the administrative records that quote a text.
 enum ErasureRoutes {
-    static let all: [Route] = [compatibleErase, erase, eraseRecords]
+    static let all: [Route] = [compatibleErase, erase, eraseBatch, eraseRecords]
 
     static let compatibleErase: Route = Route(
         compatible: "audit_events_fmp", "erase", summary: "Erase an event with all its revisions",
@@ -23,12 +23,22 @@ enum ErasureRoutes {
         return try planErasure(&request, bytes)
     }
 
+    static let eraseBatch: Route = Route(
+        [.post], "/v1/erasures/batch", summary: "Erase up to 1,000 events with all their revisions",
+        permission: ("audit_events_fmp", "erase"), body: .parameters,
+        parameters: BatchErasure.parameters, options: .destructive,
+        response: .json(BatchErasure.schema)
+    ) { request, bytes, state, _ throws(Refusal) in
+        try request.readBody(bytes)
+        return try BatchErasure.plan(&request, bytes, state)
+    }
+
     static let eraseRecords: Route = Route(
         [.post], "/v1/erasures/records",
         summary: "Erase the records of exports, reads and subscriptions that quote a text",
         permission: ("audit_events_fmp", "erase"), body: .parameters,
         parameters: [
-            .required(.searchTerm, .text(255)),
+            .required(.searchTerm, .text(GatewayLimits.searchTermBytes)),
             .optional(.reason, .text(EventAndReason.reasonBytes)), .optional(.dryRun, .flag),
             .optional(.from, .integer),
         ], options: .destructive, response: .json(QuotePage.schema)

@@ -8,6 +8,7 @@ enum RetentionStatusEncoder {
         .required("policy", .nullable(.text())), .required("every_seconds", .nullable(.integer())),
         .required("next_run_at", .nullable(.time)), .required("time_bound", .nullable(.time)),
         .required("held_back", .flag), .required("segments_to_record", .integer()),
+        .optional("oldest_pending_erasure", .integer()),
         .optional(
             "oldest_event",
             .nullable(
@@ -24,6 +25,9 @@ enum RetentionStatusEncoder {
         append(status.schedule?.timeBound, to: &output)
         object.member("held_back", status.schedule?.isHeldBack ?? false, to: &output)
         object.member("segments_to_record", status.segmentsToRecord, to: &output)
+        if status.oldestErasure > .zero {
+            object.member("oldest_pending_erasure", status.oldestErasure.value, to: &output)
+        }
         switch status.oldestEvent {
         case .unknown: break
         case .noEvents:

@@ -11,6 +11,7 @@ package enum ParameterName: UInt8, CaseIterable, Sendable {
     case sortBy, sortOrder, rules, newPassword, reach, clusterAdministrator, timeZone, dateOrder,
         pageSeconds
     case lease, sequence, recordReads, batch, withoutNotes, administration, by, every
+    case uniqueIDs
 
     /// The name on the wire.
     package var text: String { Self.texts[Int(rawValue)] }
@@ -27,5 +28,6 @@ package enum ParameterName: UInt8, CaseIterable, Sendable {
         "reach", "cluster_administrator", "time_zone", "date_order", "page.seconds",
         "lease", "sequence", "record_reads", "batch", "without_notes", "administration", "by",
         "every",
+        "unique_ids",
     ]
 }

@@ -1,0 +1,165 @@
+import Bytes
+import Consensus
+import Ledger
+import Maintenance
+import Records
+import SegmentLog
+
+// Invariants:
+// - a round takes at most two SEALs, however many erasures arrive meanwhile
+// - its inputs end at its bound, and both state tables are at or after that
+
+/// Which segments describe deleted users: their commands are in no index, and may be older than what
+/// the log remembers of deletions.
+private struct DeletedUserSearch {
+    /// Of the retention when it began: tells its results from those of an earlier search.
+    let version: UInt32
+    let knownUsers: Set<UserID>
+    /// Of waiting erasures: the state forgets their holds when they are first carried out.
+    let erasedMarks: Set<Digest>
+    /// Of the segment that is looked at next.
+    private(set) var place = 0
+    private(set) var found: [Int] = []
+    var isAsked = false
+
+    init(_ ledger: Ledger) {
+        version = ledger.retention.version
+        knownUsers = Set(ledger.directory.users.map(\.id))
+        erasedMarks = Set(ledger.retention.pending.map(\.mark))
+    }
+
+    /// The maintainer has looked at a segment, maybe for an earlier search.
+    mutating func looked(at place: Int, _ version: UInt32, _ describesOthers: Bool) {
+        guard isAsked, place == self.place, version == self.version else { return }
+        if describesOthers { found.append(place) }
+        self.place += 1
+        isAsked = false
+    }
+}
+
+/// Erasures that come one soon after the other, as when a person's events go.
+struct ErasureBurst {
+    /// After so many pauses a round begins in any case.
+    private static let longestPauses: UInt64 = 30
+
+    private var newest: LogIndex = .zero
+    private var heard: Instant?
+    /// When the burst began, or else when its last round ended.
+    private var since: Instant = .zero
+    /// Whether the newest erasure followed another within the pause.
+    private var isGoingOn: Bool = false
+
+    /// Notes the newest erasure that is applied.
+    mutating func note(_ erasure: LogIndex, pause: UInt64, now: Instant) {
+        guard erasure > newest else { return }
+        newest = erasure
+        expectMore(pause: pause, now: now)
+    }
+
+    /// Notes that erasures are on their way, so that even the first of them is waited for.
+    mutating func expectMore(pause: UInt64, now: Instant) {
+        isGoingOn = heard.map { now.nanoseconds(since: $0) < pause } ?? false
+        if !isGoingOn { since = now }
+        heard = now
+    }
+
+    /// A batch is still being worked on, however long its steps take.
+    mutating func extend(now: Instant) { (heard, isGoingOn) = (now, true) }
+
+    /// A round is under way, and the wait for the next one begins after it.
+    mutating func restart(now: Instant) { since = now }
+
+    /// Whether the next round should wait for more erasures.
+    func mayGoOn(pause: UInt64, now: Instant) -> Bool {
+        guard isGoingOn, let heard else { return false }
+        return now.nanoseconds(since: heard) < pause
+            && now.nanoseconds(since: since) < Self.longestPauses * pause
+    }
+}
+
+/// The way to one compaction of erasures: two SEALs after a fixed erasure, then its inputs.
+struct ErasureRound {
+    enum Step {
+        case wait
+        case seal
+        /// Compact these segments, for the erasures before the SEAL `bound`.
+        case compact([SegmentDescriptor], bound: LogIndex)
+    }
+
+    /// The newest erasure when the round began.
+    let target: LogIndex
+    /// Of the retention at that time.
+    private let version: UInt32
+    private var bound: LogIndex?
+    private var userSearch: DeletedUserSearch?
+
+    init(through target: LogIndex, _ retention: Retention) {
+        self.target = target
+        version = retention.version
+    }
+
+    /// Before rules 4 a compaction has to take all erasures, so a change ends the round.
+    func isOvertaken(_ ledger: Ledger) -> Bool {
+        ledger.rules.version < .v4 && ledger.retention.version != version
+    }
+
+    /// The maintainer has looked at a segment.
+    mutating func looked(at offset: Int, _ version: UInt32, describesOthers: Bool) {
+        userSearch?.looked(at: offset, version, describesOthers)
+    }
+
+    mutating func nextStep(_ log: ReplicatedLog, _ turn: inout Turn) -> Step {
+        let archive: Manifest = log.catalogue.archive
+        guard log.ledger.retention.lastSeal > target else { return .seal }
+        guard log.hasCompacted, archive.lastIndex > target else { return .wait }
+        // Two state tables are kept, and one of them may be damaged: both have to be newer than the
+        // erasure, so that none has a hold that was removed, and no start reads an entry again that
+        // has lost what it names.
+        let bound: LogIndex = self.bound ?? archive.segments.dropLast().last?.lastIndex ?? .zero
+        guard bound > target else {
+            return archive.lastIndex == log.ledger.retention.lastSeal ? .seal : .wait
+        }
+        self.bound = bound
+        guard let ofUsers = segmentsOfDeletedUsers(before: bound, log, &turn) else { return .wait }
+        return .compact(inputs(with: ofUsers, before: bound, log), bound: bound)
+    }
+
+    /// The offsets of the segments that describe deleted users; nil while they are searched for.
+    private mutating func segmentsOfDeletedUsers(
+        before bound: LogIndex, _ log: ReplicatedLog, _ turn: inout Turn
+    ) -> [Int]? {
+        guard let newest = log.ledger.retention.deletions.last(where: { $0 < bound }) else {
+            return []
+        }
+        var search: DeletedUserSearch = userSearch ?? DeletedUserSearch(log.ledger)
+        defer { userSearch = search }
+        let segments: [SegmentDescriptor] = log.catalogue.archive.segments
+        guard search.place < segments.count, segments[search.place].firstIndex <= newest else {
+            return search.found
+        }
+        if !search.isAsked {
+            search.isAsked = true
+            turn.maintenance.append(
+                .compaction(
+                    .lookForUsers(
+                        place: search.place, version: search.version,
+                        knownUsers: search.knownUsers, erasedMarks: search.erasedMarks)))
+        }
+        return nil
+    }
+
+    private func inputs(
+        with ofUsers: [Int], before bound: LogIndex, _ log: ReplicatedLog
+    ) -> [SegmentDescriptor] {
+        let archive: Manifest = log.catalogue.archive
+        let (sequences, entries) = log.ledger.retention.pendingPlaces(before: bound)
+        var offsets: Set<Int> = Set(ofUsers)
+        offsets.formUnion(sequences.compactMap { archive.place(holding: $0) })
+        offsets.formUnion(entries.compactMap { archive.place(holding: $0) })
+        guard offsets.isEmpty else { return offsets.sorted().map { archive.segments[$0] } }
+        // Only a compaction tells the log that nothing has to be removed.
+        let smallest: SegmentDescriptor? = archive.segments.prefix { $0.lastIndex <= bound }
+            .min { $0.byteCount < $1.byteCount }
+        return smallest.map { [$0] } ?? []
+    }
+}

@@ -1,0 +1,109 @@
+import Bytes
+import JSON
+import PeerWire
+import Records
+
+/// The request and the response of `POST /v1/erasures/batch`.
+enum BatchErasure {
+    static let parameters: [RouteParameter] = [
+        .required(.uniqueIDs, .texts), .required(.reason, .text(ErasureBatch.reasonBytes)),
+    ]
+
+    static let schema: Schema = .object([
+        .required("erased", .integer()), .required("events", .integer()),
+        .required("log_index", .integer()),
+        .required(
+            "results",
+            .array(
+                .object([
+                    .required("unique_id", .text()),
+                    .required(
+                        "outcome", .words(["erased", "held", "not-found", "permission-denied"])),
+                    .optional("events", .integer()), .optional("sequence", .integer()),
+                    .optional("detail", .text()),
+                ]))),
+    ])
+
+    static func plan(
+        _ request: inout Request, _ bytes: Span<UInt8>, _ state: GatewayState
+    ) throws(Refusal) -> RequestPlan {
+        let uniqueIDs: [[UInt8]] = readIDs(&request.parameters, bytes)
+        let reason: String = request.parameters.text(.reason) ?? ""
+        try request.parameters.validate()
+        guard state.logRules >= .v4 else {
+            let detail: String = "only after `daybook upgrade finish`; until then use /v1/erasures"
+            throw Refusal.judging([ParameterFault("unique_ids", .notAllowed, detail)])
+        }
+        return .command(
+            request.command(
+                .eraseBatch(ErasureBatch(uniqueIDs: uniqueIDs, reason: reason)),
+                auditedAs: "audit_events_fmp/erase", subject: "",
+                details: AuditRecord.details(["reason": reason]), bytes))
+    }
+
+    /// Each unique_id once, in the order of the request; they are compared as bytes.
+    private static func readIDs(
+        _ parameters: inout ParameterReader, _ bytes: Span<UInt8>
+    ) -> [[UInt8]] {
+        let faultCount: Int = parameters.faults.count
+        guard let texts = parameters.texts(.uniqueIDs, bytes, limit: ErasureBatch.limit) else {
+            if parameters.faults.count == faultCount {
+                parameters.fault(.uniqueIDs, .missing, "it is required")
+            }
+            return []
+        }
+        if texts.isEmpty || texts.contains(where: \.isEmpty) {
+            parameters.fault(.uniqueIDs, .empty, "at least one unique_id, and no empty one")
+        }
+        var seen: Set<[UInt8]> = []
+        return texts.map { Array($0.utf8) }.filter { seen.insert($0).inserted }
+    }
+
+    /// nil if the results are not those of this command.
+    static func response(_ results: ErasureResults, to command: DirectoryCommand) -> Response? {
+        guard case .eraseBatch(let batch) = command.change,
+            batch.uniqueIDs.count == results.outcomes.count
+        else { return nil }
+        var erasedCount: UInt64 = 0
+        var eventCount: UInt64 = 0
+        for case .erased(let events, _) in results.outcomes {
+            erasedCount += 1
+            eventCount &+= events
+        }
+        var body: [UInt8] = []
+        var object: JSONObjectWriter = JSONObjectWriter(to: &body)
+        object.member("erased", erasedCount, to: &body)
+        object.member("events", eventCount, to: &body)
+        object.member("log_index", results.index.value, to: &body)
+        object.name("results", to: &body)
+        var array: JSONArrayWriter = JSONArrayWriter(to: &body)
+        for (uniqueID, outcome) in zip(batch.uniqueIDs, results.outcomes) {
+            array.element(to: &body)
+            append(outcome, of: uniqueID, to: &body)
+        }
+        array.close(to: &body)
+        object.close(to: &body)
+        return .json(body)
+    }
+
+    private static func append(
+        _ outcome: ErasureResults.Outcome, of uniqueID: [UInt8], to body: inout [UInt8]
+    ) {
+        let (slug, detail): (String, String?) =
+            switch outcome {
+            case .erased: ("erased", nil)
+            case .held: ("held", "It is under a legal hold, which has to be removed first.")
+            case .unknownID: ("not-found", "No event has this unique_id.")
+            case .refused: ("permission-denied", "This credential may not erase it.")
+            }
+        var object: JSONObjectWriter = JSONObjectWriter(to: &body)
+        object.member("unique_id", String(decoding: uniqueID, as: UTF8.self), to: &body)
+        object.member("outcome", slug, to: &body)
+        if let detail { object.member("detail", detail, to: &body) }
+        if case .erased(let events, let newest) = outcome {
+            object.member("events", events, to: &body)
+            if let newest { object.member("sequence", newest.value, to: &body) }
+        }
+        object.close(to: &body)
+    }
+}

@@ -1,0 +1,149 @@
+#!/usr/bin/env python3
+"""One command erases many unique_ids, and their bytes leave the files while erasures go on."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import subprocess
+import sys
+import tempfile
+import time
+from pathlib import Path
+from typing import Any
+
+from support.harness import BINARY, ROOT, Cluster, Daybook, Suite, until
+from support.operations import append, daybook, history
+from support.ports import allocate
+from support.signed_log import Log
+from support.wire import Answer, ask, bearer, equal, event, holds
+
+PORT: int = allocate(10)
+BATCH: str = "/v1/erasures/batch"
+
+
+def post(cluster: Cluster, names: list[str]) -> list[int]:
+    return [receipt["sequence"] for receipt in append(cluster, [event(name) for name in names])]
+
+
+def call(cluster: Cluster, path: str, body: dict[str, Any]) -> Answer:
+    headers = [*bearer(cluster.admin_token), ("Content-Type", "application/json")]
+    answer: Answer = ask(PORT, "POST", path, json.dumps(body).encode(), headers)
+    return answer
+
+
+def erase(cluster: Cluster, *words: str | Path, stdin: str = "") -> subprocess.CompletedProcess[str]:
+    token: Path = Path(cluster.directory, "admin-token")
+    command = [BINARY, "erase", *words, "--to", f"http://127.0.0.1:{PORT}", "--token-file", token]
+    return subprocess.run(command, input=stdin, capture_output=True, text=True, timeout=600, check=False)
+
+
+def is_stored(cluster: Cluster, text: str) -> bool:
+    for path in (path for node in (1, 2, 3) for path in Path(cluster.data(node)).rglob("*")):
+        try:
+            if path.is_file() and text.encode() in path.read_bytes():
+                return True
+        except FileNotFoundError:
+            # A compaction replaced it, and the new file was not listed.
+            return True
+    return False
+
+
+def segment_count(cluster: Cluster) -> int:
+    return int(max(node["segments"] for node in cluster.view().values()))
+
+
+def check_file(suite: Suite, cluster: Cluster, folder: Path) -> None:
+    names: list[str] = [f"secret-{number}" for number in range(1_200)] + ["secret-\u00fc", "secret-u\u0308"]
+    sequences: list[int] = post(cluster, names)
+    post(cluster, ["kept"])
+    daybook(cluster, "hold", "add", "kept", "--reason", "court")
+    # The receipt has to reach back to this one, which is in the middle of the list.
+    daybook(cluster, "erase", names[600], "--reason", "earlier")
+    listed, receipt = folder / "ids.txt", folder / "receipt.tar"
+    listed.write_text("\r\n".join([*names, "", "kept", "unknown", names[0]]), encoding="utf-8-sig")
+    with suite.check("a file of unique_ids is erased, except for those that are named"):
+        done = erase(cluster, "--ids-from", listed, "--reason", "r", "--wait", "--json", "--receipt", receipt)
+        equal(done.returncode, 1, f"the exit code ({done.stderr})")
+        report = json.loads(done.stdout)
+        equal((report["erased"], report["events"]), (len(names), len(names)), "erased")
+        equal(report["refused"], ["kept", "unknown"], "refused")
+        holds("kept: held: " in done.stderr and "unknown: not-found: " in done.stderr, done.stderr)
+        holds(not is_stored(cluster, "secret-"), "an erased unique_id is in a file")
+        equal(history(cluster, "kept")[0]["unique_id"], "kept", "the held event")
+    with suite.check("the receipt proves the erasure of each of them"):
+        key: str = Log(cluster, folder).key
+        subprocess.run([f"{ROOT}/tools/verify_export.py", receipt, key], capture_output=True, check=True)
+        said: str = subprocess.check_output([BINARY, "verify", receipt, "--key", key], text=True)
+        proven: list[int] = sorted(map(int, re.findall(r"erased: event (\d+) at ", said)))
+        equal(proven, sequences, "the proven events")
+
+
+def check_operands(suite: Suite, cluster: Cluster) -> None:
+    post(cluster, ["a", "b", "c"])
+    with suite.check("bad lists erase nothing"):
+        for words, stdin, code in (
+            (("a", "--reason", "request", "b"), "", 2),
+            (("a", "b", "--at-most", "1", "--reason", "r"), "", 1),
+            (("a", "", "--at-most", "2", "--reason", "r"), "", 2),
+            (("a", "--ids-from", "-", "--reason", "r"), "b", 2),
+            (("--ids-from", "-", "--search", "a", "--reason", "r"), "b", 2),
+            (("--ids-from", "-", "--reason", "r"), f"a\n{'x' * 256}\n", 4),
+        ):
+            equal(erase(cluster, *words, stdin=stdin).returncode, code, f"the exit code of {words}")
+        for ids in (None, [], ["a", ""], ["a", 1], ["a", "x" * 256], ["a"] * 1_001):
+            equal(call(cluster, BATCH, {"unique_ids": ids, "reason": "r"}).status, 400, "the status")
+        equal(call(cluster, BATCH, {"unique_ids": ["a"]}).status, 400, "the status without a reason")
+        equal([history(cluster, name)[0].get("unique_id") for name in "abc"], list("abc"), "the events")
+    with suite.check("operands and standard input are erased"):
+        said: str = daybook(cluster, "erase", "a", "b", "--at-most", "2", "--reason", "r")
+        holds(said.startswith("erased 2 unique_ids: 2 events are hidden"), said)
+        equal(erase(cluster, "--ids-from", "-", "--reason", "r", stdin="c\n").returncode, 0, "the exit code")
+        holds(all(history(cluster, name)[0]["erased"] for name in "abc"), "erased")
+    with suite.check("the largest batch is taken"):
+        ids = [f"{number:x>255}" for number in range(1_000)]
+        results = call(cluster, BATCH, {"unique_ids": ids, "reason": "\x01" * 1_000}).json["results"]
+        equal(
+            [(row["unique_id"], row["outcome"]) for row in results], [(id, "not-found") for id in ids], "all"
+        )
+
+
+def check_rounds(suite: Suite, cluster: Cluster) -> None:
+    names: list[str] = [f"steady-{number};" for number in range(400)]
+    post(cluster, [*names, "waited-for"])
+    with suite.check("`erase --wait` returns while other erasures go on, which make few segments"):
+        before: int = segment_count(cluster)
+        words = ["erase", "waited-for", "--reason", "r", "--wait", "--to", f"http://127.0.0.1:{PORT}"]
+
+        def erase_next() -> None:
+            body = {"unique_id": names.pop(0), "reason": "r"}
+            until(lambda: call(cluster, "/v1/erasures", body).status == 200, 60, "an erasure")
+            # Well below the pause after which a leader takes erasures to be over.
+            time.sleep(0.25)
+
+        for _ in range(4):
+            erase_next()
+        with Daybook(*words, environment={"DAYBOOK_TOKEN": cluster.admin_token}) as waiting:
+            while names and waiting.process.poll() is None:
+                erase_next()
+            count: int = 400 - len(names)
+            added: int = segment_count(cluster) - before
+            suite.note(f"{count} erasures made {added} segments")
+            equal(waiting.process.poll(), 0, f"the exit code ({waiting.said()})")
+        until(lambda: not is_stored(cluster, "waited-for"), 10, "the bytes are gone")
+        holds(added <= 12, f"{added} segments")
+
+
+def main() -> int:
+    os.environ["DAYBOOK_CHECKPOINT_EVERY_S"] = "1"
+    suite: Suite = Suite()
+    with Cluster(PORT, suite=suite) as cluster, tempfile.TemporaryDirectory() as folder:
+        check_file(suite, cluster, Path(folder))
+        check_operands(suite, cluster)
+        check_rounds(suite, cluster)
+    return int(suite.finish())
+
+
+if __name__ == "__main__":
+    sys.exit(main())
