@@ -27,13 +27,18 @@ def counter(directory):
     # Swift brings it.
     subprocess.run(["clang", "-O2", "-shared", "-fPIC", "-o", library, source], check=True)
     with open(file, "wb") as made:
-        made.write(bytes(8))
+        made.write(bytes(16))
     return {"LD_PRELOAD": library, "ALLOCATIONS": file}
 
 
 def count(environment):
     with open(environment["ALLOCATIONS"], "rb") as file:
         return struct.unpack("Q", file.read(8))[0]
+
+
+def allocated_bytes(environment):
+    with open(environment["ALLOCATIONS"], "rb") as file:
+        return struct.unpack("QQ", file.read(16))[1]
 
 
 def allocations(cluster, environment, prefer):

@@ -6,6 +6,7 @@ from __future__ import annotations
 import json
 import os
 import re
+import statistics
 import subprocess
 import sys
 import tempfile
@@ -13,10 +14,12 @@ import time
 from pathlib import Path
 from typing import Any
 
-from support.harness import BINARY, ROOT, Cluster, Daybook, Suite, until
+from allocations import allocated_bytes, counter
+from support.harness import BINARY, ROOT, Cluster, Daybook, Suite, is_ready, until
 from support.operations import append, daybook, history
 from support.ports import allocate
 from support.signed_log import Log
+from support.single_server import serving
 from support.wire import Answer, ask, bearer, equal, event, holds
 
 PORT: int = allocate(10)
@@ -135,6 +138,30 @@ def check_rounds(suite: Suite, cluster: Cluster) -> None:
         holds(added <= 12, f"{added} segments")
 
 
+def check_cost(suite: Suite, folder: str) -> None:
+    environment: dict[str, str] = counter(folder)
+    names: list[str] = [f"single-{number}" for number in range(1_200)]
+    with (
+        suite.check("an erasure after 1,000 others allocates about as much as the first"),
+        serving() as server,
+    ):
+        server.append([event(name, application="planox2") for name in names])
+        server.process.end()
+        server.process = Daybook(
+            "serve", "--request-deadline-ms", "60000", *server.arguments, environment=environment
+        )
+        until(lambda: is_ready(server.port), 60, "the server is ready")
+        costs: list[int] = []
+        for name in names:
+            before: int = allocated_bytes(environment)
+            server.call("POST", "/v1/erasures", {"unique_id": name, "reason": "r"})
+            costs.append(allocated_bytes(environment) - before)
+        # Medians, because a compaction may begin at any time.
+        first, last = statistics.median(costs[:200]), statistics.median(costs[-200:])
+        suite.note(f"{first:,.0f} bytes at first, {last:,.0f} at the end")
+        holds(last <= 1.5 * first, f"{first} and {last} bytes")
+
+
 def main() -> int:
     os.environ["DAYBOOK_CHECKPOINT_EVERY_S"] = "1"
     suite: Suite = Suite()
@@ -142,6 +169,7 @@ def main() -> int:
         check_file(suite, cluster, Path(folder))
         check_operands(suite, cluster)
         check_rounds(suite, cluster)
+        check_cost(suite, folder)
     return int(suite.finish())
 
 

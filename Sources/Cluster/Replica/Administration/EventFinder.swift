@@ -54,31 +54,38 @@ struct EventFinder {
 struct OldestEventWatch {
     /// The pause before a damaged segment is read again.
     private static let retryNanoseconds: UInt64 = 10_000_000_000
+    /// The least time between searches that erasures cause: each reads a segment from its start.
+    private static let erasurePauseNanoseconds: UInt64 = 1_000_000_000
 
     private(set) var oldest: RetentionStatus.OldestEvent = .unknown
     private var finder: EventFinder = EventFinder(.oldest, from: .zero)
     /// The newest compaction when the search began.
     private var basis: LogIndex = .zero
     private var retryAt: Instant = .zero
+    private var erasureSearchAt: Instant = .zero
 
     mutating func advance(_ log: ReplicatedLog, _ turn: inout Turn) {
         guard log.serves, log.settings.findsOldestEvent else { return oldest = .unknown }
         guard finder.state != .waiting else { return }
         let current: LogIndex = log.catalogue.archive.compactedThrough
+        let isErased: Bool = log.ledger.retention.isHidden(finder.next)
         let isOutdated: Bool =
             switch finder.state {
-            case .found: log.ledger.retention.isHidden(finder.next)
+            case .found: isErased && turn.now >= erasureSearchAt
             case .unreadable: turn.now >= retryAt
             case .searching, .waiting: false
             }
         if current != basis || isOutdated {
+            if isErased {
+                erasureSearchAt = turn.now.advanced(byNanoseconds: Self.erasurePauseNanoseconds)
+            }
             basis = current
             finder = EventFinder(.oldest, from: finder.next)
         }
         finder.advance(log, &turn)
         let previous: RetentionStatus.OldestEvent = oldest
         switch finder.state {
-        case .found(let time): oldest = .event(finder.next, recordedAt: time)
+        case .found(let time): oldest = isErased ? .unknown : .event(finder.next, recordedAt: time)
         case .unreadable: oldest = .unknown
         case .searching where finder.next >= log.ledger.nextSequence: oldest = .noEvents
         case .searching, .waiting: break
