@@ -83,12 +83,14 @@ struct Alerts: Equatable, Sendable {
 
     /// The same after `MailReport.upgradeAlerts`: watches move to the rules that replace theirs.
     mutating func transfer(
-        from before: MailRules, to after: MailRules, limit: Int, into changes: inout [MailChange]
+        from before: MailRules, to after: MailRules, countsRuns: Bool,
+        into changes: inout [MailChange]
     ) {
         let texts: [String] = after.alerts.map(\.text)
         if before.alerts.contains(where: { $0.delay != nil && !texts.contains($0.text) }) {
             let transfer: WatchTransfer = WatchTransfer(
-                watches.sorted(), from: before, to: after, limit: limit)
+                watches.sorted(), from: before, to: after,
+                limit: MailLimits.watchLimit(countsRuns: countsRuns), reportsLimit: countsRuns)
             changes += transfer.losses
             watches = WatchTable(transfer.watches)
         }

@@ -34,8 +34,9 @@ extension Ledger {
     mutating func replacedAlertRules(_ before: MailRules, at time: Timestamp) {
         guard directory.mail.hasUpgradedAlerts else { return alerts.keep(directory.mail.rules) }
         var changes: [MailChange] = []
-        let limit: Int = watchUsage.watchLimit
-        alerts.transfer(from: before, to: directory.mail.rules, limit: limit, into: &changes)
+        alerts.transfer(
+            from: before, to: directory.mail.rules, countsRuns: directory.mail.countsRuns,
+            into: &changes)
         derive(changes, at: time)
     }
 

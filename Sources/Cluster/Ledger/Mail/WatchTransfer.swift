@@ -4,6 +4,7 @@ import Records
 ///
 /// The watch of a rule that is gone moves to every new `no stop_time` rule that is known to match
 /// its event, with that rule's recipients and time. A watch that moves nowhere is counted.
+/// After `MailReport.countRuns`, watches that have no room are reported as that instead.
 struct WatchTransfer {
     /// In the order in which they end.
     private(set) var watches: [AlertWatch] = []
@@ -13,9 +14,16 @@ struct WatchTransfer {
     private var moved: [[UInt8]: UInt64] = [:]
     /// Of `watches`.
     private let limit: Int
+    private let reportsLimit: Bool
+    /// The report about the first watch that had no room.
+    private var overflow: MailChange?
 
-    init(_ old: [AlertWatch], from before: MailRules, to after: MailRules, limit: Int) {
+    init(
+        _ old: [AlertWatch], from before: MailRules, to after: MailRules, limit: Int,
+        reportsLimit: Bool
+    ) {
         self.limit = limit
+        self.reportsLimit = reportsLimit
         let oldTexts: Set<String> = Set(before.alerts.map(\.text))
         let newTexts: Set<String> = Set(after.alerts.map(\.text))
         let added: [AlertRule] = after.alerts.filter { !oldTexts.contains($0.text) }
@@ -36,13 +44,14 @@ struct WatchTransfer {
             let name: String = "alert \(offset + 1) of the previous rules"
             losses.append(.watchesDropped(rule: name, count: lost))
         }
+        if let overflow { losses.append(overflow) }
         // The offset makes the order total, so that every replica gets the same.
         watches = watches.enumerated()
             .sorted { ($0.element.endsAt, $0.offset) < ($1.element.endsAt, $1.offset) }
             .map(\.element)
     }
 
-    /// Whether one of `rules` watches the event afterwards.
+    /// Whether one of `rules` watches the event afterwards, or `overflow` says why none does.
     private mutating func move(
         _ watch: AlertWatch, from old: AlertRule, to rules: [AlertRule], bits: [UInt64]
     ) -> Bool {
@@ -60,8 +69,15 @@ struct WatchTransfer {
                     AlertWatch(
                         endsAt: Timestamp(microseconds: end), event: watch.event.matched(by: rule),
                         recipients: rule.recipients, rule: rule.text))
+            } else if reportsLimit, watching & bit == 0, overflow == nil {
+                let event: AlertedEvent = watch.event.matched(by: rule)
+                // This text is part of the replicated state.
+                let reason: String =
+                    "the edited rules need more than the limit of \(limit) watches (one for each "
+                    + "run and rule)"
+                overflow = .notWatched(rule: event.rule, sequence: event.sequence, reason: reason)
             }
-            isWatched = isWatched || watching & bit != 0
+            isWatched = isWatched || reportsLimit || watching & bit != 0
         }
         moved[id] = watching
         return isWatched
