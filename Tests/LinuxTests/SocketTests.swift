@@ -136,6 +136,12 @@ struct SocketTests {
         }
     }
 
+    @Test func `the ends of a pair have no address`() throws {
+        let pair = try StreamSocket.pair()
+        let name: String? = try? pair.first.peerName()
+        #expect(name == nil)
+    }
+
     @Test func `a port in use is refused with the address and the kernel's words`() throws {
         let first = try ListeningSocket(SocketAddress("127.0.0.1:0"))
         let port = try first.localPort()

@@ -179,6 +179,8 @@ int daybook_socket_name(int descriptor, int peer, char *text, size_t capacity) {
     int code = peer ? getpeername(descriptor, (struct sockaddr *)&address, &length)
                     : getsockname(descriptor, (struct sockaddr *)&address, &length);
     if (code < 0) return -errno;
+    // For a socket pair getnameinfo copies a path that nobody has set.
+    if (address.ss_family != AF_INET && address.ss_family != AF_INET6) return -EAFNOSUPPORT;
     struct sockaddr_in6 six;
     memcpy(&six, &address, sizeof six);
     if (address.ss_family == AF_INET6 && IN6_IS_ADDR_V4MAPPED(&six.sin6_addr)) {
