@@ -104,6 +104,10 @@ def check_operands(suite: Suite, cluster: Cluster) -> None:
         holds(said.startswith("erased 2 unique_ids: 2 events are hidden"), said)
         equal(erase(cluster, "--ids-from", "-", "--reason", "r", stdin="c\n").returncode, 0, "the exit code")
         holds(all(history(cluster, name)[0]["erased"] for name in "abc"), "erased")
+    with suite.check("a dry run's list keeps invisible characters in a pipe"):
+        hidden: list[str] = ["cust\u200b17", "cust\u00ad18"]
+        post(cluster, hidden)
+        equal(erase(cluster, "--search", "cust", "--dry-run").stdout.splitlines()[:2], hidden, "the ids")
     with suite.check("the largest batch is taken"):
         ids = [f"{number:x>255}" for number in range(1_000)]
         results = call(cluster, BATCH, {"unique_ids": ids, "reason": "\x01" * 1_000}).json["results"]

@@ -356,7 +356,8 @@ final class MatchedEvents {
 
     func text(_ quotes: ErasedQuotes) -> String {
         let advice: String = ". To erase them: --at-most \(max(ids.count, 1)) --reason TEXT\n"
-        return ids.map { Printable.text($0) + "\n" }.joined() + quotes.preview + quotes.warnings
+        return ids.map { Printable.identifier($0) + "\n" }.joined() + quotes.preview
+            + quotes.warnings
             + "\(Counted.text(ids.count, "unique_id")) with "
             + "\(Counted.text(revisions, "revision that matches", "revisions that match")); nothing was "
             + "changed"
