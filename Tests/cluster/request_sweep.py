@@ -77,7 +77,7 @@ class Sweep:
             "first_name": "Ada", "last_name": "King", "reason": "a reason", "rules": "# none",
             "service": "notifications", "route": "alerts/read", "record_reads": False, "sequence": 1,
             "kind": "webhook", "node": 2, "address": self.address, "tile": "0/000",
-            "search.term": "nobody@example.com",
+            "search.term": "nobody@example.com", "unique_ids": ["0-8", "0-9"],
         }
         wanted = [*operation.required, "application"]
         if operation.path == "/api/v1/sessions/create":
