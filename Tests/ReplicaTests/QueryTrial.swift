@@ -58,6 +58,10 @@ struct QueryTrial {
         try post(60, &random)
         try erase(&random)
         try post(7, &random)
+        // The last of them may have filled its segment.
+        for _ in 0..<3 where node.replica.catalogue.archive.nextSequence >= end {
+            try post(1, &random)
+        }
         let archive = node.replica.catalogue.archive
         try check(archive.segments.contains { $0.generation > 0 }, "nothing was compacted")
         try check(archive.segments.contains { $0.generation == 0 }, "nothing is only sealed")
