@@ -37,7 +37,7 @@ def main() -> int:
         past = {name: row["past_limit"] for name, row in found.items() if row["past_limit"]}
         equal(past, {"applications": "refused", "sinks": "refused"}, "the items past a limit")
     with suite.check("a row that runs out of time is reported as unfinished"):
-        row = rows("--only", "sessions", "--row-seconds", "2", exit_code=1)["sessions"]
+        row = rows("--only", "revoked-tokens", "--row-seconds", "2", exit_code=1)["revoked-tokens"]
         equal((row["state"], row["verdicts"]), ("unfinished", []), "the row")
     return int(suite.finish())
 

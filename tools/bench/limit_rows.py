@@ -10,9 +10,11 @@ import limit_stored as stored
 from limit_client import Request
 from limit_connections import Connections, DistinctReaders, Readers
 from limit_servers import Servers
+from limit_sessions import Sessions
 from measuring import Failure
 
 POSTS = 1_000
+EDITS = 10
 IDLE_SECONDS = 3.0
 # No scale makes a row smaller, so the lowest limits are always reached.
 FEWEST_ITEMS = 100
@@ -156,6 +158,21 @@ def erasure(run: Run) -> None:
     run.result.judge("written, times the affected segments", written["written_bytes"] / affected, 3)
 
 
+def rule_edits(run: Run) -> None:
+    """Each item is an edit that moves all watches. The start repeats them."""
+    limit = stored.RunsWatchedByTenRules(run.servers)
+    runs = run.scaled(limit.limit)
+    limit.add(range(runs))
+    run.measure_restart(run.level(0))
+    level = run.level(EDITS)
+    level.total_s = sum(run.servers.cpu_seconds_of(limit.edit) for _ in range(EDITS))
+    level.item_us = level.total_s / EDITS * 1e6
+    restart = run.measure_restart(level)
+    require_count(limit, runs)
+    run.result.judge("edit, s", level.total_s / EDITS / len(run.servers.cluster.nodes), 0.1)
+    run.result.judge("start, s", restart, 5)
+
+
 def idle_readers(run: Run) -> None:
     run.measure_idle(run.level(0))
     level = run.level(run.scaled(10_000))
@@ -180,7 +197,7 @@ ROWS: dict[str, Callable[[Run], None]] = {
     "tokens": partial(fill, stored.Tokens),
     "revoked-tokens": partial(fill, stored.RevokedTokens),
     "users": partial(fill, stored.Users),
-    "sessions": partial(fill, stored.Sessions),
+    "sessions": partial(fill, Sessions),
     "applications": partial(fill, stored.Applications),
     "roles": partial(fill, stored.Roles),
     "subscriptions": partial(fill, stored.Subscriptions),
@@ -196,9 +213,10 @@ ROWS: dict[str, Callable[[Run], None]] = {
     "connections": partial(fill, Connections),
     "readers": partial(fill, Readers),
     "erasure": erasure,
+    "rule-edits": rule_edits,
     "idle-readers": idle_readers,
     "equal-filters": partial(post_beside, Readers),
     "distinct-filters": partial(post_beside, DistinctReaders),
 }
-# 200,000 commands take minutes, and 50,000 password hashes hours.
-ONLY_BY_NAME = ("revoked-tokens", "sessions")
+# 200,000 commands take minutes.
+ONLY_BY_NAME = ("revoked-tokens",)

@@ -2,12 +2,17 @@
 
 import base64
 import json
+import sys
 from abc import ABC, abstractmethod
+from pathlib import Path
 from typing import Any
 
 from limit_client import Request, api
 from limit_servers import APPLICATION, Servers, event
 from measuring import Failure
+
+sys.path.append(str(Path(__file__).resolve().parents[1]))
+from compressed_segments import scan_frames
 
 
 class Limit(ABC):
@@ -93,30 +98,6 @@ class Users(Commands):
 
     def count(self) -> int:
         return self.listed("users")
-
-
-class Sessions(Commands):
-    """Each one costs a password hash, which no setting makes cheaper."""
-
-    limit = 50_000
-    OF_USER = 100
-
-    def login(self, number: int) -> dict[str, str]:
-        return {"email": f"user{number // self.OF_USER}@example.com", "password": "a long password"}
-
-    def prepare(self, items: range) -> None:
-        self.servers.client.call_all(
-            api("users/create", **self.login(number), records=["employee"], cluster_administrator=True)
-            for number in items
-            if number % self.OF_USER == 0
-        )
-
-    def request(self, number: int) -> Request:
-        body = base64.b64encode(json.dumps({**self.login(number), "application": APPLICATION}).encode())
-        return Request("POST", "/api/v1/sessions/create", body, ("Content-Type: text/plain",))
-
-    def count(self) -> int:
-        return self.listed("sessions")
 
 
 class Applications(Commands):
@@ -247,8 +228,11 @@ class Alerts(Limit):
 
     def __init__(self, servers: Servers) -> None:
         super().__init__(servers)
+        self.set_rules()
+
+    def set_rules(self) -> None:
         rules = ["from = audit@example.com", *(f"alert = {rule}" for rule in self.rules())]
-        servers.client.call(api("alerts/update", rules="\n".join(rules)))
+        self.servers.client.call(api("alerts/update", rules="\n".join(rules)))
 
     @abstractmethod
     def rules(self) -> list[str]: ...
@@ -290,9 +274,16 @@ class RunsWatchedByTenRules(WatchedRuns):
     """This reaches the limit of watches, the pairs of run and rule."""
 
     RULES = 10
+    edits = 0
 
     def rules(self) -> list[str]:
-        return [f"no stop_time after {days + 1} d -> ops@example.com" for days in range(self.RULES)]
+        first = self.edits * self.RULES + 1
+        return [f"no stop_time after {first + days} d -> ops@example.com" for days in range(self.RULES)]
+
+    def edit(self) -> None:
+        """Gives every rule another time, so that all watches move."""
+        self.edits += 1
+        self.set_rules()
 
     def count(self) -> int:
         return self.servers.used("watches") // self.RULES
@@ -354,7 +345,8 @@ class ErasedEvents(Limit):
         """Fails if a file still has an address."""
         for path in self.servers.directory.glob("node-*/*.segment"):
             try:
-                if b"sent to person-" in path.read_bytes():
+                stored: bytes = path.read_bytes()
+                if b"sent to person-" in stored + b"".join(scan_frames(stored)):
                     raise Failure(f"{path.name} still has erased text")
             except FileNotFoundError:
                 continue
