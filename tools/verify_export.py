@@ -79,6 +79,8 @@ class Export:
         self._tar, self._erased, self._parts = TarReader(file), erased, 0
         # Whether each part has both tables; otherwise, of which resource its only one is.
         self._is_complete, self._resource = False, 0
+        # Erasures among the run's first and last line.
+        self._outer_erasures: int = 0
         readme = hashlib.sha256(self._tar.take("README.txt", TEXT_BYTES)).hexdigest()
         proof = RUN_PROOF.match(self._tar.take("proof.txt", TEXT_BYTES))
         if not proof or (run := range(int(proof[1]), int(proof[1]) + int(proof[2]))).stop >= 2**64:
@@ -99,6 +101,7 @@ class Export:
         self._tar.finish()
         self.period = Period(self.tally, manifest, self.checkpoint.size)
         self.is_readme_known = readme in (COMPLETE_READMES if self._is_complete else DEFAULT_READMES)
+        self.is_receipt: bool = self._resource == ADMINISTRATION and self._outer_erasures == 2
 
     def _read_removals(self, run: range) -> Removals:
         removals, number = Removals(run, self.checkpoint), 1
@@ -119,6 +122,7 @@ class Export:
                     tables[line.record.resource].append(line.members)
                 if erasure := erasure_text(line):
                     self._erased(erasure)
+                    self._outer_erasures += self.tally.next in (self.tally.run.start + 1, self.tally.run.stop)
             self._check_tables(tables)
             yield from hashes
         raise ProofError(f"event {self.tally.next} is missing")
@@ -181,6 +185,12 @@ def unproven_parts(export: Export) -> list[str]:
     return parts
 
 
+def passes_strict(export: Export, demands_period: bool) -> bool:
+    """A receipt claims only its erasures, so it may leave out the events between them."""
+    excused: int = len(unproven_labels(export.tally)) if export.is_receipt and not demands_period else 0
+    return len(unproven_parts(export)) == excused
+
+
 def headline(tally: Tally, period: Period) -> str:
     events, missing = counted(tally.events, "event"), sum(unproven_labels(tally).values())
     limits = [f"{missing} left out without proof"] if missing else []
@@ -211,6 +221,8 @@ def verdict(export: Export) -> Iterator[str]:
     yield from (f"left out ({label}): {count}" for label in LABELS if (count := tally.proven_left_out[label]))
     if tally.baseline:
         yield f"of these, recorded only at an upgrade, restore or repair: {tally.baseline}"
+    if export.is_receipt and unproven_labels(tally):
+        yield "a receipt: it proves the erasures below, and not that it has all"
     yield from (f"not proven: {part}" for part in unproven_parts(export))
     yield from checkpoint.unchecked_lines()
     yield "not proven: who made the file, when, and with which request"
@@ -236,7 +248,8 @@ def main() -> int:
             return [f"{arguments.file} does not cover that period: it covers {export.period}"], 1
         spool.seek(0)
         lines = itertools.chain(verdict(export), (line[:-1] for line in spool))
-        if arguments.strict and unproven_parts(export):
+        demands_period: bool = arguments.recorded_since is not None or arguments.recorded_until is not None
+        if arguments.strict and not passes_strict(export, demands_period):
             return itertools.chain(lines, [f"{arguments.file} fails --strict: not all of it is proven"]), 1
         return lines, 0
 

@@ -6,6 +6,25 @@ import Testing
 
 /// What nodes are asked that know no slices. Goes with them.
 struct OlderNodesTests {
+    @Test(arguments: [Query.Consistency.stale, .after(.zero)])
+    func `an older follower is passed over for a read that it does not know`(
+        consistency: Query.Consistency
+    ) {
+        var cluster: ScriptedCluster = ScriptedCluster(open: [1])
+        cluster.client.opened(NodeID(2), speaking: 3...5)
+        cluster.lead(1, term: 1)
+        cluster.follow(2)
+        for form in [SliceRequest.Form.export, .rows] {
+            let slice: SliceRequest = SliceRequest(
+                from: .zero, until: nil, form: form, byteLimit: 100, filter: EventFilter())
+            cluster.client.query(
+                consistency, .slice(slice), anywhere: consistency != .stale,
+                exchange: ExchangeID(7), now: cluster.now)
+        }
+        let nodes: [UInt32] = cluster.turn().map(\.node)
+        #expect(nodes == [1, 2])
+    }
+
     @Test func `a node of the last release is asked for pages alone`() throws {
         var cluster = ScriptedCluster(open: [])
         cluster.client.opened(NodeID(1), speaking: 3...4)

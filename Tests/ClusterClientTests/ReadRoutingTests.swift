@@ -48,6 +48,25 @@ import Testing
         #expect(cluster.turn().map(\.node) == [3])
     }
 
+    @Test func `reads at the end of the log wait for no scan, and go several at a time`() throws {
+        var cluster: ScriptedCluster = ScriptedCluster()
+        var status: NodeStatus = NodeStatus(node: NodeID(1))
+        (status.role, status.serves, status.nextSequence) = (.leader, true, Sequence(9))
+        cluster.client.heard(status)
+        for from in [8, 8] + [UInt64](repeating: 9, count: 100) {
+            let slice: SliceRequest = SliceRequest(
+                from: Sequence(from), until: nil, form: .rows, byteLimit: 1, filter: EventFilter())
+            cluster.client.query(
+                .linearizable, .slice(slice), exchange: ExchangeID(from), now: cluster.now)
+        }
+        let firstCount: Int = cluster.turn().count
+        var payload: [UInt8] = []
+        Slice(head: RowsHead(id: 3, outcome: .found)).append(to: &payload)
+        try cluster.client.rows(0..<payload.count, payload.span, from: NodeID(1))
+        let secondCount: Int = cluster.turn().count
+        #expect(firstCount == 1 + ClusterLimits.shortReads && secondCount == 1)
+    }
+
     @Test func `a directory is as old as what the node has applied, not as what it has heard`() {
         let now = Instant(nanoseconds: 60_000_000_000)
         var status = NodeStatus(node: NodeID(2))

@@ -69,7 +69,8 @@ import Testing
         driver.start()
         let unfiltered: EventFilter = try #require(plain.query?.slice.filter)
         #expect(driver.query?.slice.filter == unfiltered && driver.query?.slice.matchLimit == 1)
-        #expect(driver.reply([6], next: 6, end: 7) == [])
+        #expect(driver.query?.slice.until == Sequence(0))
+        #expect(driver.reply([], next: 0, end: 7) == ["begin"])
         driver.step(.outputDrained)
         #expect(driver.query?.slice.from == Sequence(7) && driver.query?.slice.filter != unfiltered)
     }
@@ -78,9 +79,7 @@ import Testing
         var driver: ReplayDriver = try ReplayDriver(
             "/v1/events?newest=0&follow=true", headers: Self.eventStream)
         driver.start()
-        driver.reply([6], next: 6, end: 7)
-        driver.step(.outputDrained)
-        #expect(driver.reply([], next: 7, end: 7) == ["begin", "write"])
+        #expect(driver.reply([], next: 0, end: 7) == ["begin", "write"])
         #expect(driver.body == "id: 6\n\n")
         driver.step(.outputDrained)
         #expect(driver.query?.slice.waits == true)

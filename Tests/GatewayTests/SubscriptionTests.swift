@@ -151,7 +151,6 @@ import Testing
     @Test(arguments: [
         ("{\"name\":\"SIEM\"}", "name"), ("{\"name\":\"a/b\"}", "name"), ("{\"from\":1}", "name"),
         ("{\"name\":\"a\",\"filters\":[\"hosts:x\"]}", "filters"),
-        ("{\"name\":\"a\",\"filters\":[\"unique_id:x\"]}", "filters"),
         ("{\"name\":\"a\",\"from\":-1}", "from"), ("{\"name\":\"siem\"}", "name"),
     ])
     func `what is no subscription is refused by its parameter`(body: String, name: String) throws {

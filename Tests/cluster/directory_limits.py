@@ -97,6 +97,33 @@ def users(suite: Suite) -> None:
             holds(listed == sorted(row["id"] for row in made), f"{len(listed)} of {len(made)} users")
 
 
+def cursors(suite: Suite) -> None:
+    with serving(*UNLIMITED) as server:
+        create(server, "users", [{"email": f"user{number}@example.com"} for number in range(8)])
+        create(server, "tokens", [{"application": "planox2", "name": name} for name in "abcde"])
+
+        def after_removal(resource: str, removal: str, body: dict[str, Any]) -> tuple[list[Any], Any]:
+            """The rows after the second one, and the response to a cursor at it once it is removed."""
+            route: str = f"/api/v1/{resource}/index"
+            rows: list[Any] = server.call("POST", route, body)["data"]["results"]
+            cursor: str = server.call("POST", route, body | {"page.size": 2})["data"]["next"]
+            server.call("POST", f"/api/v1/{resource}/{removal}", {"id": rows[1]["id"]})
+            return rows[2:], server.ask("POST", route, body | {"page.after": cursor}).json
+
+        with suite.check("a filtered list goes on after a row that is deleted, or no longer matches"):
+            cases: list[tuple[str, str, dict[str, Any]]] = [
+                ("users", "delete", {"search.term": "user"}),
+                ("users", "delete", {"search.term": "user", "sort.order": "desc"}),
+                ("tokens", "revoke", {"filters": ["state:active", "application:planox2"], "sort.by": "name"}),
+            ]
+            for case in cases:
+                rest, response = after_removal(*case)
+                equal(response["data"]["results"], rest, f"the rows of {case}")
+        with suite.check("a sorted list says that it cannot go on after a deleted row"):
+            _, response = after_removal("users", "delete", {"sort.by": "email"})
+            equal([error["attr"] for error in response.get("errors") or []], ["page.after"], "the errors")
+
+
 def tokens(suite: Suite) -> None:
     body = {"application": "planox2", "name": "importer"}
     with serving(*UNLIMITED) as server:
@@ -143,6 +170,7 @@ def tokens(suite: Suite) -> None:
 def main() -> int:
     suite = Suite()
     users(suite)
+    cursors(suite)
     tokens(suite)
     return int(suite.finish())
 

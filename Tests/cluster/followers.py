@@ -81,6 +81,13 @@ def check_questions(cluster: LinedCluster, name: str, queries: list[str], are_wa
     holds(asked < 4 * READERS, f"{asked} questions for {POSTS} posts beside {READERS} readers")
 
 
+def check_connecting(cluster: LinedCluster) -> None:
+    before: int = questions(cluster)
+    with following(cluster, [f"host_name=nothing-{number}" for number in range(READERS)]):
+        count: int = questions(cluster) - before
+    holds(count < 1.5 * READERS, f"{count} questions for {READERS} readers")
+
+
 def check_slow_reader(cluster: LinedCluster) -> None:
     ids = [f"large-{number}" for number in range(160)]
     headers = [*bearer(cluster.token), ("Content-Type", "application/x-ndjson")]
@@ -150,6 +157,8 @@ def check_connection_limit(cluster: LinedCluster) -> None:
 def main() -> int:
     suite = Suite()
     with LinedCluster(gateway_flags=("--loops", "1"), node_flags=()) as cluster:
+        with suite.check("a reader that starts at the end costs one question"):
+            check_connecting(cluster)
         with suite.check("readers whose different filters match nothing cause no questions"):
             names = ("host_name", "search.term")
             queries = [f"{names[number % 2]}=nothing-{number}" for number in range(READERS)]

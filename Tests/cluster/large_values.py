@@ -30,8 +30,7 @@ WANTED = {name: longest(name, "&") for name in BYTES}
 OTHER = {name: longest(name, "=") for name in BYTES}
 SELECTING = [f"{name}:{value}" for name, value in WANTED.items()]
 EXCLUDING = [f"not_{name}:{value}" for name, value in OTHER.items() if name != "unique_id"]
-# Subscriptions and sinks cannot select a single event.
-STORED = {"filters": [*SELECTING[1:], EXCLUDING[0]], "search.term": WANTED["file_name"]}
+STORED = {"filters": [*SELECTING, EXCLUDING[0]], "search.term": WANTED["file_name"]}
 
 
 def fill(server: Server) -> None:
@@ -124,6 +123,15 @@ def check_commands(box: Sandbox, server: Server) -> None:
     )
 
 
+def check_line_breaks(server: Server) -> None:
+    server.append([event("lines", application="planox2", script_name="first\nsecond")])
+    body: dict[str, str] = {"search.term": "first\nsecond"}
+    equal(ids(server.call("POST", INDEX, body)["data"]["results"]), ["lines"], "the rows")
+    equal(server.call("POST", "/api/v1/audit_events_fmp/counts", body)["data"]["count"], 1, "the count")
+    server.call("POST", "/v1/subscriptions", {"name": "lines", "from": 0, **body})
+    equal(ids(server.call("GET", "/v1/subscriptions/lines/events")["events"]), ["lines"], "the events")
+
+
 def check_sample_events(box: Sandbox) -> None:
     (rules := box.root / "rules").write_text(
         'from = a@example.com\nalert = notes contains "error" -> devs@example.com\n'
@@ -181,6 +189,8 @@ def main() -> int:
                     check(server)
             with suite.check("search, report and erase take long filters"):
                 check_commands(box, server)
+            with suite.check("a term may have line breaks"):
+                check_line_breaks(server)
         with suite.check("alert check reads more than 64 MiB, and the files that append reads"):
             check_sample_events(box)
         with suite.check("a configuration may have 1 MiB, and a longer one names the limit"):

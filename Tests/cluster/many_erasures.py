@@ -64,6 +64,7 @@ def check_file(suite: Suite, cluster: Cluster, folder: Path) -> None:
     daybook(cluster, "hold", "add", "kept", "--reason", "court")
     # The receipt has to reach back to this one, which is in the middle of the list.
     daybook(cluster, "erase", names[600], "--reason", "earlier")
+    post(cluster, ["between"])
     listed, receipt = folder / "ids.txt", folder / "receipt.tar"
     listed.write_text("\r\n".join([*names, "", "kept", "unknown", names[0]]), encoding="utf-8-sig")
     with suite.check("a file of unique_ids is erased, except for those that are named"):
@@ -81,6 +82,39 @@ def check_file(suite: Suite, cluster: Cluster, folder: Path) -> None:
         said: str = subprocess.check_output([BINARY, "verify", receipt, "--key", key], text=True)
         proven: list[int] = sorted(map(int, re.findall(r"erased: event (\d+) at ", said)))
         equal(proven, sequences, "the proven events")
+    with suite.check("it passes --strict without the event in between, but not as the export of a period"):
+        key = Log(cluster, folder).key
+        holds(b"between" not in receipt.read_bytes().split(b"proof.txt")[-1], "it has another event")
+        since: str = history(cluster, "between")[0]["recorded_at"]
+        for command in (
+            [BINARY, "verify", str(receipt), "--key", key],
+            [f"{ROOT}/tools/verify_export.py", str(receipt), key],
+        ):
+            for flags, code in ((["--strict"], 0), (["--strict", "--recorded-since", since], 1)):
+                done = subprocess.run([*command, *flags], capture_output=True, text=True, check=False)
+                equal(done.returncode, code, f"the exit code of {flags}")
+                holds(
+                    "\na receipt: " in done.stdout and "left out (other): 1" in done.stdout, done.stdout[:900]
+                )
+
+
+def check_preparations(suite: Suite, cluster: Cluster, folder: Path) -> None:
+    names: list[str] = ["listed-1", "listed-2", "listed-3"]
+    post(cluster, names)
+    (taken := folder / "taken.tar").write_text("mine")
+    with suite.check("a dry run lists the ids of a file with any line ends"):
+        for end in ("\r", "\n", "\r\n"):
+            done = erase(cluster, "--ids-from", "-", "--dry-run", stdin=end.join(names))
+            equal((done.returncode, done.stdout.splitlines()[:-1]), (0, names), "the ids")
+        done = erase(cluster, "--ids-from", "-", "--dry-run", "--json", "--reason", "r", stdin=names[0])
+        equal(json.loads(done.stdout), {"dry_run": True, "unique_ids": names[:1]}, "the JSON")
+    with suite.check("a receipt that cannot be written erases nothing"):
+        for path in (taken, folder / "missing" / "receipt.tar"):
+            for words in ((names[0],), ("--ids-from", "-"), ("--search", "listed-", "--at-most", "3")):
+                done = erase(cluster, *words, "--reason", "r", "--receipt", path, stdin=names[1])
+                equal(done.returncode, 4, f"the exit code of {words}")
+        equal([history(cluster, name)[0].get("unique_id") for name in names], names, "the events")
+        equal(taken.read_text(), "mine", "the existing file")
 
 
 def check_operands(suite: Suite, cluster: Cluster) -> None:
@@ -171,6 +205,7 @@ def main() -> int:
     suite: Suite = Suite()
     with Cluster(PORT, suite=suite) as cluster, tempfile.TemporaryDirectory() as folder:
         check_file(suite, cluster, Path(folder))
+        check_preparations(suite, cluster, Path(folder))
         check_operands(suite, cluster)
         check_rounds(suite, cluster)
         check_cost(suite, folder)

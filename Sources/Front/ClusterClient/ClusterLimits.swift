@@ -4,6 +4,8 @@ package enum ClusterLimits {
     package static let submitBytes = 768 * 1_024
     /// Bytes of events that wait for an answer. Beyond it requests are `not-ready`.
     package static let waitingBytes = 128 * 1_024 * 1_024
+    /// Reads at the end of the log that a node works on for one client. Further ones wait.
+    static let shortReads: Int = 32
     /// The longest time that is for events alone after a page of a replay or a search.
     package static let scanPauseNanoseconds: UInt64 = 10_000_000
 }

@@ -19,14 +19,28 @@ extension ClusterClient {
             case .page(let page): !page.waits
             case .slice(let slice): !slice.waits && slice.form != .moments
             }
+        let isShort: Bool = isScan && hasNothingToScan(subject)
         let query: Query = Query(id: takeID(), consistency: consistency, subject: subject)
         queries.store(
             PendingQuery(
                 exchange: exchange, query: query,
                 deadline: now.advanced(byNanoseconds: deadlineNanoseconds),
                 extendsUntil: now.advanced(byNanoseconds: 4 * deadlineNanoseconds),
-                queuedInRound: scanRound, isScan: isScan, goesAnywhere: anywhere))
+                queuedInRound: scanRound, isScan: isScan && !isShort, isShort: isShort,
+                goesAnywhere: anywhere))
     }
+
+    /// Whether the slice is empty, or begins at the end of the log by the leader's last status.
+    private func hasNothingToScan(_ subject: Query.Subject) -> Bool {
+        guard case .slice(let slice) = subject else { return false }
+        if let until = slice.until, until <= slice.from { return true }
+        let leader: NodeID? = leader
+        let end: Sequence = nodes.first { $0.id == leader }?.status?.nextSequence ?? .zero
+        return end > .zero && slice.from >= end
+    }
+
+    /// The queries that wait for a node.
+    package var queuedQueryCount: Int { queries.queues.reduce(0) { $0 + $1.count } }
 
     /// The client is gone: nobody waits for its reads any more. Events go on.
     package mutating func abandon(_ exchange: ExchangeID) {
@@ -61,7 +75,7 @@ extension ClusterClient {
             if leader != nil { pending.makeLinearizable() }
             requeue(pending)
         } else {
-            if pending.isScan { hasAnsweredScan = true }
+            if pending.takesTurns { hasAnsweredScan = true }
             guard case .slice = pending.query.subject else {
                 queries.remove(head.id)
                 return deliveries.append(.rows(pending.exchange, head, rows: bytes.copy(rows)))
@@ -127,7 +141,7 @@ extension ClusterClient {
             nodes[index].scans.note(isScanning: isScanning, now: now)
         }
         // One bit for each queue whose queries have to wait.
-        var blocked: UInt8 = 0
+        var blocked: UInt16 = 0
         var lastID: UInt64 = 0
         while let (queue, pending) = oldestQueued(after: lastID, skipping: blocked) {
             lastID = pending.query.id
@@ -135,12 +149,17 @@ extension ClusterClient {
             // Each of those that go anywhere may find a node of its own.
             let mayOthersGo: Bool =
                 pending.goesAnywhere && (!pending.isScan || nodes.contains { $0.scans.isFree })
+                && (!pending.isShort || nodes.allSatisfy { takesShortRead($0.id) })
             if !mayOthersGo { blocked |= 1 << queue }
         }
     }
 
+    private func takesShortRead(_ node: NodeID) -> Bool {
+        queries.loads[node]?.shortCount ?? 0 < ClusterLimits.shortReads
+    }
+
     private func oldestQueued(
-        after id: UInt64, skipping blocked: UInt8
+        after id: UInt64, skipping blocked: UInt16
     ) -> (queue: Int, pending: PendingQuery)? {
         var oldest: (queue: Int, id: UInt64)?
         for queue in queries.queues.indices where blocked & (1 << queue) == 0 {
@@ -158,19 +177,17 @@ extension ClusterClient {
         var pending: PendingQuery = queued
         guard let id = reader(of: &pending, leader: leader),
             let node = nodes.firstIndex(where: { $0.id == id }),
-            !pending.isScan || nodes[node].scans.isFree
+            !pending.isScan || nodes[node].scans.isFree, !pending.isShort || takesShortRead(id)
         else { return false }
         guard let query = pending.query.spoken(to: nodes[node]) else {
             queries.remove(pending.query.id)
             deliveries.append(.unspoken(pending.exchange))
             return true
         }
-        if pending.isScan {
-            nodes[node].scans.begin(now: now)
-            // After waiting for other scans it gets a whole deadline.
-            if pending.queuedInRound < scanRound {
-                pending.deadline = now.advanced(byNanoseconds: deadlineNanoseconds)
-            }
+        if pending.isScan { nodes[node].scans.begin(now: now) }
+        // After waiting for others it gets a whole deadline.
+        if pending.takesTurns, pending.queuedInRound < scanRound {
+            pending.deadline = now.advanced(byNanoseconds: deadlineNanoseconds)
         }
         pending.node = id
         queries.store(pending)
@@ -198,7 +215,7 @@ extension ClusterClient {
             if let node = pending.node {
                 nodes.first { $0.id == node }?.receivedAt
             } else {
-                pending.isScan && pending.queuedInRound < scanRound ? scanAnsweredAt : nil
+                pending.takesTurns && pending.queuedInRound < scanRound ? scanAnsweredAt : nil
             }
         guard let progressAt else { return pending.deadline }
         let start: Instant = min(progressAt, pending.extendsUntil)

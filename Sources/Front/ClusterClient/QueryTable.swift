@@ -16,6 +16,8 @@ struct PendingQuery {
     var queuedInRound: UInt64
     /// It reads a stretch of the log, and does not wait for news.
     let isScan: Bool
+    /// It would be a scan, but has nothing to read except what was recorded a moment ago.
+    let isShort: Bool
     /// Any node that has what the query is after may answer it; without one the leader does.
     var goesAnywhere: Bool
     var node: NodeID?
@@ -23,6 +25,9 @@ struct PendingQuery {
     var isAbandoned = false
     /// A link was lost while its node worked on it.
     var wasLost = false
+
+    /// A node gets only so many of its kind at a time.
+    var takesTurns: Bool { isScan || isShort }
 
     /// Its answer does not depend on who leads.
     var outlivesLeaders: Bool { query.consistency == .stale || goesAnywhere }
@@ -35,7 +40,7 @@ struct PendingQuery {
 
     /// Queries in one queue are routed alike, unless they go anywhere.
     fileprivate var queue: Int {
-        (goesAnywhere ? 2 : query.consistency == .stale ? 1 : 0) + (isScan ? 3 : 0)
+        (goesAnywhere ? 2 : query.consistency == .stale ? 1 : 0) + (isScan ? 3 : isShort ? 6 : 0)
     }
 }
 
@@ -45,6 +50,7 @@ struct QueryTable {
     struct Load {
         var ids: Set<UInt64> = []
         var scanCount: Int = 0
+        var shortCount: Int = 0
         /// Of those that only a leader may answer.
         var leaderCount: Int = 0
     }
@@ -52,9 +58,9 @@ struct QueryTable {
     private var queries: [UInt64: PendingQuery] = [:]
     private var idsOfExchange: [ExchangeID: [UInt64]] = [:]
     /// The ids of the queries that wait for a node.
-    private(set) var queues: [[UInt64]] = Array(repeating: [], count: 6)
+    private(set) var queues: [[UInt64]] = Array(repeating: [], count: 9)
     private(set) var loads: [NodeID: Load] = [:]
-    /// No deadline is earlier. It may be that of a query which was answered since.
+    /// When to look for expired queries. It may be the deadline of one that was answered since.
     private(set) var earliestDeadline: Instant?
 
     var isEmpty: Bool { queries.isEmpty }
@@ -104,7 +110,9 @@ struct QueryTable {
         // From the back, so that a queue does not move its other ids each time.
         expired.sort { $0.query.id > $1.query.id }
         for pending in expired { remove(pending.query.id) }
-        earliestDeadline = earliest
+        // Thousands expire one after the other, and must not cost a pass each: 1 ms for every 256.
+        let rested: Instant = now.advanced(byNanoseconds: UInt64(queries.count / 256) * 1_000_000)
+        earliestDeadline = earliest.map { max($0, rested) }
         return expired.reversed()
     }
 
@@ -120,6 +128,7 @@ struct QueryTable {
 
     private mutating func count(_ pending: PendingQuery, at node: NodeID, by change: Int) {
         if pending.isScan { loads[node]?.scanCount += change }
+        if pending.isShort { loads[node]?.shortCount += change }
         if !pending.outlivesLeaders { loads[node]?.leaderCount += change }
     }
 

@@ -6,6 +6,7 @@ package import Records
 // Invariants:
 // - a read that is not linearizable goes only to a node that has applied every known erasure
 // - a node that lags gets only stale reads, and only while there is no leader and no current node
+// - a follower of an older release is passed over for a read that it does not know
 
 extension NodeStatus {
     /// A follower whose state is older gets no reads while another node can take them.
@@ -37,10 +38,14 @@ extension ClusterClient {
         switch pending.query.consistency {
         case .linearizable: return leader
         case .stale:
-            if let follower = currentFollower(having: .zero, but: leader) { return follower }
+            if let follower = currentFollower(for: pending.query, having: .zero, but: leader) {
+                return follower
+            }
             if leader == nil { return mostRecentNode }
         case .after(let sequence) where pending.goesAnywhere:
-            if let follower = currentFollower(having: sequence, but: leader) { return follower }
+            if let follower = currentFollower(for: pending.query, having: sequence, but: leader) {
+                return follower
+            }
             pending.makeLinearizable()
         case .after: break
         }
@@ -56,12 +61,16 @@ extension ClusterClient {
         node.isOpen && !node.isRefusing && hasAppliedErasures(node.id)
     }
 
-    /// A node that does not lead, is current and has applied everything before the sequence.
-    private func currentFollower(having sequence: Sequence, but leader: NodeID?) -> NodeID? {
+    /// A node that does not lead, is current, knows the query and has applied everything before the
+    /// sequence.
+    private func currentFollower(
+        for query: Query, having sequence: Sequence, but leader: NodeID?
+    ) -> NodeID? {
         nodes.first { node in
             guard node.id != leader, canRead(node), let status = node.status else { return false }
             return status.nextSequence >= sequence
                 && status.ageMilliseconds <= NodeStatus.currentMilliseconds
+                && query.spoken(to: node) != nil
         }?.id
     }
 

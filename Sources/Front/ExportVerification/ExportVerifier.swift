@@ -28,6 +28,8 @@ package struct ExportVerifier {
     /// nil until a member shows it.
     private var layout: Layout?
     private var partCount: Int = 0
+    /// Erasures among the run's first and last line.
+    private var outerErasureCount: Int = 0
     /// The leaf hashes of the current part that the root has not taken yet.
     private var leaves: ArraySlice<Digest> = []
 
@@ -60,7 +62,8 @@ package struct ExportVerifier {
         return Verdict(
             signed: signed, tally: verifier.tally,
             period: try ProvenPeriod(verifier.tally, manifest, treeSize: root.size),
-            isReadmeKnown: verifier.knows(readme: readme))
+            isReadmeKnown: verifier.knows(readme: readme),
+            isReceipt: verifier.layout == .administration && verifier.outerErasureCount == 2)
     }
 
     /// Only one spelling of each hash and number is accepted.
@@ -116,7 +119,11 @@ package struct ExportVerifier {
             hashes.append(line.leafHash)
             if line.record?.resource == .auditEvent { audit += text }
             if line.record?.resource == .administration { administration += text }
-            if let erasure = ErasureLine.text(of: line) { onErasure(erasure) }
+            guard let erasure = ErasureLine.text(of: line) else { continue }
+            onErasure(erasure)
+            if line.sequence.value == tally.run.lowerBound || tally.next == tally.run.upperBound {
+                outerErasureCount += 1
+            }
         }
         try readTables(audit: audit, administration: administration)
         leaves = hashes[...]

@@ -8,9 +8,16 @@ package struct Verdict {
     let tally: RunTally
     package let period: ProvenPeriod
     let isReadmeKnown: Bool
+    /// It has no audit event, and its first and last events are erasures.
+    let isReceipt: Bool
 
-    /// Whether it passes `--strict`.
     package var isAllProven: Bool { unprovenParts.isEmpty }
+
+    /// A receipt claims only its erasures, so it may leave out the events between them. It may not
+    /// if the checker asks for a period.
+    package func passesStrict(demandsPeriod: Bool) -> Bool {
+        isAllProven || isReceipt && !demandsPeriod && unprovenParts.count == unprovenLabels.count
+    }
 
     package var lines: [String] {
         let size: String = Counted.text(signed.checkpoint.root.size, "event")
@@ -23,6 +30,9 @@ package struct Verdict {
         if tally.baselineCount > 0 {
             lines.append(
                 "of these, recorded only at an upgrade, restore or repair: \(tally.baselineCount)")
+        }
+        if isReceipt, !unprovenLabels.isEmpty {
+            lines.append("a receipt: it proves the erasures below, and not that it has all")
         }
         lines += unprovenParts.map { "not proven: \($0)" } + signed.uncheckedLines
         return lines + ["not proven: who made the file, when, and with which request"]

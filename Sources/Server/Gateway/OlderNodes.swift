@@ -1,3 +1,4 @@
+import ClusterClient
 import Gateway
 import PeerWire
 import Records
@@ -7,10 +8,12 @@ import Records
 extension GatewayServer {
     /// The node that is to answer has no words for what is asked.
     func deliverUnspoken(_ connection: ClientConnection, now: Instant) {
-        let refusal = Refusal(
+        let node: String =
+            cluster.leader == nil
+            ? "No node leads, and the one with the newest events" : "The node that leads"
+        let refusal: Refusal = Refusal(
             .notReady,
-            "The node that leads runs an older release, which does not know these filters: upgrade it."
-        )
+            "\(node) runs an older release, which does not know these filters: upgrade it.")
         switch connection.exchange {
         case .index(var search):
             guard search.fallBack() else { return failIndex(connection, refusal, now: now) }

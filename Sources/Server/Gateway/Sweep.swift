@@ -1,3 +1,4 @@
+import ClusterClient
 import Gateway
 import HTTPWire
 import Linux
@@ -22,7 +23,8 @@ extension GatewayServer {
         for slot in sweepSchedule.takeDue(now: now) {
             guard let connection = slots[slot] else { continue }
             visit(connection, now: now)
-            if !connection.isClosed { sweepSchedule.schedule(slot, at: nextVisit(of: connection)) }
+            guard !connection.isClosed else { continue }
+            sweepSchedule.schedule(slot, at: nextVisit(of: connection, now: now))
         }
         flushQueued(now: now)
     }
@@ -40,14 +42,19 @@ extension GatewayServer {
     }
 
     /// Idle connections and the readers that wait for a tail are left alone until their time comes, or
-    /// until they are flushed. All others are visited by every sweep.
-    private func nextVisit(of connection: ClientConnection) -> Instant? {
+    /// until they are flushed. Replays that have not begun get about a thousand visits a second
+    /// together: their access is checked anyway when the slice arrives. All others are visited by
+    /// every sweep.
+    private func nextVisit(of connection: ClientConnection, now: Instant) -> Instant? {
         guard !connection.isWaiting, connection.socket.isReady else { return .zero }
         let deadline: Instant? = connection.http.deadline().map { Instant(nanoseconds: $0) }
         switch connection.exchange {
         case .none where connection.http.isIdle: return deadline
         case .replay(let replay) where tails.contains(where: { $0.has(connection.exchangeID) }):
             return [deadline, replay.value.nextTick].compactMap { $0 }.min()
+        case .replay(let replay) where replay.value.awaitsFirstSlice:
+            let pause: UInt64 = UInt64(cluster.queuedQueryCount) * 1_000_000
+            return min(now.advanced(byNanoseconds: pause), deadline ?? Instant(nanoseconds: .max))
         default: return .zero
         }
     }

@@ -26,6 +26,18 @@ struct RecordedErasure {
 
 /// `daybook erase --receipt`: an export that proves the records of erasures.
 enum ErasureReceipt {
+    /// Throws unless the file can be created. Call it first: an erasure cannot be taken back.
+    static func validate(path: String?) throws {
+        guard let path else { return }
+        guard !path.isEmpty else { throw UsageError("--receipt needs the name of a file") }
+        do throws(SystemError) {
+            _ = try OutputFile(finishing: path)
+            try SmallFile.removeDurably(path + ".part")
+        } catch {
+            throw CommandFailure(.local, "\(error); nothing was erased")
+        }
+    }
+
     /// Covers the erasures of these unique_ids, of those with these newest events and of these
     /// administrative records, now or earlier, and all in between.
     static func save(

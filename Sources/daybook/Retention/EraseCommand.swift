@@ -18,6 +18,7 @@ enum EraseCommand {
                 not erased.
 
                 Confirm the number of several UNIQUE_IDs with --at-most, or list them in a file.
+                With --ids-from, --dry-run shows how the file is read, and asks no server.
 
                 Without UNIQUE_ID, --search and --filter select the events of which any revision
                 matches. List them with --dry-run, then confirm their number with --at-most.
@@ -56,10 +57,11 @@ enum EraseCommand {
             }
             return try eraseMatching(arguments)
         }
-        guard !selects, !arguments.isSet("dry-run") else {
-            throw UsageError(
-                "\(file == nil ? "UNIQUE_ID" : "--ids-from") cannot be combined with --search, "
-                    + "--filter or --dry-run")
+        guard file != nil || !selects && !arguments.isSet("dry-run") else {
+            throw UsageError("UNIQUE_ID cannot be combined with --search, --filter or --dry-run")
+        }
+        guard !selects else {
+            throw UsageError("--ids-from cannot be combined with --search or --filter")
         }
         guard arguments.value("attribute") == nil else {
             throw UsageError(
@@ -86,6 +88,11 @@ enum EraseCommand {
                 "unexpected argument \"\(arguments.positional[1])\" for `erase`: to erase "
                     + "several unique_ids, confirm their number with --at-most")
         }
+        if let file, arguments.isSet("dry-run") {
+            let listed: ListedIDs = try ListedIDs(file: file)
+            StandardStream.output.write(arguments.isSet("json") ? listed.json : listed.text)
+            return .done
+        }
         let reason: String = try reason(arguments)
         let ids: [String] =
             try file.map { try ListedIDs(file: $0).ids }
@@ -96,6 +103,7 @@ enum EraseCommand {
                 "\(ids.count) unique_ids are given, more than --at-most \(most): nothing was erased"
             )
         }
+        try ErasureReceipt.validate(path: arguments.value("receipt"))
         return try erase(ids, areMatches: false, reason, try HTTPClient(arguments), arguments)
     }
 
@@ -108,6 +116,7 @@ enum EraseCommand {
 
     private static func eraseOne(_ id: String, _ arguments: Arguments) throws -> ExitCode {
         let reason = try reason(arguments)
+        try ErasureReceipt.validate(path: arguments.value("receipt"))
         let client = try HTTPClient(arguments)
         let answer = try JSONAnswer(try client.answer(to: ErasureRun.request(id, reason)))
         let events = answer.text("events", answer.document.root)
@@ -206,6 +215,7 @@ enum EraseCommand {
                     + "pass that number"
             )
         }
+        if !isTrial { try ErasureReceipt.validate(path: arguments.value("receipt")) }
         let client = try HTTPClient(arguments)
         let matched = MatchedEvents()
         var query: ReplayQuery = try ReplayQuery(arguments)

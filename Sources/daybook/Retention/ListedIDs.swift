@@ -1,3 +1,5 @@
+import Bytes
+import JSON
 import Records
 
 /// The unique_ids that `daybook erase` is given as operands or in a file, each once.
@@ -17,21 +19,40 @@ struct ListedIDs {
         }
     }
 
-    /// Reads one unique_id a line, and skips empty lines. `-` is standard input.
+    /// Reads one unique_id a line, and skips empty lines. Lines end with LF, CR or both.
+    /// `-` is standard input.
     init(file path: String) throws {
         let text: String = try TextFile.read(
             path == "-" ? "/dev/stdin" : path, limit: Self.fileBytes)
         var rest: Substring.UTF8View = text[...].utf8
         var number: Int = 0
         while !rest.isEmpty {
-            var line: [UInt8] = Array(rest.prefix { $0 != 0x0A })
-            rest = rest.dropFirst(line.count + 1)
+            let line: [UInt8] = Array(rest.prefix { $0 != 0x0A && $0 != 0x0D })
+            rest = rest.dropFirst(line.count)
+            rest = rest.dropFirst(rest.starts(with: "\r\n".utf8) ? 2 : 1)
             number += 1
-            if line.last == 0x0D { line.removeLast() }
             guard !line.isEmpty, let problem = add(line) else { continue }
             throw CommandFailure(
                 .local, "\(path):\(number): the unique_id \(problem); nothing was erased")
         }
+    }
+
+    /// The output of a dry run.
+    var text: [UInt8] {
+        let summary: String =
+            "\(Counted.text(ids.count, "unique_id")) listed, not checked against events or holds; "
+            + "nothing was changed\n"
+        return Array((ids.map { Printable.identifier($0) + "\n" }.joined() + summary).utf8)
+    }
+
+    /// The same for `--json`.
+    var json: [UInt8] {
+        var output: [UInt8] = []
+        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        object.member("dry_run", true, to: &output)
+        object.member("unique_ids", ids, to: &output)
+        object.close(to: &output)
+        return output + [0x0A]
     }
 
     /// Returns what is wrong with the unique_id, if anything.

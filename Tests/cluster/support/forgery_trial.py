@@ -27,7 +27,7 @@ COVERS = re.compile(
 # How the other lines of a verdict begin.
 OPENINGS = (
     *("log: ", "recorded: ", "the event before them: ", "the event after them: ", "covers: ", "left out ("),
-    *("the checkpoint ends here", "of these, ", "not proven: ", "erased: "),
+    *("the checkpoint ends here", "of these, ", "a receipt: ", "not proven: ", "erased: "),
 )
 # By which word a verdict lists each part.
 WORDS = {

@@ -75,8 +75,11 @@ struct DirectoryIndex<Row: Sendable>: Sendable {
         if let pageByID, isInOrder, query.term.isEmpty, filters.isEmpty {
             page = pageByID(reader, state, query, after)
         } else {
-            let found: [Row] = sorted(matching(rows(reader, state), query, filters), query)
-            page = self.page(of: found, after: after, query)
+            let visible: [Row] = rows(reader, state)
+            let found: [Row] = sorted(matching(visible, query, filters), query)
+            var first: Int = min(query.skipped, found.count)
+            if let after { first = try offset(after: after, in: found, of: visible, query) }
+            page = self.page(of: found, from: first, query)
         }
         return DirectoryPlan.found(request, state, isCompressible: true) {
             appendPage(page, query, state, to: &$0)
@@ -128,13 +131,29 @@ struct DirectoryIndex<Row: Sendable>: Sendable {
         return order.map { found[$0] }
     }
 
-    /// The page is empty if the row that `after` names is gone.
-    private func page(of found: [Row], after: String?, _ query: IndexRequest) -> Page {
-        var first: Int = min(query.skipped, found.count)
-        if let after {
-            let last: Int? = found.firstIndex { attributes[0].value($0) == after }
-            first = last.map { $0 + 1 } ?? found.count
+    /// Where the page after a cursor begins. A cursor has only an id, which gateways of every release
+    /// understand. So in another order than that of the ids, its row has to exist.
+    private func offset(
+        after cursor: String, in found: [Row], of visible: [Row], _ query: IndexRequest
+    ) throws(Refusal) -> Int {
+        let id: (Row) -> String = attributes[0].value
+        if let last = found.firstIndex(where: { id($0) == cursor }) { return last + 1 }
+        if query.sortBy == attributes[0].name || query.sortBy == nil && pageByID != nil {
+            return found.count { query.order == .desc ? id($0) > cursor : id($0) < cursor }
         }
+        // The row may only have stopped matching.
+        let ids: [String] = sorted(visible, query).map(id)
+        guard let last = ids.firstIndex(of: cursor) else {
+            let detail: String =
+                "the last row of the previous page is gone: start again, or sort by "
+                + attributes[0].name
+            throw Refusal.judging([ParameterFault("page.after", .unrecognized, detail)])
+        }
+        let earlier: Set<String> = Set(ids[..<last])
+        return found.count { earlier.contains(id($0)) }
+    }
+
+    private func page(of found: [Row], from first: Int, _ query: IndexRequest) -> Page {
         let end: Int = min(first + query.size, found.count)
         return Page(
             rows: Array(found[first..<end]), hasMore: end < found.count,

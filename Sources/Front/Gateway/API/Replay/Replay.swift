@@ -104,6 +104,9 @@ package struct Replay: Sendable {
             request: cursor.range, access: access, isStale: isStale, logEnd: cursor.logEnd)
     }
 
+    /// Whether it waits for a node, and has sent nothing yet.
+    package var awaitsFirstSlice: Bool { phase != .streaming && isAsking }
+
     /// When a tick next has something to write; nil if never.
     package var nextTick: Instant? {
         [output.form.pageDeadline, output.keepAliveAt].compactMap { $0 }.min()

@@ -61,10 +61,14 @@ struct ReplayCursor: Sendable {
         }
         if !follows, !hasBegun { range.until = min(range.until ?? head.end, head.end) }
         if search != nil {
-            if let start = search?.take(slice, from: range.from, logEnd: logEnd) {
-                (range.from, search) = (start, nil)
+            guard let start = search?.take(slice, from: range.from, logEnd: logEnd) else {
+                return .preparing
             }
-            return .preparing
+            (range.from, search) = (start, nil)
+            guard start >= logEnd else { return .preparing }
+            // It starts at the end, so another slice would only say that there are no rows.
+            range.waits = follows
+            return .rows([])
         }
         guard let rows = range.form == .export ? ExportSlice(slice)?.rows : slice.rows else {
             return .malformed

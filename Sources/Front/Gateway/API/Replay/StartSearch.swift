@@ -21,7 +21,8 @@ struct StartSearch: Equatable, Sendable {
         request.matchLimit = max(remaining, 1)
         request.until = until ?? range.until
         if remaining == 0 {
-            // Only the end of the log is wanted. Conditions would make the node search for a match.
+            // Only the end of the log is wanted, which the reply to an empty slice has too.
+            request.until = range.from
             request.filter = EventFilter()
             request.filter.resources = range.filter.resources
             request.filter.reach = range.filter.reach

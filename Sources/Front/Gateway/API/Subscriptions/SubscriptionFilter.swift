@@ -15,12 +15,8 @@ package struct SubscriptionFilter {
             request.parameters.fault(
                 .filters, .tooLong, "\(GatewayLimits.storedFilterBytes) bytes in all at most")
         }
-        let filter: EventFilter = Self.parse(
+        _ = Self.parse(
             filters, term, of: request.credential.application, &request.parameters, state)
-        if filter.uniqueID != nil || filter.values.contains(where: { $0.attribute == .uniqueID }) {
-            request.parameters.fault(
-                .filters, .notAllowed, "a subscription outlives a single event")
-        }
     }
 
     /// Whether the row has exactly these conditions.

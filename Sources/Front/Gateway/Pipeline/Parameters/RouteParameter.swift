@@ -36,7 +36,7 @@ extension RouteParameter.Kind {
     static let password = Self.text(1_024)
     /// 16 hexadecimal digits.
     static let id = Self.text(255)
-    static let searchTerm: Self = .text(GatewayLimits.searchTermBytes, isName: true)
+    static let searchTerm: Self = .text(GatewayLimits.searchTermBytes)
     static let slug = Self.text(64, isName: true)
 }
 
