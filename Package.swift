@@ -34,7 +34,9 @@ func settings(of name: String) -> [SwiftSetting] {
 
 /// The folders of `Sources`. `Server` and `daybook` stand beside them.
 let groups: [String: [String]] = [
-    "System": ["CChecksum", "CCommit", "CCurl", "CIconv", "CLinux", "COpenSSL", "CZlib", "Linux"],
+    "System": [
+        "CChecksum", "CCommit", "CCurl", "CIconv", "CLinux", "COpenSSL", "CZlib", "CZstd", "Linux",
+    ],
     "Formats": [
         "Bytes", "Compression", "Crypto", "EventFiles", "HTTPWire", "JSON", "Records", "Tar",
         "Transparency",
@@ -112,11 +114,14 @@ let package = Package(
         .systemLibrary(
             name: "CZlib", path: folder(of: "CZlib"), pkgConfig: "zlib",
             providers: [.apt(["zlib1g-dev"])]),
+        .systemLibrary(
+            name: "CZstd", path: folder(of: "CZstd"), pkgConfig: "libzstd",
+            providers: [.apt(["libzstd-dev"])]),
 
         // Words and bytes.
         module("BugZoo"),
         module("Bytes", imports: ["CChecksum"]),
-        module("Compression", imports: ["CZlib"]),
+        module("Compression", imports: ["CZlib", "CZstd"]),
         module("Crypto", imports: ["Bytes", "COpenSSL"]),
         module("JSON", imports: ["Bytes"]),
         module("EventFiles", imports: ["Bytes", "CIconv", "Compression", "JSON"]),
@@ -128,8 +133,8 @@ let package = Package(
         module("HTTPWire", imports: ["Bytes"]),
         module("Consensus", imports: ["BugZoo", "Bytes", "Records"]),
         module("Ledger", imports: ["BugZoo", "Bytes", "Crypto", "Records", "Transparency"]),
-        module("SegmentLog", imports: ["BugZoo", "Bytes", "Crypto", "Records"]),
-        module("Compaction", imports: ["BugZoo", "Bytes", "Crypto", "Records", "SegmentLog"]),
+        module("SegmentLog", imports: ["BugZoo", "Bytes", "Compression", "Crypto", "Records"]),
+        module("Compaction", imports: ["BugZoo", "Bytes", "Crypto", "Records", "SegmentLog", "Transparency"]),
         module("RevisionTables", imports: ["BugZoo", "Bytes", "Records", "SegmentLog"]),
         module(
             "TreeFiles",
@@ -201,7 +206,7 @@ let package = Package(
                 "BugZoo", "Bytes", "ClusterClient", "Consensus", "Crypto", "Delivery", "HTTPWire",
                 "RevisionTables", "Ledger",
                 "Maintenance", "PeerWire", "Reading", "Records", "Replica", "SegmentLog",
-                "Transparency",
+                "Transparency", "TreeFiles",
             ]),
 
         // Programs.
@@ -242,7 +247,7 @@ let package = Package(
         tests(of: "SegmentLog", imports: ["Bytes", "Crypto", "Records", "Simulation"]),
         tests(
             of: "Compaction",
-            imports: ["Bytes", "Crypto", "Records", "SegmentLog", "Simulation"]),
+            imports: ["Bytes", "Crypto", "Records", "SegmentLog", "Simulation", "Transparency"]),
         tests(
             of: "RevisionTables",
             imports: ["Bytes", "Crypto", "Records", "SegmentLog", "Simulation"]),

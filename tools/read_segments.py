@@ -2,13 +2,16 @@
 """Reads a log's directory without Daybook, and prints its events: tools/read_segments.py DIR.
 
 Written from docs/reference/segment-format.md and record-format.md alone; nothing is shared with the
-server's code. Prints one JSON object an event, in sequence order, with the members that
+server's code. It needs checksums.py, compressed_segments.py and pruned_runs.py beside it, and libzstd.
+Prints one JSON object an event, in sequence order, with the members that
 `daybook replay --resource all` gives it. What compaction left of an event has "compacted": true,
-what an erasure left "erased": true, and no more than was left. What an erasure hides and no
+what an erasure left "erased": true, what an expiry left "expired": true, and no more than was left.
+A pruned run is one object with "count" and "subtrees". What an erasure hides and no
 compaction has taken away yet is printed: it is in the files.
 
 Verified on the way: every CRC-32C, the chain of entries within and between segments, the numbering
-of entries and sequences, and the SHA-256 trees of archived segments against the manifest. What does
+of entries and sequences, and the SHA-256 trees of archived segments against the manifest; after an expiry
+also its removal records, and the root of a backup's checkpoint. What does
 not hold is said on standard error, and ends the program with 1. Exit code 2: no directory of a log.
 Beside a running node a compaction may take a segment away while it is read, which looks the same.
 
@@ -24,11 +27,15 @@ import struct
 import sys
 from datetime import datetime, timedelta
 
+import compressed_segments
+import pruned_runs
+from checksums import crc32c
+
 CHUNK = 64 * 1024
 KINDS = {1: "genesis", 2: "events", 3: "no-operation", 4: "SEAL", 5: "MEMBERSHIP", 6: "directory",
          7: "COMPACT", 8: "COMPACT_DONE", 9: "COMPACT_ABANDONED", 10: "GC", 11: "ERASE",
-         12: "CHECKPOINT", 13: "UPGRADE"}
-SEAL = 4
+         12: "CHECKPOINT", 13: "UPGRADE", 14: "pruned"}
+EVENTS, SEAL, COMPACT_DONE, PRUNED = 2, 4, 8, 14
 NAME = re.compile(r"^([0-9]{20})(?:\.([1-9][0-9]*))?\.segment$")
 NO_TIME = -1 << 63
 EPOCH = datetime(1970, 1, 1)
@@ -36,59 +43,6 @@ EPOCH = datetime(1970, 1, 1)
 
 class Defect(Exception):
     """Bytes that are not what the format says."""
-
-
-# CRC-32C
-
-
-def crc_table():
-    """The remainder of each byte, reflected."""
-    table = []
-    for value in range(256):
-        for _ in range(8):
-            value = value >> 1 ^ (0x82F63B78 if value & 1 else 0)
-        table.append(value)
-    return table
-
-
-# Long parts are cut into lanes that go through the table side by side, a byte of each a step.
-LANE = 512
-TABLE = crc_table()
-PLANES = [bytes(value >> shift & 255 for value in TABLE) for shift in (0, 8, 16, 24)]
-
-
-def step(value, data):
-    for byte in data:
-        value = TABLE[(value ^ byte) & 255] ^ value >> 8
-    return value
-
-
-# What a lane of zeros makes of each byte of the remainder before it.
-AHEAD = [[step(byte << shift, bytes(LANE)) for byte in range(256)] for shift in (0, 8, 16, 24)]
-
-
-def both(left, right):
-    """The exclusive or of two equally long byte strings."""
-    number = int.from_bytes(left, "little") ^ int.from_bytes(right, "little")
-    return number.to_bytes(len(left), "little")
-
-
-def crc32c(*parts):
-    value = 0xFFFFFFFF
-    for part in parts:
-        whole = len(part) // LANE * LANE
-        state = [bytes(whole // LANE)] * 4
-        for place in range(LANE if whole else 0):
-            index = both(state[0], part[place:whole:LANE])
-            state = [both(state[1], index.translate(PLANES[0])),
-                     both(state[2], index.translate(PLANES[1])),
-                     both(state[3], index.translate(PLANES[2])), index.translate(PLANES[3])]
-        for low, second, third, high in zip(*state):
-            value = (AHEAD[0][value & 255] ^ AHEAD[1][value >> 8 & 255]
-                     ^ AHEAD[2][value >> 16 & 255] ^ AHEAD[3][value >> 24]
-                     ^ (low | second << 8 | third << 16 | high << 24))
-        value = step(value, part[whole:])
-    return value ^ 0xFFFFFFFF
 
 
 # Reading
@@ -126,25 +80,35 @@ class Manifest:
     """The archive's segments, in order."""
 
     def __init__(self, data):
-        if data[:8] != b"DAYBKMAN" or hashlib.sha256(data[:-32]).digest() != data[-32:]:
+        if data[:8] != b"DAYBKMAN":
             raise Defect("not a whole manifest")
-        cursor = Cursor(data[8:-32])
-        if cursor.number("I") != 1:
+        cursor = Cursor(data)
+        cursor.take(8)
+        if (form := cursor.number("I")) not in (1, 2):
             raise Defect("a manifest of another format")
         # The log behind it is one that a takeover replaces.
         self.voids_tail = cursor.number("I") & 1 == 1
         self.cluster = cursor.take(16)
-        self.version = cursor.number("Q")
-        self.compacted_through = cursor.number("Q")
-        self.segments = [Descriptor(cursor) for _ in range(cursor.number("I"))]
-        self.terms = [(cursor.number("Q"), cursor.number("Q")) for _ in range(cursor.number("I"))]
-        cursor.finish()
+        self.segments, self.terms = [], []
+        hashed = 0
+        while not hashed or cursor.offset < len(data):
+            self.version = cursor.number("Q")
+            self.compacted_through = cursor.number("Q")
+            start, count = (cursor.number("I"), cursor.number("I")) if hashed else (0, 0)
+            self.segments[start : start + count] = [
+                Descriptor(cursor, 2 if hashed else form) for _ in range(cursor.number("I"))
+            ]
+            self.terms += [(cursor.number("Q"), cursor.number("Q")) for _ in range(cursor.number("I"))]
+            digest = hashlib.sha256(data[hashed : cursor.offset]).digest()
+            hashed = cursor.offset
+            if cursor.take(32) != digest:
+                raise Defect("not a whole manifest")
 
 
 class Descriptor:
     """What the manifest says of one segment."""
 
-    def __init__(self, cursor):
+    def __init__(self, cursor, form):
         self.cluster = cursor.take(16)
         self.first_index = cursor.number("Q")
         self.first_sequence = cursor.number("Q")
@@ -163,6 +127,7 @@ class Descriptor:
         self.original_seal = cursor.number("I")
         self.cut = cursor.number("Q")
         self.compaction = cursor.number("Q")
+        self.merged = cursor.number("I") if form == 2 else 0
 
     @property
     def file(self):
@@ -217,7 +182,7 @@ class Header:
             raise Defect("no segment begins like this")
         cursor = Cursor(data[8:])
         form = cursor.number("I")
-        self.bytes = {1: 64, 2: 128}.get(form)
+        self.bytes = {1: 64, 2: 128, 3: 128}.get(form)
         if self.bytes is None or len(data) < self.bytes:
             raise Defect(f"a segment header of format {form}")
         if crc32c(data[:self.bytes - 4]) != struct.unpack_from("<I", data, self.bytes - 4)[0]:
@@ -227,11 +192,12 @@ class Header:
         index, term, sequence = (cursor.number("Q") for _ in range(3))
         self.start = End(index - 1, term, sequence, checksum)
         self.generation, self.seal_checksum, self.cut, self.compaction = 0, None, None, None
-        if form == 2:
+        if form >= 2:
             self.generation = cursor.number("I")
             self.seal_checksum = cursor.number("I")
             self.cut = cursor.number("Q")
             self.compaction = cursor.number("Q")
+        self.merged = cursor.number("I") if form == 3 else 0
 
 
 class Entry:
@@ -250,7 +216,9 @@ class Entry:
         rest = data[offset + 56:offset + self.bytes]
         if crc32c(head[:52], rest) != self.checksum:
             raise Defect("the checksum of the entry is wrong")
-        if (self.index, self.sequence, previous) != (
+        # A pruned entry has the index of the last entry that it stands for.
+        first = min(self.index, before.index + 1) if self.kind == PRUNED else self.index
+        if (first, self.sequence, previous) != (
                 before.index + 1, before.sequence, before.checksum) or self.term < before.term:
             raise Defect(f"entry {self.index} does not continue entry {before.index}")
         self.body = rest[:body]
@@ -275,6 +243,8 @@ class Segment:
             if is_last and not any(data[offset:]):
                 break
             entry = Entry(data, offset, end)
+            if entry.kind == PRUNED and not self.header.merged:
+                raise Defect(f"entry {entry.index} is pruned, but no expiry changed the segment")
             self.entries.append(entry)
             offset, end = offset + entry.bytes, entry.end
         self.used = offset
@@ -303,7 +273,8 @@ class Log:
         before = End()
         for place, name in enumerate(names):
             try:
-                data = read(os.path.join(directory, name))
+                data, damage = compressed_segments.decompress(read(os.path.join(directory, name)), crc32c)
+                self.problems += [f"{name}: {problem}" for problem in damage]
                 descriptor = archive[place] if place < len(archive) else None
                 if descriptor and tree_digest(data) != descriptor.digest:
                     self.problems.append(f"{name}: not the bytes that the manifest names")
@@ -323,7 +294,7 @@ class Log:
                 descriptor.next_sequence, descriptor.last_index, descriptor.seal_checksum)
         found = (header.cluster, header.generation, header.start.sequence, segment.end.sequence,
                  segment.end.index, segment.end.checksum)
-        if said != found:
+        if said != found or descriptor.merged != header.merged:
             self.problems.append(f"{segment.name}: another one than the manifest describes")
 
     def rows(self):
@@ -331,6 +302,20 @@ class Log:
         for segment in self.segments:
             for entry in segment.entries:
                 yield from rows(entry)
+
+    def check_expiry(self, directory):
+        """Adds the problems of expired events, which only the whole log shows."""
+        if self.problems or not any(segment.header.merged for segment in self.segments):
+            return
+        # A copy can end before the record of a step, and a restored log lacks it for a while.
+        done = max((entry.index for segment in self.segments for entry in segment.entries
+                    if entry.kind == COMPACT_DONE), default=0)
+        due = {one.name: range(one.header.start.sequence, one.end.sequence) for one in self.segments
+               if (one.header.compaction or 0) < done and one.header.cluster == self.manifest.cluster}
+        events = list(self.rows())
+        self.problems += pruned_runs.unrecorded(events, due)
+        if os.path.exists(path := os.path.join(directory, "checkpoint")):
+            self.problems += pruned_runs.contradicted(events, read(path))
 
     def summary(self):
         kinds = {}
@@ -371,21 +356,19 @@ def leaf_hash(leaf):
 
 def rows(entry):
     """The events of an entry, each as a dictionary."""
-    offset = 0
-    for ordinal in range(entry.records):
-        length, resource = struct.unpack_from("<IB", entry.body, offset)
+    offset = ordinal = 0
+    while ordinal < entry.records:
+        length, resource = struct.unpack("<IB", Cursor(entry.body[offset:offset + 5]).take(5))
         stored = entry.body[offset:offset + length]
-        if len(stored) != length or length < 80:
+        if len(stored) != length or (length != 57 if resource == 5 else length < 80 and resource != 6):
             raise Defect(f"a record of {length} bytes in entry {entry.index}")
         sequence, recorded = entry.sequence + ordinal, entry.time + ordinal
-        if resource in (1, 2):
-            yield record_row(stored, resource, sequence, recorded)
-        elif resource in (3, 4):
-            yield stub_row(stored, resource, sequence, recorded)
-        else:
+        decode = {1: record_row, 2: record_row, 3: stub_row, 4: stub_row, 5: stub_row, 6: run_row}
+        if resource not in decode or entry.kind == PRUNED and resource != 6:
             raise Defect(f"resource {resource} in entry {entry.index}")
-        offset += length
-    if entry.kind == 2 and offset != len(entry.body):
+        yield (row := decode[resource](stored, resource, sequence, recorded))
+        offset, ordinal = offset + length, ordinal + row.get("count", 1)
+    if ordinal != entry.records or entry.kind in (EVENTS, PRUNED) and offset != len(entry.body):
         raise Defect(f"bytes behind the records of entry {entry.index}")
 
 
@@ -423,8 +406,8 @@ def stub_row(stored, resource, sequence, recorded):
     if struct.unpack_from("<BQq", leaf) != (1, sequence, recorded):
         raise Defect(f"the stub of sequence {sequence} holds the leaf of another event")
     row = {"sequence": sequence, "recorded_at": time_text(recorded), "leaf_hash": leaf_hash(leaf)}
-    if resource == 4:
-        return {"erased": True, **row}
+    if resource in (4, 5):
+        return {"erased" if resource == 4 else "expired": True, **row}
     cursor = Cursor(stored[105:])
     revision = cursor.number("I")
     unique_id = cursor.short().decode()
@@ -432,6 +415,16 @@ def stub_row(stored, resource, sequence, recorded):
         cursor.short(), cursor.short()  # who wrote it: from rules 3 on
     cursor.finish()
     return {"unique_id": unique_id, "compacted": True, "revision": revision, **row}
+
+
+def run_row(stored, _resource, sequence, _recorded):
+    try:
+        run = pruned_runs.decode(stored, sequence)
+        last = time_text(run.last_recorded_at)
+    except (ValueError, OverflowError) as error:
+        raise Defect(str(error)) from error
+    return {"expired": True, "sequence": sequence, "count": run.count, "last_recorded_at": last,
+            "subtrees": [(subtree.height, subtree.hash.hex()) for subtree in run.subtrees]}
 
 
 def main():
@@ -448,6 +441,7 @@ def main():
         print(f"{options.directory} holds no segments", file=sys.stderr)
         return 2
     try:
+        log.check_expiry(options.directory)
         if options.summary:
             print(json.dumps(log.summary()))
         else:

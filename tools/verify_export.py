@@ -47,8 +47,12 @@ from verify_tar import TarReader
 DEFAULT_READMES = (
     "ff93e37b56651cd46ae98b193229972ca93711ff1223594bf92f26b765ce3ca3",
     "e3ae9ae5941d240f75e0ce889bcd28bd829c68f2777923340fb7cb1fb3303e5d",
+    "fddcde02d1d039d0a4d2aac692db662a6661643a74f4be53f0fc7d8fec07c0af",
 )
-COMPLETE_READMES = ("b8e4fdb2ddc700c810cb2feb66267419861d71ba82bbb0c379ae229e9a55a5b7",)
+COMPLETE_READMES = (
+    "b8e4fdb2ddc700c810cb2feb66267419861d71ba82bbb0c379ae229e9a55a5b7",
+    "20cfa7d86b9105e6e2f096e9676f5166736f65542894a19590c12638cde3a6c6",
+)
 # Bytes of README.txt and proof.txt, and of manifest.json; a longer one is refused.
 TEXT_BYTES, MANIFEST_BYTES = 128 * 1024, 1024 * 1024
 # Lines about erasures wait for the verdict. Beyond this many bytes they wait in a temporary file.
@@ -56,14 +60,32 @@ SPOOL_BYTES = 1024 * 1024
 RUN_PROOF = re.compile(rb"daybook/run-proof@v1\nfirst %s\ncount %s\n%s\n" % (NUMBER, NUMBER, HASHES))
 
 
-def root(subtree: range, run: range, leaves: Iterator[bytes], outside: Iterator[bytes]) -> bytes:
+class Leaves:
+    """The hashes of a run's lines, each with its number of leaves."""
+
+    def __init__(self, hashes: Iterator[tuple[bytes, int]]) -> None:
+        self._hashes: Iterator[tuple[bytes, int]] = hashes
+        self._next: tuple[bytes, int] | None = None
+
+    def take(self, count: int) -> bytes | None:
+        """The next hash if it stands for exactly that many leaves."""
+        self._next = self._next or next(self._hashes)
+        if self._next[1] != count:
+            return None
+        digest: bytes = self._next[0]
+        self._next = None
+        return digest
+
+
+def root(subtree: range, run: range, leaves: Leaves, outside: Iterator[bytes]) -> bytes:
     """The root of a subtree, from the leaves of the run and the roots of the subtrees outside of it."""
     if subtree.stop <= run.start or subtree.start >= run.stop:
         if (digest := next(outside, None)) is None:
             raise ProofError("its events are not those that were signed")
         return digest
-    if subtree.stop - subtree.start == 1:
-        return next(leaves)
+    # A line's subtree is aligned and within the run, so the walk never comes below its root.
+    if subtree.start >= run.start and (given := leaves.take(subtree.stop - subtree.start)):
+        return given
     split = 1 << (subtree.stop - subtree.start - 1).bit_length() - 1
     left = root(subtree[:split], run, leaves, outside)
     return parent(left, root(subtree[split:], run, leaves, outside))
@@ -92,9 +114,9 @@ class Export:
             raise ProofError("its proof covers more events than its checkpoint")
         self.tally = Tally(run, self._read_removals(run))
         outside = map(base64.b64decode, proof[3].split())
-        if root(range(self.checkpoint.size), run, self._leaves(), outside) != self.checkpoint.root or any(
-            outside
-        ):
+        if root(
+            range(self.checkpoint.size), run, Leaves(self._leaves()), outside
+        ) != self.checkpoint.root or any(outside):
             raise ProofError("its events are not those that were signed")
         manifest = Manifest(self._tar.take("manifest.json", MANIFEST_BYTES))
         manifest.check_counts(self.tally, self._parts, self._is_complete)
@@ -110,14 +132,14 @@ class Export:
             self._is_complete, number = True, number + 1
         return removals
 
-    def _leaves(self) -> Iterator[bytes]:
+    def _leaves(self) -> Iterator[tuple[bytes, int]]:
         """The hashes of each part, once its lines and tables are checked."""
         while self._tar.next_name != "manifest.json":
             self._parts += 1
             hashes, tables = [], {resource: Table(resource) for resource in (AUDIT_EVENT, ADMINISTRATION)}
             for line in map(self._read_line, self._tar.take_lines(f"events-{self._parts:05}.ndjson")):
                 self.tally.add(line)
-                hashes.append(line.leaf_hash)
+                hashes.append((line.leaf_hash, line.subtree_count or 1))
                 if line.record:
                     tables[line.record.resource].append(line.members)
                 if erasure := erasure_text(line):

@@ -24,7 +24,9 @@ from verify_leaf import (
     time_text,
 )
 
-LABELS = ("other", "administration", "compacted", "erased", "outside")
+LABELS = ("other", "administration", "compacted", "erased", "outside", "expired")
+# Leaves of the largest subtree that one line stands for.
+SUBTREE_LEAVES: int = 256
 AUDIT_MEMBERS = (
     *("unique_id", "script_name", "host_name", "file_name"),
     *("start_time", "stop_time", "notes", "updated_in"),
@@ -49,6 +51,8 @@ class Line:
     record: Record | None = None
     # Whether it has a UTC time that its record does not determine.
     has_unsigned_times: bool = False
+    # The number of expired events if the line has their subtree's root as `leaf_hash`, and no time.
+    subtree_count: int = 0
 
 
 def parse_object(text: bytes) -> dict[str, Any]:
@@ -79,7 +83,23 @@ def read_line(text: bytes) -> Line:
     return line
 
 
+def _subtree(first: int, claimed: dict[str, Any]) -> Line:
+    count: int = as_count(claimed.get("count"))
+    root: bytes = base64.b64decode(as_text(claimed["subtree"]))
+    if count.bit_count() != 1 or count > SUBTREE_LEAVES or first % count or len(root) != 32:
+        raise ValueError("no subtree")
+    members: Members = {
+        "left_out": quoted("expired"),
+        "sequence": str(first),
+        "count": str(count),
+        "subtree": base64_text(root),
+    }
+    return Line(first, 0, root, members, "expired", subtree_count=count)
+
+
 def _left_out(sequence: int, claimed: dict[str, Any]) -> Line:
+    if isinstance(claimed["left_out"], str) and isinstance(claimed.get("subtree"), str):
+        return _subtree(sequence, claimed)
     label, entry = as_text(claimed["left_out"]), base64.b64decode(as_text(claimed.get("leaf")))
     if label not in LABELS or len(entry) != 49 or entry[:9] != struct.pack("<BQ", 1, sequence):
         raise ValueError("no leaf entry")

@@ -39,6 +39,8 @@ class Tally:
         self.leading = 0
         self.leading_time: int | None = None
         self.ends_outside = False
+        # Whether a line is not `outside`. Those of subtrees have no time.
+        self.has_inside: bool = False
 
     def add(self, line: Line) -> None:
         sequence, time = self.next, line.recorded_at
@@ -46,6 +48,9 @@ class Tally:
             raise ProofError("it has more than its proof says")
         if line.sequence != sequence:
             raise ProofError(f"event {sequence} is missing")
+        if line.subtree_count:
+            self._add_subtree(line.subtree_count)
+            return
         if self.times and time < self.times[1]:
             raise ProofError(f"event {sequence} was recorded before the event that precedes it")
         self.next += 1
@@ -55,18 +60,32 @@ class Tally:
         if line.label == "outside":
             if self.next == self.run.stop:
                 self.ends_outside = True
-            elif not self.inside_times:
+            elif not self.has_inside:
                 self.leading, self.leading_time = self.leading + 1, time
             else:
                 raise ProofError(f"event {sequence} is called outside of the period, but is within it")
             return
+        self.has_inside = True
         self.inside_times = [self.inside_times[0] if self.inside_times else time, time]
         if not line.label:
             self.events += 1
             self.unsigned_times += line.has_unsigned_times
             self.writer_names += "written_by_name" in line.members
-        elif self.removals.confirm(line.label, sequence):
-            self.proven_left_out[line.label] += 1
+        else:
+            self._confirm(line.label, sequence)
+
+    def _add_subtree(self, count: int) -> None:
+        if self.next + count > self.run.stop:
+            raise ProofError("it has more than its proof says")
+        for sequence in range(self.next, self.next + count):
+            self._confirm("expired", sequence)
+        self.left_out["expired"] += count
+        self.next += count
+        self.has_inside = True
+
+    def _confirm(self, label: str, sequence: int) -> None:
+        if self.removals.confirm(label, sequence):
+            self.proven_left_out[label] += 1
             self.baseline += sequence in self.removals.baseline
 
 
@@ -92,7 +111,8 @@ class Manifest:
         self.counts = text[found.end() :]
 
     def check_counts(self, tally: Tally, parts: int, is_complete: bool) -> None:
-        labels = ",".join(f'"{label}":{tally.left_out[label]}' for label in LABELS)
+        listed: list[str] = [label for label in LABELS if label != "expired" or tally.left_out[label]]
+        labels = ",".join(f'"{label}":{tally.left_out[label]}' for label in listed)
         last = ',"complete":true' if is_complete else ""
         if self.counts != f',"events":{tally.events},"left_out":{{{labels}}},"parts":{parts}{last}}}\n':
             raise ProofError("the counts in manifest.json are not those of its events")
@@ -145,8 +165,10 @@ class Period:
     """Where an export begins and ends, and whether these are the ends that its request names."""
 
     def __init__(self, tally: Tally, manifest: Manifest, tree_size: int) -> None:
+        if not tally.times:
+            raise ProofError("its proof covers no event")
         run, (earliest, latest) = tally.run, tally.times
-        ends_before = not tally.inside_times and _precedes_period(run, latest, manifest)
+        ends_before = not tally.has_inside and _precedes_period(run, latest, manifest)
         has_after = tally.ends_outside and not ends_before
         # The run without its `outside` lines, and when those next to it were recorded.
         self.sequences = range(run.stop if ends_before else run.start + tally.leading, run.stop - has_after)

@@ -1,4 +1,4 @@
-"""Part of verify_export.py: the log's signed records of what it compacted and erased."""
+"""Part of verify_export.py: the log's signed records of what it removed."""
 
 import base64
 import contextlib
@@ -15,7 +15,9 @@ from verify_proof import Checkpoint, ProofError, is_included
 REMOVAL, ERASURE = "audit_events_fmp/remove", "audit_events_fmp/erase"
 # With these causes the log recorded stubs that it found, instead of a removal that it ordered.
 BASELINE_CAUSES = ("before-upgrade", "restored", "outputs-lost")
-BITMAPS = re.compile(rb'\{"first":(0|[1-9][0-9]{0,19}),"compacted":("[^"]*"),"erased":("[^"]*")\}')
+BITMAPS = re.compile(
+    rb'\{"first":(0|[1-9][0-9]{0,19}),"compacted":("[^"]*"),"erased":("[^"]*")(?:,"expired":("[^"]*"))?\}'
+)
 
 
 class SequenceSet:
@@ -34,12 +36,12 @@ class SequenceSet:
 
 
 class Removals:
-    """The events of a run that a record in the signed tree calls compacted or erased."""
+    """The events of a run that a record in the signed tree calls compacted, erased or expired."""
 
     def __init__(self, run: range, checkpoint: Checkpoint) -> None:
         self.run = run
         self.checkpoint = checkpoint
-        self.labels = {"compacted": SequenceSet(), "erased": SequenceSet()}
+        self.labels = {"compacted": SequenceSet(), "erased": SequenceSet(), "expired": SequenceSet()}
         self.baseline = SequenceSet()
         self.last_record = -1
 
@@ -88,7 +90,11 @@ class Removals:
         if not found or not signed:
             return None
         first, count = int(signed["first"]), signed["count"]
-        for label, spelled in (("compacted", found[2]), ("erased", found[3])):
+        if (found[4] is None) != ("expired" not in signed):
+            return None
+        for label, spelled in (("compacted", found[2]), ("erased", found[3]), ("expired", found[4])):
+            if spelled is None:
+                continue
             try:
                 bitmap = base64.b64decode(spelled)
             except ValueError:

@@ -202,6 +202,7 @@ struct Stored: Equatable {
         case record
         case compacted(digest: Digest, salt: [UInt8])
         case erased(Digest)
+        case expired
     }
 
     let form: Form
@@ -233,7 +234,8 @@ struct Stored: Equatable {
             uniqueID = head.resource == .auditEvent ? bytes.copy(view.uniqueID) : []
             revision = view.revision
             self.bytes = bytes.copy(head.range)
-        case .stub, .erased:
+        case .pruned: throw EntryDefect.record(offset: offset)
+        case .stub, .erased, .expired:
             let stub = try RecordStub(decoding: bytes, in: head.range)
             #expect(stub.sequence == expectedSequence)
             #expect(stub.recordedAt == expectedTime)
@@ -246,6 +248,9 @@ struct Stored: Equatable {
                 (self.uniqueID, self.revision) = (uniqueID, revision)
             case .erased(_, let mark):
                 form = .erased(mark)
+                (uniqueID, revision) = ([], .zero)
+            case .expired:
+                form = .expired
                 (uniqueID, revision) = ([], .zero)
             }
         }

@@ -125,6 +125,9 @@ private struct Post {
         post.pass(seconds: 1)
         try post.turn([0])
         #expect(post.attempts.count == MailScheduler.attemptLimit)
+        // Neither do retries that become due, or attempts that begin.
+        try post.turn([0])
+        #expect(post.desks[0].dueMail.visitCount == 200)
     }
 
     @Test func `a claim that was lost does not shorten a later lease`() throws {

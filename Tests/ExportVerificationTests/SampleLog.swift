@@ -123,7 +123,9 @@ struct SampleLog: TreeHashes {
         let proof: RunProof = RunProof(
             first: run.lowerBound, count: UInt64(run.count),
             outside: outside(of: run, size: 8, &hash), note: note())
-        let counts: [String] = EvidenceRow.Reason.allCases.map { label in
+        let counts: [String] = EvidenceRow.Reason.listed(
+            for: [.expired: UInt64(labels.count { $0 == .expired })]
+        ).map { label in
             "\"\(label.rawValue)\":\(labels.count { $0 == label })"
         }
         let manifest: String = """

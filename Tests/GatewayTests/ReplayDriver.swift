@@ -116,6 +116,7 @@ extension ExchangeAction {
         case .log(.damage(let location)): "log \(location)"
         case .log(.malformedSlice): "log malformed"
         case .log(.unprovenRemoval(let sequence)): "log unproven \(sequence.value)"
+        case .log(.overtakenByExpiry(let sequence)): "log overtaken \(sequence.value)"
         case .noteLogEnd, .countReplayed: nil
         }
     }

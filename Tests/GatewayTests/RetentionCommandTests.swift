@@ -186,7 +186,7 @@ struct RetentionCommandTests {
         }
         let row =
             "{\"first_index\":5,\"generation\":1,\"events_kept\":3,\"events_compacted\":2,"
-            + "\"events_erased\":0,\"bytes_before\":90,\"bytes_after\":40}"
+            + "\"events_erased\":0,\"bytes_before\":90,\"bytes_after\":40,\"events_expired\":0}"
         #expect(
             text(.estimate(estimate)) == "{\"dry_run\":true,\"segments\":[\(row)],\"next\":null}")
         estimate.next = 4

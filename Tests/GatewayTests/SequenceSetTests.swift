@@ -29,6 +29,24 @@ struct SequenceSetTests {
         }
     }
 
+    @Test func `an inserted range has exactly its sequences`() {
+        for first in Self.edges {
+            for end in Self.edges where first < end {
+                let range: Range<Sequence> = Sequence(first)..<Sequence(end)
+                let around: Range<Sequence> = Sequence(first / 2)..<Sequence(end + 3)
+                var set: SequenceSet = SequenceSet()
+                set.insert(Sequence(first))
+                set.insert(range)
+                var expected: RemovalBitmaps = RemovalBitmaps(around)
+                expected.insert(expired: range)
+                #expect(set.bitmap(of: around) == expected.expired)
+                #expect(set.containsAll(range) && !set.containsAll(around))
+                set.remove(range)
+                #expect(set.heldBytes == 0)
+            }
+        }
+    }
+
     @Test func `an emptied set holds no memory`() {
         var set = SequenceSet()
         set.insert(Sequence(1 << 40))

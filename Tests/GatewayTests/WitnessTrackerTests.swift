@@ -41,6 +41,28 @@ import Transparency
         #expect(asks && tracker.oldSize == 0)
     }
 
+    @Test func `a proof that has expired is a failure, and never a conflict`() throws {
+        var tracker: WitnessTracker = WitnessTracker(name: "w")
+        tracker.take(.signed("line", try Self.body(10)), now: Self.at(1))
+        tracker.noteExpired(now: Self.at(2))
+        #expect(tracker.oldSize == 0 && tracker.status.error == nil)
+        tracker.take(.hasSize(10), now: Self.at(2))
+        tracker.noteExpired(now: Self.at(2))
+        #expect(tracker.status.conflictSize == nil && tracker.oldSize == 0)
+        #expect(tracker.status.error?.contains("have expired") == true)
+    }
+
+    @Test func `a cosignature is reported until the log has its anchor`() throws {
+        var tracker: WitnessTracker = WitnessTracker(name: "w")
+        tracker.take(.signed("line", try Self.body(10)), now: Self.at(1))
+        var sizes: [UInt64?] = [tracker.beginAnchor(), tracker.beginAnchor()]
+        for kept: UInt64? in [nil, 10] {
+            tracker.endAnchor(size: kept)
+            sizes.append(tracker.beginAnchor())
+        }
+        #expect(sizes == [10, nil, 10, nil])
+    }
+
     @Test func `a size that nodes would refuse is never sent to them`() {
         var tracker = WitnessTracker(name: "w")
         tracker.take(.hasSize(.max), now: Self.at(1))

@@ -78,15 +78,16 @@ import Testing
         let old: [AlertWatch] = try ["a", "b", "c"].map {
             try watch($0, rule: before.alerts[0].text, end: 1)
         }
+        var (table, reportedTable): (WatchTable, WatchTable) = (WatchTable(old), WatchTable(old))
         let transfer: WatchTransfer = WatchTransfer(
-            old, from: before, to: after, limit: 3, reportsLimit: false)
-        #expect(transfer.watches.map(\.event.uniqueID) == ["a", "b", "a"])
+            &table, from: before, to: after, limit: 3, reportsLimit: false)
+        #expect(table.sorted().map(\.event.uniqueID) == ["a", "b", "a"])
         #expect(
             transfer.losses == [.watchesDropped(rule: "alert 1 of the previous rules", count: 1)])
 
         let reported: WatchTransfer = WatchTransfer(
-            old, from: before, to: after, limit: 3, reportsLimit: true)
-        #expect(reported.watches == transfer.watches && reported.losses.count == 1)
+            &reportedTable, from: before, to: after, limit: 3, reportsLimit: true)
+        #expect(reportedTable == table && reported.losses.count == 1)
         guard case .notWatched(_, _, let reason)? = reported.losses.first else {
             Issue.record("the limit is not reported: \(reported.losses)")
             return

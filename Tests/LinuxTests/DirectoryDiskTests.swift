@@ -201,7 +201,7 @@ struct DirectoryDiskTests {
     @Test func `more files than stay open are all still readable`() throws {
         let directory = try TemporaryDirectory("disk")
         let disk = try DirectoryDisk(path: directory.path)
-        let names = (0..<(DirectoryDisk.openFileLimit + 10)).map { "f\($0)" }
+        let names = (0..<(DirectoryFiles.openFileLimit + 10)).map { "f\($0)" }
         for (number, name) in names.enumerated() {
             try disk.create(name, byteCount: 1)
             try disk.write([[UInt8(number)]], to: name, at: 0)
@@ -209,7 +209,7 @@ struct DirectoryDiskTests {
         for (number, name) in names.enumerated() {
             #expect(try disk.read(name, at: 0, count: 1) == [UInt8(number)])
         }
-        #expect(directory.openDescriptorCount() == DirectoryDisk.openFileLimit + 1)
+        #expect(directory.openDescriptorCount() == DirectoryFiles.openFileLimit + 1)
         disk.closeFiles()
         #expect(try disk.read("f0", at: 0, count: 1) == [0])
     }

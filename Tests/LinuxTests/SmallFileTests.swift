@@ -1,4 +1,5 @@
 import Glibc
+import SegmentLog
 import Testing
 
 @testable import Linux

@@ -61,10 +61,12 @@ struct Sample: Sendable {
             order: CompactionOrder(policy: .newerThan, keptMicroseconds: 5, sealsFirst: false),
             periodMicroseconds: 6)
         (schedule.timeBound, schedule.isHeldBack) = (Timestamp(microseconds: 7), true)
+        (schedule.setAt, schedule.suspension) = (Timestamp(microseconds: 4), .restore)
         status.retention = RetentionStatus(
             schedule: schedule,
             oldestEvent: .event(Sequence(8), recordedAt: Timestamp(microseconds: 9)))
         status.retention?.segmentsToRecord = 10
+        status.retention?.ignoredFlags = schedule
         status.retention?.oldestErasure = LogIndex(11)
         status.connectivity = Connectivity(
             uptimeMilliseconds: 16,
@@ -309,7 +311,7 @@ struct Sample: Sendable {
     static let clusterReplies: [ClusterReply.Outcome] =
         [
             .leads(NodeID(2), Term(3)), .none, .unknown, .estimate(estimate), .holds(holds),
-            .sealed(through: LogIndex(8), next: Sequence(5)), .members(members),
+            .sealed(through: LogIndex(8), next: Sequence(5)), .members(members), .retention(nil),
             .rules(RulesInForce(.v2, since: LogIndex(7)), wasSo: true),
         ]
         + ClusterReply.Reason.allCases.map { .refused($0, detail: "é") }
@@ -354,7 +356,7 @@ struct Sample: Sendable {
         .transfer(to: NodeID(3)), .seal,
         .estimate(
             CompactionOrder(policy: .newerThan, keptMicroseconds: 5, sealsFirst: true), from: 6),
-        .holds(after: Array("a".utf8)), .members,
+        .holds(after: Array("a".utf8)), .members, .retention,
         .change(.add(NodeID(4), address: "é:1")), .change(.promote(NodeID(4))),
         .change(.remove(NodeID(4))), .change(.move(NodeID(4), address: "é:2")),
         .raiseRules(record: command[0].record),

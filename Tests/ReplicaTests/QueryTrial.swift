@@ -10,7 +10,7 @@ import SegmentLog
 // Also built into `tools/fuzz`, as its target `queries`.
 
 /// Draws a query from any bytes, and reads it to its end from a replica with compacted, sealed and
-/// open segments. The read must not trap, must advance, and must find what a filter over a list finds.
+/// open segments, and for odd seeds expired ones. The read must not trap, must advance, and must find what a filter over a list finds.
 struct QueryTrial {
     struct Violation: Error, CustomStringConvertible {
         let description: String
@@ -40,6 +40,8 @@ struct QueryTrial {
 
     private var node: ScriptedNode
     private var events: [Event] = []
+    /// They are not in `events`.
+    private var expired: [Event] = []
     private var requestID: UInt64 = 0
     private var end: Sequence { node.replica.ledger.nextSequence }
 
@@ -51,6 +53,7 @@ struct QueryTrial {
         try node.lead()
         try post(70, &random)
         try erase(&random)
+        if seed % 2 == 1 { try expire(&random) }
         try run(.compact(CompactionOrder(policy: .latest, sealsFirst: true)))
         for index in events.indices where !isNewest(events[index], before: end) {
             events[index].isCompacted = true
@@ -77,7 +80,7 @@ struct QueryTrial {
             let batch = (0...random.below(3)).map { _ in drawEvent(&random) }
             for (number, event) in batch.enumerated() {
                 Submit.appendItem(expected: nil, to: &payload)
-                payload += draft(event, number: events.count + number)
+                payload += draft(event, number: events.count + expired.count + number)
             }
             try node.replica.submit(
                 0..<payload.count, in: payload.span, from: ScriptedNode.gateway, &node.current)
@@ -136,6 +139,29 @@ struct QueryTrial {
         }
     }
 
+    /// Expires the events so far, except for held ids and those that get a later revision.
+    private mutating func expire(_ random: inout RandomSource) throws {
+        let present: [Event] = events.filter { !$0.isErased }
+        let held: NamedID = NamedID(uniqueID: present[random.below(present.count)].uniqueID)
+        try run(.addHold(held, reason: "court"))
+        let bound: Sequence = end
+        let day: UInt64 = 86_400_000_000
+        node.clockAhead += 2 * numericCast(day)
+        node.turn()
+        try post(6, &random)
+        try run(.compact(CompactionOrder(policy: .expire, keptMicroseconds: day, sealsFirst: true)))
+        try run(.removeHold(held))
+        let continued: Set<Int> = Set(events.filter { $0.sequence >= bound }.map(\.id))
+        let isGone = { (event: Event) -> Bool in
+            !event.isErased && event.uniqueID != held.uniqueID && !continued.contains(event.id)
+        }
+        expired = events.filter(isGone)
+        events.removeAll(where: isGone)
+        try post(10, &random)
+        let segments: [SegmentDescriptor] = node.replica.catalogue.archive.segments
+        try check(segments.contains { $0.sealCount > 1 }, "no segments were merged")
+    }
+
     private mutating func run(_ change: DirectoryCommand.Change) throws {
         requestID += 1
         node.command(requestID, change)
@@ -157,7 +183,7 @@ struct QueryTrial {
 
     private func drawTime(_ choices: inout Choices, of time: (Event) -> Timestamp) -> Timestamp {
         if choices.oneIn(8) { return Timestamp(microseconds: choices.pick([.min + 1, 0, .max])) }
-        return time(choices.pick(events)).advanced(byMicroseconds: choices.below(3) - 1)
+        return time(choices.pick(expired + events)).advanced(byMicroseconds: choices.below(3) - 1)
     }
 
     private func drawFilter(_ choices: inout Choices) -> EventFilter {
@@ -223,6 +249,10 @@ struct QueryTrial {
         }
         do {
             let slices: [Slice] = try read(request, from: &node)
+            let missed: Sequence? = expired.last { mayHaveMatched($0, request) }?.sequence
+            try check(
+                missed.map { $0 < slices[0].head.horizon?.before ?? .zero } ?? true,
+                "the horizon is \(slices[0].head.horizon as Any)")
             return try request.form == .export
                 ? compareExport(slices, request) : compare(slices, request)
         } catch {
@@ -304,13 +334,15 @@ struct QueryTrial {
             }
         }
         let expected: [Sequence] = shown.map(\.sequence).filter { $0 >= options.rowsFrom }.sorted()
+        let ranges: [Range<Sequence>] = try expiredRanges(slices, request)
         let found: [Sequence] = slices.flatMap(\.places).map(\.sequence).sorted()
+            .filter { !ranges.map(\.lowerBound).contains($0) }
         try check(found == expected, "found \(found) for \(expected)")
         let exports: [ExportSlice] = slices.compactMap { ExportSlice($0) }
         let counts: [Int] = [
             exports.reduce(0) { $0 + Int($1.compactedCount) },
             exports.reduce(0) { $0 + Int($1.erasedCount) },
-            exports.flatMap(\.rows).count { $0 == 0x0A },
+            exports.flatMap(\.rows).count { $0 == 0x0A } - ranges.count,
         ]
         let leftOut: [Event] = removed.filter { !isShown($0) }
         let erased: Int = leftOut.count(where: \.isErased)
@@ -319,6 +351,39 @@ struct QueryTrial {
         ]
         try check(counts == wanted, "compacted, erased and rows are \(counts), not \(wanted)")
         return found.count
+    }
+
+    /// The rows of expired events. Each expired event that may match is in one, or is counted.
+    private func expiredRanges(
+        _ slices: [Slice], _ request: SliceRequest
+    ) throws -> [Range<Sequence>] {
+        let rows: [UInt8] = slices.compactMap { ExportSlice($0) }.flatMap(\.rows)
+        let ranges: [Range<Sequence>] = rows.split(separator: 0x0A)
+            .filter { $0.starts(with: "{\"expired\"".utf8) }
+            .map { row in
+                let numbers: [UInt64] = row.split { !(0x30...0x39).contains($0) }
+                    .compactMap { UInt64(String(decoding: $0, as: UTF8.self)) }
+                return Sequence(numbers[0])..<Sequence(numbers[1] + 1)
+            }
+        let isCovered = { (event: Event) -> Bool in ranges.contains { $0.contains(event.sequence) }
+        }
+        try check(!events.contains(where: isCovered), "\(ranges) have a stored event")
+        guard request.filter.uniqueID == nil, request.named.isEmpty else { return ranges }
+        let missed: [Event] = expired.filter { mayHaveMatched($0, request) }
+        if request.export.includesRemoved, !request.export.listsRevisions {
+            let shown: [Event] = missed.filter { $0.sequence >= request.export.rowsFrom }
+            try check(shown.allSatisfy(isCovered), "\(ranges) lack an expired event")
+        } else {
+            let count: UInt64 = slices.reduce(0) { $0 + $1.head.expiredCount }
+            try check(
+                count >= missed.count && count < end.value, "\(count) of \(missed.count) expired")
+        }
+        return ranges
+    }
+
+    private func mayHaveMatched(_ event: Event, _ request: SliceRequest) -> Bool {
+        request.from <= event.sequence && event.sequence < request.until ?? end
+            && request.filter.accepts(recordedAt: event.recordedAt)
     }
 
     /// By what is left of a removed revision.

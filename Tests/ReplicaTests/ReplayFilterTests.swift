@@ -25,6 +25,8 @@ private struct WithoutSummaries: EntrySource {
         of place: Int, in manifest: Manifest
     ) throws(ReadFailure) -> SegmentSummary? { nil }
 
+    func horizon(of manifest: Manifest) -> ExpiryHorizon? { source.horizon(of: manifest) }
+
     func digests(
         of place: Int, in manifest: Manifest
     ) throws(ReadFailure) -> ChunkDigests { try source.digests(of: place, in: manifest) }

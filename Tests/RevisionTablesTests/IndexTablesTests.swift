@@ -227,7 +227,7 @@ struct SupersededPassTests {
                 var pass = try SupersededPass(tables, cut: cut, disk: disk)
                 var bits: SequenceBits?
                 while bits == nil { bits = try pass.step(byteBudget: 5_000, disk: disk) }
-                var expected = SequenceBits(end: cut)
+                var expected = SequenceBits()
                 for rows in model.byKey.values {
                     var hasOwners = false
                     for (place, row) in rows.filter({ $0.sequence < cut }).reversed().enumerated() {

@@ -71,6 +71,12 @@ struct Model {
         rows.removeAll { $0.key == key }
     }
 
+    mutating func removeRows(where isGone: (RevisionRow) -> Bool) {
+        rows.removeAll(where: isGone)
+        let kept: Set<Sequence> = Set(rows.map(\.sequence))
+        byKey = byKey.mapValues { $0.filter { kept.contains($0.sequence) } }
+    }
+
     /// Rows of a table of these: later revisions have two.
     static func rowCount(_ rows: [RevisionRow]) -> Int {
         rows.count + rows.count { $0.revision >= ContentRows.firstRevision }

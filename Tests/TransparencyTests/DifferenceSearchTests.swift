@@ -46,6 +46,16 @@ struct DifferenceSearchTests {
         #expect(search.wanted == nil && search.difference.map { Int($0.leaf) } == changed.first)
     }
 
+    @Test func `a pruned tile ends the search at its first leaf`() {
+        let (right, own) = (Levels(size: 700), Levels(size: 700, changed: [300]))
+        var search = right.search
+        while let tile = search.wanted, tile.number != 1, search.take(right.bytes(tile), own: own) {
+        }
+        search.endAtPrunedTile(own: own)
+        #expect(search.wanted == nil && search.difference?.leaf == 256)
+        #expect(search.difference?.other == right.levels[1][1])
+    }
+
     @Test(arguments: 0..<3)
     func `a wrong tile is refused, and names no leaf`(wrong: Int) {
         let (right, own) = (Levels(size: 700), Levels(size: 700, changed: [300]))

@@ -17,6 +17,7 @@ from support.load import Load, account_for
 from support.offline import daybook, listed, read_log
 from support.ports import allocate
 from support.removal_records import ACTION as REMOVAL_ACTION
+from support.stored_files import flip_stored, holding
 from support.wire import CREATE, ask, bearer, equal, event, holds, post, replay
 
 BASE = allocate(20)
@@ -198,7 +199,7 @@ def damaged(suite, directory, place):
             size = os.path.getsize(path)
             if size == 0:
                 continue
-            flip(path, size // 2 if name != "backup" else 2)
+            flip_stored(path, size // 2 if name != "backup" else 2)
             out, _ = daybook("verify", copy, expected=1)
             holds(name in out and "DAMAGED" in out, f"{name}: {out}")
             if name.endswith((".segment", ".state")):
@@ -207,7 +208,7 @@ def damaged(suite, directory, place):
                 holds(name in said and "remove it" in said, f"{name}: {said}")
                 holds(not os.path.exists(os.path.join(data, "identity")), "no node starts on it")
                 shutil.rmtree(data)
-            flip(path, size // 2 if name != "backup" else 2)
+            flip_stored(path, size // 2 if name != "backup" else 2)
         daybook("verify", copy)
     with suite.check("a segment that is gone is named, and the next backup brings it back"):
         name = sorted(name for name in os.listdir(copy) if name.endswith(".segment"))[0]
@@ -222,22 +223,16 @@ def erased(suite, cluster, directory, place, port):
     to = ["--to", f"http://127.0.0.1:{cluster.base}"]
     environment = {"DAYBOOK_TOKEN": cluster.admin_token}
 
-    def holding(text):
-        found = []
-        for name in os.listdir(directory):
-            with open(os.path.join(directory, name), "rb") as file:
-                if text in file.read():
-                    found.append(name)
-        return found
     with suite.check("an erased event leaves the backup with the next run"):
         post(cluster.base, CREATE, event("secret-id", notes=["secret-text"], token=cluster.token))
         backup(cluster, directory)
-        holds(holding(b"secret-text") and holding(b"secret-id"), "the backup has it")
+        holds(holding(directory, b"secret-text") and holding(directory, b"secret-id"), "the backup has it")
         daybook("erase", "secret-id", "--reason", "asked for", "--wait", *to,
                 environment=environment)
         made = backup(cluster, directory)
         holds(made["segments_removed"] > 0, f"old generations go: {made}")
-        equal((holding(b"secret-text"), holding(b"secret-id")), ([], []), "files that hold it")
+        equal((holding(directory, b"secret-text"), holding(directory, b"secret-id")),
+              ([], []), "files that hold it")
         daybook("verify", directory)
     with suite.check("restored after a compaction and an erasure, the id stays closed"):
         data = os.path.join(place, "erased")

@@ -11,6 +11,7 @@ from support.files import flip
 from support.harness import Cluster, Suite, until
 from support.ports import allocate
 from support.sandbox import Sandbox
+from support.stored_files import holding, plain_bytes
 from support.wire import CREATE, ask, bearer, equal, event, holds, json_lines, post
 
 PORT = allocate(10)
@@ -20,9 +21,9 @@ POLYNOMIAL = 0x105EC76F1.to_bytes(5, "little")
 
 def edit(directory, salt):
     """Changes the event with this salt, and the manifest's digest. Returns the segment's name."""
-    (path,) = (path for path in directory.glob("0*.segment") if salt in path.read_bytes())
+    (path,) = (path for path in directory.glob("0*.segment") if salt in plain_bytes(path))
     forged = bytes(one ^ other for one, other in zip(salt, POLYNOMIAL, strict=False))
-    mutations.set_field(path, path.read_bytes().index(salt), forged)
+    mutations.set_field(path, plain_bytes(path).index(salt), forged)
     for places in directory.glob(f"{path.name[:20]}*.places"):
         places.unlink()
     return path.name
@@ -98,7 +99,7 @@ def check_one_node(suite):
                 copy = box.fresh("edited", good)
                 edit(copy, salt)
                 box.run("backup", copy, "--verify").expect(0)
-                holds(any(salt in stored for stored in contents(copy).values()), "the event is not back")
+                holds(holding(copy, salt), "the event is not back")
             with suite.check("backup --verify brings back a missing key"):
                 (copy / "log.vkey").unlink()
                 box.run("backup", copy, "--verify").expect(0)
@@ -147,7 +148,7 @@ def check_followers(suite):
         box.run("transfer", "3", *flags)
         for name in ("good", "first"):
             box.run("backup", box.root / name, "--verify", *flags).expect(0)
-            holds(any(salt in stored for stored in contents(box.root / name).values()), "it was edited")
+            holds(holding(box.root / name, salt), "it was edited")
 
 
 def main() -> int:

@@ -21,7 +21,8 @@ TIMES = [
 ADDRESSES = ["", ":", "[", b"\xff", "127.0.0.1:65536", "http://[", "https://:1", "0=", "4294967296=:", "@"]
 VALUES = {
     "TIME": TIMES + [f"{number}d" for number in (0, 100_000, 2**63)],
-    "POLICY": [f"newer-than:{number}" for number in (*NUMBERS, 36_500, 3_650_000)],
+    "POLICY": [f"{kind}:{n}" for kind in ("newer-than", "expire") for n in (*NUMBERS, 36_500, 3_650_000)],
+    "APPLICATION:DAYS": TEXTS + [":", *(f"planox2:{number}" for number in NUMBERS)],
     "N|Nd": NUMBERS + ["d", "10000d", f"{2**63 - 1}d"],
     "FILTER": TEXTS
     + [f"longer_than:{number}" for number in (*NUMBERS, "1e308", 2**63 // 10**6)]

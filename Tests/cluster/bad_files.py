@@ -19,6 +19,7 @@ import tarfile
 from support import mutations
 from support.harness import Suite, until
 from support.sandbox import SERVE_FLAGS, Sandbox, expect_no_crash
+from support.stored_files import plain_bytes
 from support.wire import Closed, ask, bearer, equal, event, holds, json_lines
 
 ROUNDS = int(sys.argv[1]) if len(sys.argv) > 1 else 1
@@ -246,7 +247,7 @@ def check_stored_files(suite, store):
         for name in stored_files(node) * 2 * ROUNDS:
             path = store.node_copy() / name
             offset = mutations.field_offset(path, suite.random)
-            value = mutations.edge_value(path.read_bytes()[offset:], suite.random)
+            value = mutations.edge_value(plain_bytes(path)[offset:], suite.random)
             mutations.set_field(path, offset, value)
             found = [*store.read_offline(path.parent, name), store.serve(path.parent.parent)]
             results += [(f"{name} with {value.hex()} at {offset}", result) for result in found]

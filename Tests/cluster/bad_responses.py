@@ -26,6 +26,7 @@ COMMANDS = (
     "replay --wait 0",
     "export --wait 0",
     "compact --dry-run",
+    "retention show",
     "erase --search Nightly --dry-run",
     "report",
     "report slowest",

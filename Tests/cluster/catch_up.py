@@ -10,6 +10,7 @@ from typing import Any
 from support.harness import Suite, until
 from support.lines import LinedCluster
 from support.offline import listed
+from support.stored_files import holding
 from support.wire import ask, bearer, event, holds, json_lines
 
 ONE_WAY_SECONDS = 0.025
@@ -67,20 +68,14 @@ class Progress:
         return bool(row["next_sequence"] > self.events)
 
     def until_fetched(self, byte_count: int) -> None:
-        until(lambda: self.is_level() or max(self.fetched, default=0) >= byte_count, 60, "node 3 gets further")
+        until(
+            lambda: self.is_level() or max(self.fetched, default=0) >= byte_count, 60, "node 3 gets further"
+        )
 
 
 def files_with(cluster: LinedCluster, secrets: list[str]) -> list[str]:
     """The files of node 3 that hold any of them."""
-    found = []
-    for path in Path(cluster.data(3)).iterdir():
-        try:
-            content = path.read_bytes()
-        except FileNotFoundError:
-            continue
-        if any(secret.encode() in content for secret in secrets):
-            found.append(path.name)
-    return found
+    return holding(cluster.data(3), *(secret.encode() for secret in secrets))
 
 
 def slow_line(suite: Suite) -> None:

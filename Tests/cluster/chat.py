@@ -21,6 +21,7 @@ from support.chat_services import ChatServices, Hook
 from support.harness import BINARY, Cluster, Daybook, Suite, is_ready, until
 from support.mandrill import Mandrill
 from support.ports import allocate
+from support.stored_files import searchable_bytes
 from support.wire import CREATE, ask, bearer, equal, event, holds, json_lines, post
 
 PORT = allocate(20)
@@ -284,7 +285,7 @@ def check_guards(suite: Suite, site: Site) -> None:
 
 def contains(path: Path, text: bytes) -> bool:
     try:
-        return text in path.read_bytes()
+        return text in searchable_bytes(path)
     except FileNotFoundError:
         return False
 

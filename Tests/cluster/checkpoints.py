@@ -17,6 +17,7 @@ from support.harness import BINARY, Daybook, Suite, is_ready, until
 from support.nodes import Nodes
 from support.ports import allocate
 from support.relay import Relays
+from support.stored_files import holding
 from support.wire import ask, bearer, equal, holds
 
 BASE = allocate(40)
@@ -174,7 +175,7 @@ def check_backup(suite: Suite, cluster: Cluster) -> None:
             done = cluster.cli("backup", str(path))
             holds(done.returncode == 0 and "no signed checkpoint" in done.stderr, f"backup says {done}")
             run("verify", str(path))
-            holds(any(b"without-key" in file.read_bytes() for file in path.iterdir()), "the event is missing")
+            holds(holding(path, b"without-key"), "the event is missing")
         equal((old / "checkpoint").read_bytes(), checkpoint, "the checkpoint of the earlier run")
 
 

@@ -4,17 +4,19 @@
 Segments are small here, so that a few thousand events fill many.
 """
 
-import contextlib
 import hashlib
 import json
 import os
 import re
 import signal
 import sys
+from unittest import mock
 
+from support.files import flip
 from support.harness import Cluster, Suite, is_running, until
 from support.operations import append, daybook, history, revision
 from support.ports import allocate
+from support.stored_files import NO_COMPRESSION, holding, plain_bytes
 from support.wire import CREATE, ask, equal, event, holds, json_lines, post, replay
 
 BASE = allocate(10)
@@ -40,8 +42,7 @@ def digests(cluster, node):
                    if re.fullmatch(r"[0-9]{20}(\.[0-9]+)?\.segment", name))
     found = {}
     for name in names[:-1]:
-        with open(os.path.join(directory, name), "rb") as file:
-            found[name] = hashlib.sha256(file.read()).hexdigest()
+        found[name] = hashlib.sha256(plain_bytes(os.path.join(directory, name))).hexdigest()
     return found
 
 
@@ -59,15 +60,7 @@ def same_digests(cluster, seconds=60):
 
 def files_with(cluster, text):
     """Names of the files of all nodes that hold the text."""
-    found = []
-    for node in NODES:
-        directory = cluster.data(node)
-        for name in sorted(os.listdir(directory)):
-            with contextlib.suppress(FileNotFoundError), \
-                    open(os.path.join(directory, name), "rb") as file:
-                if text.encode() in file.read():
-                    found.append(f"node {node}: {name}")
-    return found
+    return [f"node {node}: {name}" for node in NODES for name in holding(cluster.data(node), text.encode())]
 
 
 def metric(cluster, name):
@@ -224,7 +217,7 @@ def unchanged_segments(cluster, node):
     directory = cluster.data(node)
     return [name for name in os.listdir(directory)
             if re.fullmatch(r"[0-9]{20}\.segment", name) and int(name[:20]) <= archived
-            and os.path.getsize(os.path.join(directory, name)) > 64 * 1024]
+            and len(plain_bytes(os.path.join(directory, name))) > 64 * 1024]
 
 
 def damaged(suite, cluster):
@@ -241,13 +234,12 @@ def damaged(suite, cluster):
         directory = cluster.data(node)
         # Of those that were never compacted, the one that holds most: much of it will go.
         name = max(names,
-                   key=lambda name: (os.path.getsize(os.path.join(directory, name)), name))
-        with open(os.path.join(directory, name), "r+b") as file:
-            file.seek(os.path.getsize(file.name) // 2)
-            byte = file.read(1)[0]
-            file.seek(-1, os.SEEK_CUR)
-            file.write(bytes([byte ^ 0x10]))
-        cluster.restart(node)
+                   key=lambda name: (len(plain_bytes(os.path.join(directory, name))), name))
+        path = os.path.join(directory, name)
+        flip(path, len(plain_bytes(path)) // 2)
+        # Compression would find the damage first, and have it repaired.
+        with mock.patch.dict(os.environ, NO_COMPRESSION):
+            cluster.restart(node)
         cluster.until_ready()
         equal(compact(cluster)["state"], "completed", "the state")
         same_digests(cluster)

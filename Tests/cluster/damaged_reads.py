@@ -7,6 +7,7 @@ from pathlib import Path
 from support.files import flip, segments
 from support.harness import Suite, until
 from support.sandbox import SERVE_FLAGS, Sandbox
+from support.stored_files import plain_bytes
 from support.wire import JSON_TYPE, Answer, ask, bearer, equal, event, holds, json_lines
 
 TIMEOUT = 120
@@ -41,8 +42,8 @@ def fill(box: Sandbox) -> None:
 
 def flip_mark(data: Path) -> None:
     """Damages the marked event, and undoes that the second time."""
-    (path,) = [path for path in segments(data / "node") if MARK[1:] in Path(path).read_bytes()]
-    flip(path, Path(path).read_bytes().index(MARK[1:]) - 1)
+    (path,) = [path for path in segments(data / "node") if MARK[1:] in plain_bytes(path)]
+    flip(path, plain_bytes(path).index(MARK[1:]) - 1)
 
 
 def check_reads(suite: Suite, box: Sandbox) -> None:

@@ -15,6 +15,7 @@ from support.load import Load
 from support.operations import daybook
 from support.ports import allocate
 from support.signed_log import Log, remove_some
+from support.stored_files import NO_COMPRESSION, holding
 from support.wire import CREATE, ask, equal, event, holds, post, replay
 
 PORT = allocate(10)
@@ -49,6 +50,8 @@ def until_repaired(cluster: Cluster, node: int, sequence: int) -> None:
 
 def main() -> int:
     os.environ["DAYBOOK_SEGMENT_BYTES"] = str(128 * 1024)
+    # Compression would notice the edit and have it repaired, before the node makes its tree of it.
+    os.environ.update(NO_COMPRESSION)
     # Peers notice without a new checkpoint.
     os.environ["DAYBOOK_CHECKPOINT_EVERY_S"] = "3600"
     suite = Suite()
@@ -86,11 +89,7 @@ def main() -> int:
             daybook(cluster, "erase", "old", "--reason", "test", "--wait")
             cluster.run("stop")
             for node in (2, 3):
-                equal(
-                    [path for path in Path(cluster.data(node)).iterdir() if salt[5:] in path.read_bytes()],
-                    [],
-                    "files",
-                )
+                equal(holding(cluster.data(node), salt[5:]), [], "files")
                 words = [BINARY, "segment", "verify", "--data", cluster.data(node)]
                 done = subprocess.run(words, capture_output=True, text=True, check=False)
                 equal(done.returncode, 0, f"the exit code ({done.stdout})")

@@ -14,6 +14,7 @@ import tempfile
 from support import harness
 from support.harness import Cluster, Suite, is_running, until
 from support.ports import allocate
+from support.stored_files import NO_COMPRESSION
 from support.wire import CREATE, ask, bearer, equal, event, holds, json_lines, post, replay
 
 BASE = allocate(10)
@@ -234,6 +235,8 @@ def compacted(suite):
 
 
 def main():
+    # These events compress so well that no disk would fill.
+    os.environ.update(NO_COMPRESSION)
     suite = Suite()
     all_nodes(suite)
     one_node(suite)

@@ -198,6 +198,8 @@ def retention(terminal: Terminal, _: Server) -> None:
     equal(
         re.findall(r"nightly-import-17|ada@example", terminal.run("daybook replay", "event-9")), [], "erased"
     )
+    terminal.run(guide("retention show", "retention"), "the cluster's setting")
+    terminal.run(guide("--period planox2", "retention") + "daybook retention clear\n", "planox2:30")
     with terminal.serving(guide("--compact-every", "retention"), SPARE_PORT):
         status = f"daybook status --to http://127.0.0.1:{SPARE_PORT} --token-file data/admin-token"
         terminal.run_until_done(f"{status} | grep newer-than:365")

@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import email
+import subprocess
 import sys
 import tempfile
 from collections.abc import Iterator
@@ -14,7 +15,7 @@ from pathlib import Path
 from typing import Any
 
 from exim import Exim, running_exim
-from support.harness import Suite, until
+from support.harness import BINARY, Suite, until
 from support.mandrill import Mandrill
 from support.ports import allocate
 from support.single_server import Server
@@ -30,14 +31,12 @@ SCRIPTS = {
     "a\r\nBcc: x@example.com\x85\u2028b": "a  Bcc: x@example.com  b",
     "می\u200cشود": "می\u200cشود",
 }
-# An address, and how it is written; None if it cannot be. MailLetterTests has those that only
-# earlier releases accepted.
+# An address, and how it is written. MailLetterTests has those that only earlier releases accepted.
 ADDRESSES = {
     "a..b@example.com": '"a..b"@example.com',
     "c.@example.com": '"c."@example.com',
-    "=?utf-8?q?boss?=@example.com": None,
 }
-REFUSAL = "the address has characters that mail does not allow"
+UNDELIVERABLE = ("=?utf-8?q?boss?=@example.com", "a\u200f@example.com", "a\u202eb@example.com")
 
 
 def welcome(server: Server, address: str, first_name: str = "Ada") -> None:
@@ -52,12 +51,21 @@ def welcome(server: Server, address: str, first_name: str = "Ada") -> None:
     until(lambda: owed(server) == 0, 60, f"the end of the mail to {address}")
 
 
-def assert_refusals(server: Server) -> None:
-    equal(
-        sorted((row["recipient"], row["state"], row["reason"]) for row in failures(server)),
-        sorted((address, "given-up", REFUSAL) for address, written in ADDRESSES.items() if not written),
-        "the notifications",
-    )
+def check_refusals(suite: Suite, path: Path) -> None:
+    with suite.check("an address that mail would give up on is not stored"), alerting() as server:
+        for address in UNDELIVERABLE:
+            # The grammar takes no `=` in a recipient.
+            sender, recipient = (address, "a@example.com") if "=" in address else ("a@example.com", address)
+            rules = f"from = {sender}\nalert = longer than 1 s -> {recipient}\n"
+            for route, parameters in (
+                ("users/create", {"email": address}),
+                ("alerts/update", {"rules": rules}),
+            ):
+                response = server.ask("POST", f"/api/v1/{route}", parameters)
+                holds(b"not allowed" in response.body, f"{route} of {address!a}: {response.body!r}")
+            path.write_text(rules, encoding="utf-8")
+            done = subprocess.run([BINARY, "alert", "check", path], capture_output=True, check=False)
+            holds(done.returncode != 0 and b"mail allows no" in done.stderr, done)
 
 
 @contextmanager
@@ -84,18 +92,17 @@ def check_smtp(suite: Suite, tls: Certificate, login: Path) -> None:
         welcome(server, "ada@example.com", first_name=WORD)
         equal([one.display_name for one in newest(exim)["To"].addresses], [f"{WORD} L"], "the names")
     with (
-        suite.check("SMTP: an odd address is one mailbox, or given up"),
+        suite.check("SMTP: an odd address is one mailbox"),
         mailing(tls, login) as (exim, server),
     ):
         for address, written in ADDRESSES.items():
             welcome(server, address)
-            if written:
-                holds(exim.arrivals()[-1].endswith(f" for {written}"), exim.arrivals()[-1])
-                header = newest(exim)["To"]
-                mailboxes = [f"{one.username}@{one.domain}" for one in header.addresses]
-                equal((mailboxes, header.defects), ([address], ()), "mailboxes and defects")
-        equal(len(exim.arrivals()), sum(map(bool, ADDRESSES.values())), "mail")
-        assert_refusals(server)
+            holds(exim.arrivals()[-1].endswith(f" for {written}"), exim.arrivals()[-1])
+            header = newest(exim)["To"]
+            mailboxes = [f"{one.username}@{one.domain}" for one in header.addresses]
+            equal((mailboxes, header.defects), ([address], ()), "mailboxes and defects")
+        equal(len(exim.arrivals()), len(ADDRESSES), "mail")
+        equal(failures(server), [], "failed mail")
 
 
 def as_header(text: str) -> str:
@@ -120,13 +127,13 @@ def check_mandrill(suite: Suite, key: Path) -> None:
                 equal(last().get("merge"), False, "merge")
             welcome(server, "ada@example.com", first_name=WORD)
             equal(as_header(last()["to"][0]["name"]).replace("\u2060", ""), f"{WORD} L", "the name")
-        with suite.check("Mandrill: an odd address is one mailbox, or given up"):
+        with suite.check("Mandrill: an odd address is one mailbox"):
             before = len(mandrill.posts)
             for address in ADDRESSES:
                 welcome(server, address)
             recipients = [post["to"] for post in mandrill.posts[before:]]
-            equal(recipients, [written for written in ADDRESSES.values() if written], "recipients")
-            assert_refusals(server)
+            equal(recipients, list(ADDRESSES.values()), "recipients")
+            equal(failures(server), [], "failed mail")
 
 
 def main() -> int:
@@ -137,6 +144,7 @@ def main() -> int:
         (directory / "key").write_text("a-key-of-mandrill\n")
         check_smtp(suite, make_certificate(directory / "tls"), directory / "login")
         check_mandrill(suite, directory / "key")
+        check_refusals(suite, directory / "rules")
     return int(suite.finish())
 
 

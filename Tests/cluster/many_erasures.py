@@ -20,6 +20,7 @@ from support.operations import append, daybook, history
 from support.ports import allocate
 from support.signed_log import Log
 from support.single_server import serving
+from support.stored_files import searchable_bytes
 from support.wire import Answer, ask, bearer, equal, event, holds
 
 PORT: int = allocate(10)
@@ -45,7 +46,7 @@ def erase(cluster: Cluster, *words: str | Path, stdin: str = "") -> subprocess.C
 def is_stored(cluster: Cluster, text: str) -> bool:
     for path in (path for node in (1, 2, 3) for path in Path(cluster.data(node)).rglob("*")):
         try:
-            if path.is_file() and text.encode() in path.read_bytes():
+            if path.is_file() and text.encode() in searchable_bytes(path):
                 return True
         except FileNotFoundError:
             # A compaction replaced it, and the new file was not listed.

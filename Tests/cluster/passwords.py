@@ -9,6 +9,7 @@ from unittest import mock
 
 from support.harness import Suite
 from support.preload import build_library
+from support.stored_files import holding
 from support.stores import APPLICATION, EMAIL, RELEASES, Store
 from support.wire import ask, bearer, equal, holds, sensitive
 
@@ -40,7 +41,7 @@ class Logins:
     def is_stored(self, cost: tuple[int, int, int], salt: bytes) -> bool:
         """Whether a segment holds a hash of this cost and salt."""
         start = bytes([cost[0].bit_length() - 1, *cost[1:]]) + salt
-        return any(start in file.read_bytes() for file in self.store.directory.glob("data/**/*.segment"))
+        return any(name.endswith(".segment") for name in holding(self.store.directory / "data", start))
 
 
 def before_finish(suite: Suite, store: Store, logins: Logins) -> None:

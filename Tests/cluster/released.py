@@ -15,8 +15,9 @@ from pathlib import Path
 from typing import Any
 
 from support import outputs, promises, sink_payloads
-from support.harness import Suite
+from support.harness import Suite, until
 from support.removal_records import ACTION as REMOVAL_ACTION
+from support.stored_files import is_compressed, plain_bytes
 from support.stores import APP_TOKEN, APPLICATION, EMAIL, RELEASES, TIMEOUT_SECONDS, Store, read_rows
 from support.wire import ask, equal, holds
 
@@ -48,11 +49,15 @@ class ReleaseChecks:
 
     def run(self) -> None:
         self.check_files()
-        with self.store.served():
+        archived: dict[Path, bytes] = self.archived_segments()
+        with self.store.served("--uncompressed-segments", "0"):
             self.check_interfaces()
             self.check_served()
+            with self.check("nothing is compressed"):
+                equal([path.name for path in archived if is_compressed(path)], [], "compressed files")
             self.stage = "after upgrade finish"
             self.finish_upgrade()
+            self.check_compressed(archived)
             self.check_served()
         self.stage = "after a restart"
         with self.store.served():
@@ -90,6 +95,20 @@ class ReleaseChecks:
             equal(self.store.rows("upgrade", "finish", "--json")[0]["rules"], newest, "the rules")
             # The restart then reads a state table in the format of the new rules.
             self.store.request("POST", "/v1/cluster/seal")
+
+    def archived_segments(self) -> dict[Path, bytes]:
+        """Those that the release backed up, unless they are too small to be compressed."""
+        node: Path = Path(self.store.path("data/node"))
+        paths: list[Path] = [node / path.name for path in Path(self.store.path("backup")).glob("*.segment")]
+        return {path: path.read_bytes() for path in paths if path.stat().st_size > 4_096}
+
+    def check_compressed(self, archived: dict[Path, bytes]) -> None:
+        with self.check("the release's segments are compressed, and hold the same bytes"):
+            holds(len(archived) > 3, f"only {len(archived)} segments")
+            until(lambda: all(map(is_compressed, archived)), 120, "all are compressed")
+            equal(
+                [path.name for path in archived if plain_bytes(path) != archived[path]], [], "changed files"
+            )
 
     def check_served(self) -> None:
         self.check_events()

@@ -11,6 +11,7 @@ from support.files import fill, flip, node_arguments, segments, stop
 from support.harness import Cluster, Daybook, Suite, until
 from support.operations import transfer
 from support.ports import allocate
+from support.stored_files import NO_COMPRESSION
 from support.wire import CREATE, ask, bearer, equal, event, holds, post, replay
 
 BASE = allocate(20)
@@ -248,6 +249,8 @@ def alone(suite):
 
 
 def main():
+    # compression.py damages compressed files.
+    os.environ.update(NO_COMPRESSION)
     suite = Suite()
     with Cluster(BASE, suite=suite) as cluster:
         with suite.check(f"{MEGABYTES} MiB of events, two segments of them archived"):

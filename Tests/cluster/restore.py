@@ -20,6 +20,7 @@ from support.harness import Daybook, Skip, Suite, is_ready, until
 from support.nodes import Nodes
 from support.offline import daybook, read_log
 from support.ports import allocate
+from support.stored_files import searchable_bytes
 from support.wire import JSON_TYPE, Answer, ask, bearer, equal, event, holds, replay
 
 PORT = allocate(10)
@@ -128,7 +129,7 @@ def erasures(suite: Suite, place: Path) -> None:
 def stores(directory: Path, text: bytes) -> bool:
     """Whether a segment has the text, or was replaced while it was read."""
     try:
-        return any(text in path.read_bytes() for path in directory.glob("0*.segment"))
+        return any(text in searchable_bytes(path) for path in directory.glob("0*.segment"))
     except FileNotFoundError:
         return True
 
@@ -359,7 +360,7 @@ def by_setup(suite: Suite, place: Path) -> None:
                 )
                 shutil.rmtree(hosts.directory(1) / "node")
             hosts.unpack("restored.tar", 1)
-            segment = min((hosts.directory(1) / "restored").glob("*.segment"))
+            segment = min((hosts.directory(1) / "restored").glob("0*.segment"))
             segment.write_bytes(segment.read_bytes()[:-8])
             holds(f"{segment.name} is missing or damaged" in hosts.refusal(1), "a short segment")
             segment.unlink()

@@ -14,9 +14,11 @@ from support.harness import ROOT, Cluster, Suite, is_running, until
 from support.load import Load
 from support.offline import daybook, listed, read_log, snapshot
 from support.ports import allocate
+from support.stored_files import plain_bytes
 from support.wire import CREATE, ask, bearer, equal, event, holds, json_lines, post
 
 sys.path.insert(0, os.path.join(ROOT, "tools"))
+import checksums  # pylint: disable=wrong-import-position
 import read_segments  # pylint: disable=wrong-import-position
 
 BASE = allocate(10)
@@ -48,8 +50,7 @@ def check_list(cluster):
         holds(all(list(row) == KEYS for row in rows), "the members of a row")
         expected = 0
         for row in rows:
-            with open(os.path.join(cluster.data(node), row["file"]), "rb") as file:
-                data = file.read(row["bytes"])
+            data = plain_bytes(os.path.join(cluster.data(node), row["file"]))[:row["bytes"]]
             equal(len(data), row["bytes"], f"the bytes of {row['file']}")
             equal(hashlib.sha256(data).hexdigest(), row["sha256"], f"the digest of {row['file']}")
             equal(row["first_sequence"], expected, "the first sequence")
@@ -222,7 +223,7 @@ def main():
         equal(read_segments.crc32c(b"123456789"), 0xE3069283, "the check value")
         equal(read_segments.crc32c(bytes(32)), 0x8A9136AA, "32 zeros")
         data = bytes(suite.random.randrange(256) for _ in range(3000))
-        equal(read_segments.crc32c(data), read_segments.step(0xFFFFFFFF, data) ^ 0xFFFFFFFF,
+        equal(read_segments.crc32c(data), checksums.step(0xFFFFFFFF, data) ^ 0xFFFFFFFF,
               "lanes and bytes")
     with suite.check("directories without a log, and with garbage, are called so"):
         not_a_directory()

@@ -23,6 +23,7 @@ from support.harness import BINARY, ROOT, Cluster, Daybook, Suite, until
 from support.operations import daybook
 from support.ports import allocate
 from support.signed_log import Log, remove_some
+from support.stored_files import plain_bytes
 from support.wire import ask, bearer, equal, event, holds, json_lines, replay
 
 BASE = allocate(30)
@@ -293,13 +294,13 @@ def check_changes(suite: Suite, cluster: Cluster, log: Log) -> None:
             code, said = verified(path)
             equal(code, 0, f"the exit code for {path} ({said})")
             holds("are those that daybook/" in said, said)
-    segments = sorted(backup.glob("*.segment"), key=lambda path: path.stat().st_size)
+    segments = sorted(backup.glob("*.segment"), key=lambda path: len(plain_bytes(path)))
     whole = [path for path in segments if path.name.count(".") == 1]
     for change in (flip, leave_out, exchange):
         with suite.check(f"an event is named behind: {change.__name__.replace('_', ' ')}"):
             copy = log.folder / change.__name__
             shutil.copytree(backup, copy)
-            content = bytearray(whole[-1].read_bytes())
+            content = bytearray(plain_bytes(whole[-1]))
             expected = change(content)
             (copy / whole[-1].name).write_bytes(content)
             code, said = verified(copy)
@@ -310,7 +311,7 @@ def check_changes(suite: Suite, cluster: Cluster, log: Log) -> None:
         copy = log.folder / "segment"
         shutil.copytree(backup, copy)
         shutil.copy(whole[-2], copy / whole[-1].name)
-        first, last = (records(bytearray(whole[-1].read_bytes()))[place][0] for place in (0, -1))
+        first, last = (records(bytearray(plain_bytes(whole[-1])))[place][0] for place in (0, -1))
         code, said = verified(copy)
         equal(code, 1, f"the exit code ({said})")
         holds(f"  {first} to {last}\n" in said.partition("CHANGED  of the first")[2], said)

@@ -21,6 +21,7 @@ from support.harness import BINARY, Daybook, Suite, until
 from support.load import Load, account_for
 from support.nodes import Nodes
 from support.ports import allocate
+from support.stored_files import plain_bytes
 from support.wire import JSON_TYPE, ask, bearer, equal, holds, replay
 
 BASE = allocate(40)
@@ -104,8 +105,7 @@ class Mixed(Nodes):
         names = sorted(os.listdir(self.data(node)))
         segments = [name for name in names if re.fullmatch(r"\d{20}(\.\d+)?\.segment", name)]
         for name in segments[:-1] + [name for name in names if name.endswith(".state")]:
-            with open(os.path.join(self.data(node), name), "rb") as file:
-                found[name] = hashlib.sha256(file.read()).hexdigest()
+            found[name] = hashlib.sha256(plain_bytes(os.path.join(self.data(node), name))).hexdigest()
         return found
 
     def same_files(self):

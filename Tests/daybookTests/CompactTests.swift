@@ -62,7 +62,7 @@ struct CompactTests {
         #expect(
             summary.json == "{\"run\":7,\"policy\":\"latest\",\"state\":\"completed\","
                 + "\"segments\":3,\"events_compacted\":5,\"events_erased\":0,"
-                + "\"bytes_before\":100,\"bytes_after\":40,"
+                + "\"bytes_before\":100,\"bytes_after\":40,\"events_expired\":0,"
                 + "\"checked_nodes\":[1,1,1],\"unchecked_nodes\":[]}\n")
         #expect(RunSummary(run: "6", cluster).state == "followed by another")
     }

@@ -105,6 +105,7 @@ def restore(world, source, model, until, topology=None):
         model.truncate(until)
     world.note(f"restore {source.relative_to(world.directory)} {' '.join(map(str, options))}")
     world.model, old_admin, end = model, model.credentials["admin"], model.end
+    model.is_retention_suspended = model.retention is not None
     settings = world.cluster.settings._replace(topology=topology or world.record.topology)
     world.launch(settings, source, options)
     if not keep_tokens:

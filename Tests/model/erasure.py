@@ -8,6 +8,7 @@ import retention
 import values
 from conditions import EXACT, NEGATED, Query, fold
 from processes import NODES
+from support.stored_files import searchable_bytes
 from violations import Violation, brief, expect, expect_status
 from world import quote
 
@@ -45,7 +46,7 @@ def leftovers(world, directories):
     found = {}
     for path in (path for directory in directories for path in sorted(directory.rglob("*"))):
         with contextlib.suppress(FileNotFoundError, IsADirectoryError):
-            content = path.read_bytes().rstrip(b"\0")
+            content = searchable_bytes(path)
             found |= {text: path.relative_to(world.directory) for text in texts if text.encode() in content}
     problem = "erased content is still in a file"
     return [Violation("erased", problem, f"{brief(text)} in {path}") for text, path in found.items()]

@@ -45,6 +45,7 @@ OPERATIONS = {
     reads.abandon_reads: 1,
     retention.seal: 4,
     retention.compact: 4,
+    retention.change_setting: 2,
     retention.hold: 3,
     retention.release_hold: 2,
     retention.pass_days: 3,

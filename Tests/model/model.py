@@ -88,6 +88,9 @@ class Model:
     # The revisions of each unique_id, oldest first.
     events: dict[str, list[Entry]] = field(default_factory=dict)
     holds: set[str] = field(default_factory=set)
+    # The policy of the cluster's retention setting, which a restore suspends.
+    retention: str | None = None
+    is_retention_suspended: bool = False
     # Erased ids, with the monotonic time at which the product confirmed that the bytes are gone, or None.
     erased: dict[str, float | None] = field(default_factory=dict)
     users: list[str] = field(default_factory=list)

@@ -128,6 +128,7 @@ PARAMETERS = {
         "chunk": number((0, 0, 1, 2), 0, 2**32 - 1),
     },
     "/tlog/proof": {"sequence": SEQUENCE},
+    "/tlog/consistency": {"old": SEQUENCE},
     "/tlog/tile/{tile}": {
         "tile": Parameter(
             lambda world: (

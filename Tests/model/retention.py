@@ -14,6 +14,15 @@ PERIOD = times.DAY
 FINISHED = ("completed", "no-majority", "stopped")
 
 
+def named_policy(world):
+    """The setting overrides the flags."""
+    return world.model.retention or world.cluster.settings.schedule
+
+
+def scheduled_policy(world):
+    return None if world.model.is_retention_suspended else named_policy(world)
+
+
 def settle(world):
     """Waits until no compaction is under way or due, and every running node has its result.
 
@@ -33,7 +42,7 @@ def settle(world):
             return False
         if status.get("retention", {}).get("segments_to_record"):
             return False
-        if not world.cluster.settings.schedule:
+        if not scheduled_policy(world):
             return status
         next_run = status.get("retention", {}).get("next_run_at")
         return next_run and times.parse(next_run) > world.clock.now() and status
@@ -47,7 +56,7 @@ def compare_log(world, policy=None):
 
     A scheduled compaction comes when it likes, so the model learns of it by reading.
     """
-    model, schedule = world.model, world.cluster.settings.schedule
+    model, schedule = world.model, scheduled_policy(world)
     settle(world)
     world.sync()
     rows = world.get(f"/v1/events?resource=all&until={model.end}").lines
@@ -110,6 +119,29 @@ def compact(world):
     check_status(world)
 
 
+def change_setting(world):
+    """Sets retention after a preview, or clears it."""
+    model, policy = world.model, world.random.choice((None, *POLICIES))
+    world.clock.catch_up()
+    await_erasures(world)
+    compare_log(world)
+    due = []
+    if policy:
+        due = model.removable(policy, world.clock.latest() + 1)
+        preview = json.loads(world.command("retention", "set", "--policy", policy, "--json").stdout)
+        expect(compare_log(world), [], "the preview of a setting removes revisions", "previews")
+        expect(preview["events_gone"], len(due), "the preview of a setting miscounts", "previews")
+        world.command("retention", "set", "--policy", policy, "--confirm")
+    else:
+        world.command("retention", "clear", "--confirm")
+    model.retention, model.is_retention_suspended = policy, False
+    world.sync()
+    compare_log(world)
+    kept = [sequence for sequence in due if model.log[sequence].state == "live"]
+    expect(kept, [], "the first run of a setting keeps what its policy removes", "retained")
+    check_status(world)
+
+
 def hold(world):
     model, unique_id = world.model, values.unique_id(world)
     response = world.change("POST", "/v1/holds", {"unique_id": unique_id, "reason": "case"})
@@ -134,7 +166,7 @@ def release_hold(world):
 
 def pass_days(world):
     """Moves all clocks, a day at a time, as the schedule would meet them."""
-    schedule = world.cluster.settings.schedule
+    schedule = scheduled_policy(world)
     for _ in range(world.random.randint(1, 3)):
         compare_log(world)
         previous_bound = settle(world)["retention"]["time_bound"] if schedule else None
@@ -164,7 +196,7 @@ def check_status(world):
     """The status names the policy and the oldest event. The model must know of all compactions."""
     world.record.checked.add("truthful")
     live = [entry.sequence for entry in world.model.revisions() if entry.state == "live"]
-    expected = (world.cluster.settings.schedule, min(live, default=None))
+    expected = (named_policy(world), min(live, default=None))
     violation = Violation("truthful", "`status` is wrong about the policy or the oldest event")
 
     def agrees():

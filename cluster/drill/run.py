@@ -66,6 +66,10 @@ class Run:
                 self.network.use_congestion_control("cubic")
             if size := self.scenario.segment_bytes:
                 self.members.flags = {node: ["--segment-bytes", str(size)] for node in nodes}
+            if self.scenario.disks:
+                # The clients' notes compress so well that no disk would fill.
+                self.members.flags = {
+                    node: [*self.members.flags.get(node, []), "--uncompressed-segments", "all"] for node in nodes}
             stack.callback(self.unmount)
             stack.callback(lambda: [running.end() for running in self.imports])
             stack.callback(self.members.end)

@@ -103,15 +103,20 @@ class Node:
         raise Failure("the process has no memory")
 
     def stored_bytes(self):
+        """Bytes of the segments before compression, and of all files on the disk."""
         data = os.path.join(self.directory, "node")
-        sizes = {}
+        segments = total = 0
         for name in os.listdir(data):
             try:
-                sizes[name] = os.stat(os.path.join(data, name)).st_size
+                with open(os.path.join(data, name), "rb") as file:
+                    size, header = os.fstat(file.fileno()).st_size, file.read(20)
             except FileNotFoundError:
                 continue
-        return (sum(size for name, size in sizes.items() if name.endswith(".segment")),
-                sum(sizes.values()))
+            total += size
+            if name.endswith(".segment"):
+                is_compressed = header[8:12] == (256).to_bytes(4, "little")
+                segments += int.from_bytes(header[16:], "little") if is_compressed else size
+        return segments, total
 
 
 def fill(node, source, gigabytes, filled, batch=events):

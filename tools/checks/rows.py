@@ -27,7 +27,8 @@ def can_build() -> bool:
     """Whether builds can start while tools/setup installs the rest."""
     if not (shutil.which("swift") and shutil.which("pkg-config")):
         return False
-    return subprocess.run(["pkg-config", "--exists", "openssl", "zlib"], check=False).returncode == 0
+    libraries: list[str] = ["openssl", "zlib", "libzstd"]
+    return subprocess.run(["pkg-config", "--exists", *libraries], check=False).returncode == 0
 
 
 def build_rows() -> list[Row]:

@@ -89,7 +89,8 @@ extension CommandAnswer {
             .directory(.leases):
             return nil
         case .directory: self = .changed
-        case .compact, .addHold, .removeHold, .erase, .eraseRecords, .eraseBatch, .look:
+        case .compact, .addHold, .removeHold, .erase, .eraseRecords, .eraseBatch, .look,
+            .setRetention:
             preconditionFailure("no change of the directory: \(change)")
         }
     }

@@ -59,8 +59,16 @@ package struct Ledger {
     package private(set) var origin: Identifier?
     package internal(set) var retention = Retention()
     var baseline: RemovalBaseline = .unknown
+    /// The latest bound, the cluster's or an application's, of all expiries that were ordered.
+    package internal(set) var expiryBound: Timestamp?
+    /// The archive showed an expiry at the start, perhaps of an entry that is not applied again yet.
+    /// No part of the state.
+    package var startedAfterExpiry: Bool = false
+    /// nil: the leader's flags decide.
+    package internal(set) var retentionSetting: RetentionSettingState?
     /// The newest root of the tree over all events that a majority has; nil before the first.
     package internal(set) var checkpoint: TreeRoot?
+    package internal(set) var anchors: TreeAnchors = TreeAnchors()
     /// All members; empty before the genesis.
     package internal(set) var membership = MemberList()
     package internal(set) var rules = RulesInForce()
@@ -209,6 +217,8 @@ package struct Ledger {
         case .membership: try applyMembership(entry)
         case .upgrade: try applyUpgrade(entry)
         case .checkpoint: try applyCheckpoint(entry)
+        // Only archived segments have it, and those are never applied.
+        case .pruned: throw .unknownKind(header.index, header.kind)
         }
         applied = header.index
         nextSequence = header.nextSequence
@@ -271,7 +281,7 @@ package struct Ledger {
         let newest: IndexedRevision?
         do { newest = try index.newest(of: key, withOverlay: false) } catch { throw .index(error) }
         let expected = newest?.revision.next ?? Revision(1)
-        guard record.revision == expected else {
+        guard record.revision == expected || mayLackRows && record.revision > .zero else {
             throw .revision(sequence, expected: expected, found: record.revision)
         }
         let row = RevisionRow(
@@ -296,6 +306,9 @@ package struct Ledger {
         switch command.change {
         case .compact, .addHold, .removeHold: return applyRetention(command, at: header)
         case .erase, .eraseRecords, .eraseBatch: throw .malformed(header.index, offset: start)
+        case .setRetention(let setting):
+            guard rules.version >= .v4 else { throw .malformed(header.index, offset: start) }
+            return setRetention(setting, request: command.request, at: header)
         case .look(let uniqueID):
             guard uniqueID.isEmpty else { throw .malformed(header.index, offset: start) }
             return
@@ -357,14 +370,16 @@ package struct Ledger {
         membership.note(seal)
     }
 
-    /// A leader says that a majority has this root.
+    /// A leader says that a majority has this root, or sets an anchor.
     private mutating func applyCheckpoint(_ entry: Entry) throws(Defect) {
         let header = entry.header
         var cursor = ByteCursor(header.bodyRange)
         guard rules.version >= .v3 else { throw .unknownKind(header.index, header.kind) }
-        guard
-            let payload = try? ControlPayload(.checkpoint, &cursor, entry.bytes.span),
-            case .checkpoint(let size, let root) = payload, size <= nextSequence.value,
+        let payload: ControlPayload? = try? ControlPayload(.checkpoint, &cursor, entry.bytes.span)
+        if case .anchor(let holder, let size)? = payload, rules.version >= .v4 {
+            return anchors.raise(holder, to: size)
+        }
+        guard case .checkpoint(let size, let root)? = payload, size <= nextSequence.value,
             size > checkpoint?.size ?? 0
         else { throw .malformed(header.index, offset: cursor.offset) }
         checkpoint = TreeRoot(size: size, hash: root)

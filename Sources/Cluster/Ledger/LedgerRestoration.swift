@@ -33,7 +33,9 @@ extension Ledger {
         stateTable = .zero
         // The new cluster signs with a key and a name of its own.
         checkpoint = nil
+        anchors = TreeAnchors()
         retention.end(with: seal, segmentCount: UInt64(segmentCount))
+        retentionSetting = retentionSetting?.restored(through: seal.index)
         if rules.version >= .v4 { baseline = .complete }
         if hasStubs { restartBaseline(.restored) }
         if known.version < .v3, rules.version >= .v3 {

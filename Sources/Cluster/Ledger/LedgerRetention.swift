@@ -29,26 +29,31 @@ extension Ledger {
         return marks.mark(of: bytes, in: range)
     }
 
-    /// All events of the unique_id in `range` of `bytes` that are applied, in ascending order.
-    private func sequences(
-        of bytes: Span<UInt8>, _ range: Range<Int>
-    ) throws(Defect) -> [Sequence] {
-        var sequences: [Sequence] = []
+    /// The events that an erasure of a unique_id hides, in ascending order.
+    private func sequences(of erasure: Erasure) throws(Defect) -> [Sequence] {
+        let listed: [Sequence] = erasure.events.filter { !retention.isHidden($0) }
+        guard erasure.events.isEmpty || erasure.events.count == Erasure.eventLimit else {
+            return listed
+        }
+        let id: [UInt8] = erasure.uniqueID
+        var later: [Sequence] = []
         do throws(IndexDamage) {
-            try index.visit(index.key(bytes, range), withOverlay: false) { found in
-                sequences.append(found.sequence)
+            try index.visit(index.key(id.span, 0..<id.count), withOverlay: false) { found in
+                if let last = erasure.events.last, found.sequence <= last { return false }
+                later.append(found.sequence)
                 return true
             }
         } catch {
             throw .index(error)
         }
-        return sequences.reversed()
+        return listed + later.reversed()
     }
 
     mutating func applyRetention(_ command: DirectoryCommand, at header: EntryHeader) {
         switch command.change {
         case .compact(let order):
             let running = retention.run?.index
+            if running == nil { raiseExpiryBound(for: order, at: header.timestamp) }
             if running == nil { retention.begin(order, at: header) }
             answers.remember(
                 command.request, .compacting(running ?? header.index), at: header.index)
@@ -58,7 +63,8 @@ extension Ledger {
         case .removeHold(let id):
             retention.removeHold(id, at: header)
             answers.remember(command.request, .released, at: header.index)
-        case .createToken, .revokeToken, .erase, .eraseRecords, .eraseBatch, .look, .directory:
+        case .createToken, .revokeToken, .erase, .eraseRecords, .eraseBatch, .look, .directory,
+            .setRetention:
             preconditionFailure("no command of retention: \(command.change)")
         }
     }
@@ -75,7 +81,10 @@ extension Ledger {
             return eraseRecords(erasure, at: header)
         }
         let id = erasure.uniqueID
-        let sequences = try sequences(of: id.span, 0..<id.count)
+        if let last = erasure.events.last, rules.version < .v4 || last >= header.firstSequence {
+            throw .malformed(header.index, offset: record.range.upperBound)
+        }
+        let sequences = try sequences(of: erasure)
         // Without the unique_id, only its mark tells which hold was about it.
         let named: [[UInt8]] =
             id.isEmpty
@@ -108,7 +117,7 @@ extension Ledger {
         switch payload(of: entry, from: start) {
         case .compact(let compaction):
             let remaining: UInt64 = pendingBaseline?.remainingCount ?? 0
-            if compaction.isBaseline, compaction.inputs.count > remaining { return }
+            if compaction.isBaseline, compaction.sealCount > remaining { return }
             retention.open(
                 compaction, at: header, users: directory.users, rules: rules.version)
         case .compactDone(let index, let outputs, let isRecorded):

@@ -66,6 +66,9 @@ extension Ledger {
         if format >= .fourthRules { baseline.append(to: &bytes) }
         if format >= .fourthRules { directory.appendSinkHistories(to: &bytes) }
         if format >= .fourthRules { appendAlertSection(to: &bytes) }
+        if format >= .fourthRules { anchors.appendSection(to: &bytes) }
+        if format >= .fourthRules { appendExpirySection(to: &bytes) }
+        if format >= .fourthRules { retentionSetting?.append(to: &bytes) }
     }
 
     /// Goes on from a state that `appendState` wrote, or wrote once. `archive` has tables of all
@@ -97,5 +100,10 @@ extension Ledger {
         if format >= .fourthRules { baseline = try RemovalBaseline(&cursor, bytes) }
         if format >= .fourthRules { try directory.readSinkHistories(&cursor, bytes) }
         if format >= .fourthRules { try readAlertSection(&cursor, bytes) }
+        if format >= .fourthRules { try anchors.readSection(&cursor, bytes) }
+        if format >= .fourthRules { try readExpirySection(&cursor, bytes) }
+        if format >= .fourthRules {
+            retentionSetting = try RetentionSettingState.read(&cursor, bytes)
+        }
     }
 }

@@ -90,7 +90,7 @@ extension Ledger {
     func baseline(after step: Compaction, isRecorded: Bool) -> RemovalBaseline {
         guard isRecorded, rules.version >= .v4 else { return .unknown }
         guard var pending = pendingBaseline else { return .complete }
-        if step.isBaseline { pending.doneCount += UInt64(step.inputs.count) }
+        if step.isBaseline { pending.doneCount += step.sealCount }
         return pending.doneCount < pending.segmentCount ? .pending(pending) : .complete
     }
 }

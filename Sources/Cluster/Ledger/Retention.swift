@@ -29,7 +29,9 @@ package struct CompactionRun: Equatable, Sendable {
     package let policy: CompactionPolicy
     package let cut: Sequence
     package let timeBound: Timestamp
-    /// Segments that it goes over, counted from the log's first.
+    /// Only with the policy `expire`.
+    package internal(set) var applications: [ApplicationBound] = []
+    /// Segments that it goes over, counted from the log's first as they were sealed.
     package let segmentCount: UInt64
     /// Those that are done.
     package internal(set) var doneCount: UInt64 = 0
@@ -202,7 +204,8 @@ package struct Retention: Equatable, Sendable {
         let count = needsSeal ? sealCount : max(sealCount, 1) - 1
         return CompactionRun(
             index: index, startedAt: time, policy: order.policy, cut: sealedSequence,
-            timeBound: order.timeBound(at: time), segmentCount: count, needsSeal: needsSeal)
+            timeBound: order.timeBound(at: time),
+            applications: order.applications.map { $0.bound(at: time) }, segmentCount: count, needsSeal: needsSeal)
     }
 
     mutating func addHold(
@@ -273,7 +276,8 @@ package struct Retention: Equatable, Sendable {
         guard compaction.isStepOfRun else { return nil }
         guard let run, run.policy.rawValue == compaction.policy, run.cut == compaction.cut,
             run.timeBound == compaction.timeBound,
-            UInt64(compaction.inputs.count) <= run.segmentCount - run.doneCount
+            run.applications == compaction.expiry?.applications ?? [],
+            (1...(run.segmentCount - run.doneCount)).contains(compaction.sealCount)
         else { return "no run asks for it" }
         return nil
     }
@@ -353,7 +357,7 @@ package struct Retention: Equatable, Sendable {
             erasures.finish(before: bound, by: index)
             naming = naming.filter { $0.index >= bound || erasures[$0.mark]?.removedBy != index }
         } else if open.compaction.isStepOfRun {
-            run?.doneCount += UInt64(open.compaction.inputs.count)
+            run?.doneCount += open.compaction.sealCount
             endRunIfComplete(at: header.timestamp)
         }
     }

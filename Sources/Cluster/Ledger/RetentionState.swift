@@ -162,6 +162,7 @@ extension CompactionRun {
         policy = try cursor.policy(bytes)
         cut = Sequence(try cursor.integer(bytes))
         timeBound = Timestamp(microseconds: try cursor.integer(bytes))
+        if policy == .expire { applications = try ApplicationBound.list(&cursor, bytes) }
         segmentCount = try cursor.integer(bytes)
         doneCount = try cursor.integer(bytes)
         needsSeal = try cursor.flag(bytes)
@@ -174,6 +175,7 @@ extension CompactionRun {
         bytes.append(littleEndian: policy.rawValue)
         bytes.append(littleEndian: cut.value)
         bytes.append(littleEndian: timeBound.microseconds)
+        if policy == .expire { ApplicationBound.append(applications, to: &bytes) }
         bytes.append(littleEndian: segmentCount)
         bytes.append(littleEndian: doneCount)
         bytes.append(needsSeal ? 1 : 0)

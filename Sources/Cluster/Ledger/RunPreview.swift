@@ -3,7 +3,7 @@ package import Records
 extension CompactionOrder {
     /// The time bound of a run that begins at `time`: events recorded at or after it stay.
     package func timeBound(at time: Timestamp) -> Timestamp {
-        policy == .newerThan
+        policy.isByAge
             ? time.advanced(byMicroseconds: -Int(keptMicroseconds)) : Timestamp(microseconds: .max)
     }
 }
@@ -28,7 +28,8 @@ extension Ledger {
         }
         let compaction: Compaction = Compaction(
             inputs: [], cut: run.cut, policy: run.policy.rawValue, policyVersion: state.version,
-            timeBound: run.timeBound, generation: 1)
+            timeBound: run.timeBound, generation: 1,
+            expiry: ExpiryStep(applications: order.applications.map { $0.bound(at: time) }))
         let step: OpenCompaction = state.makeStep(
             compaction, at: last.next, time: time, users: directory.users, rules: rules.version)
         return (run, step)

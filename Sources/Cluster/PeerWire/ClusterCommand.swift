@@ -21,6 +21,8 @@ package struct ClusterCommand: Equatable, Sendable {
         /// The log is to have the newest rules; with the stored record of the administrative event, its
         /// salt still zero.
         case raiseRules(record: [UInt8])
+        /// The retention schedule in force. Changes nothing.
+        case retention
 
         /// Who speaks less does not know it.
         package var spoken: PeerVersion {
@@ -28,7 +30,9 @@ package struct ClusterCommand: Equatable, Sendable {
             case .change(let change): change.spoken
             // A leader that does not know the newest rules raises them to its own, and calls that done.
             case .raiseRules: LogRules.newest.spoken
-            case .transfer, .seal, .estimate, .holds, .members: .v3
+            case .retention: .v6
+            case .estimate(let order, _): order.policy == .expire ? .v6 : .v3
+            case .transfer, .seal, .holds, .members: .v3
             }
         }
     }
@@ -56,6 +60,7 @@ package struct ClusterCommand: Equatable, Sendable {
         case 3: action = .holds(after: bytes.copy(try cursor.counted(bytes)))
         case 4: action = .seal
         case 5: action = .members
+        case 8: action = .retention
         case 6: action = .change(try MemberChange(&cursor, bytes))
         case 7:
             let record = bytes.copy(try cursor.counted(bytes))
@@ -84,6 +89,7 @@ package struct ClusterCommand: Equatable, Sendable {
             payload.append(counted: uniqueID)
         case .seal: payload.append(4)
         case .members: payload.append(5)
+        case .retention: payload.append(8)
         case .change(let change):
             payload.append(6)
             change.append(to: &payload)
@@ -131,6 +137,8 @@ package struct ClusterReply: Equatable, Sendable {
         case sealed(through: LogIndex, next: Sequence)
         case estimate(CompactionEstimate)
         case holds(HoldsPage)
+        /// nil without a schedule.
+        case retention(RetentionStatus.Schedule?)
         /// The members, as they are now.
         case members(MemberReport)
         /// The log has these rules. `wasSo`: it had them before the command came.
@@ -170,6 +178,7 @@ package struct ClusterReply: Equatable, Sendable {
         case 3: outcome = .unknown
         case 4: outcome = .estimate(try CompactionEstimate(&cursor, bytes))
         case 5: outcome = .holds(try HoldsPage(&cursor, bytes))
+        case 9: outcome = .retention(try RetentionStatus.Schedule.read(&cursor, bytes))
         case 7: outcome = .members(try MemberReport(&cursor, bytes))
         case 8:
             let rules = try RulesInForce(&cursor, bytes)
@@ -201,6 +210,9 @@ package struct ClusterReply: Equatable, Sendable {
         case .holds(let page):
             payload.append(5)
             page.append(to: &payload)
+        case .retention(let schedule):
+            payload.append(9)
+            RetentionStatus.Schedule.append(schedule, to: &payload)
         case .members(let report):
             payload.append(7)
             report.append(to: &payload)

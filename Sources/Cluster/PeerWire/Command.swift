@@ -59,13 +59,13 @@ package struct CommandRequest: Equatable, Sendable {
             let listBytes = ",\"sequences\":[]".utf8.count + 20 * Self.erasedSequenceLimit
             return recordCanGrow(by: markBytes + listBytes)
         case .eraseRecords(let order): return recordCanGrow(by: markBytes + order.addedBytes)
-        case .compact(let order): return order.policy != .erasures
+        case .compact(let order): return order.isValid
         case .directory(.createSubscription(let row)):
             // A query counts its conditions in one byte.
             return row.filters.count <= UInt8.max
         case .directory(.changeSink(_, .update(let update))):
             return update.filters?.count ?? 0 <= UInt8.max
-        case .createToken, .revokeToken, .directory: return true
+        case .createToken, .revokeToken, .directory, .setRetention: return true
         }
     }
 

@@ -5,6 +5,8 @@ package import Records
 package struct CompactionFigures: Equatable, Sendable {
     package var compacted: UInt64 = 0
     package var erased: UInt64 = 0
+    /// From `PeerVersion.v6` on, at the end of the payload that holds the figures.
+    package var expired: UInt64 = 0
     package var bytesBefore: UInt64 = 0
     package var bytesAfter: UInt64 = 0
 
@@ -134,6 +136,17 @@ package struct CompactionStatus: Equatable, Sendable {
         payload.append(littleEndian: swappedThrough.value)
         payload.append(littleEndian: pendingErasures)
         payload.append(littleEndian: holds)
+    }
+}
+
+extension CompactionStatus {
+    /// For peers before `PeerVersion.v6`, who know expiry only as a compaction by age.
+    var withoutExpiry: CompactionStatus {
+        var status: CompactionStatus = self
+        if run?.policy == .expire { status.run?.policy = .newerThan }
+        status.figures.compacted &+= figures.expired
+        status.total.compacted &+= total.expired
+        return status
     }
 }
 

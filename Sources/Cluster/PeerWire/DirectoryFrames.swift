@@ -31,7 +31,8 @@ extension AppliedChange {
         switch change {
         case .createToken, .revokeToken, .directory:
             self.init(version: version, time: time, change: change)
-        case .compact, .addHold, .removeHold, .erase, .eraseRecords, .eraseBatch, .look:
+        case .compact, .addHold, .removeHold, .erase, .eraseRecords, .eraseBatch, .look,
+            .setRetention:
             throw ByteDefect(offset: payload.lowerBound)
         }
     }

@@ -174,6 +174,8 @@ package struct NodeStatus: Equatable, Sendable {
         if try cursor.flag(bytes) { signing = try SigningStatus(&cursor, bytes) }
         if try cursor.flag(bytes) { alteration = try Alteration(&cursor, bytes) }
         if try cursor.flag(bytes) { watches = try WatchUsage(&cursor, bytes) }
+        storage.compaction.figures.expired = try cursor.integer(bytes)
+        storage.compaction.total.expired = try cursor.integer(bytes)
         try cursor.finish()
     }
 
@@ -189,6 +191,8 @@ package struct NodeStatus: Equatable, Sendable {
         payload.append(littleEndian: nextSequence.value)
         payload.append(littleEndian: heardMilliseconds)
         payload.append(littleEndian: logBytes)
+        var storage: StorageStatus = self.storage
+        if version < .v6 { storage.compaction = storage.compaction.withoutExpiry }
         storage.append(to: &payload)
         payload.append(littleEndian: membersIndex.value)
         payload.append(littleEndian: UInt32(members.count))
@@ -225,6 +229,8 @@ package struct NodeStatus: Equatable, Sendable {
         alteration?.append(to: &payload)
         payload.append(watches == nil ? 0 : 1)
         watches?.append(to: &payload)
+        payload.append(littleEndian: storage.compaction.figures.expired)
+        payload.append(littleEndian: storage.compaction.total.expired)
     }
 }
 

@@ -226,6 +226,14 @@ package struct RowsHead: Equatable, Sendable {
     package var end: Sequence
     /// Milliseconds since this node last heard a leader; 0 for reads that are not stale.
     package var staleMilliseconds: UInt32
+    /// nil unless events that the query asks for may have expired. That takes rules 4, so every
+    /// gateway that gets it speaks `PeerVersion.v6`.
+    package var horizon: ExpiryHorizon?
+    /// In the form `export`: expired events that have no row. Sent only with `horizon`.
+    package var expiredCount: UInt64 = 0
+
+    /// In the byte of the outcome: `horizon` and `expiredCount` end the head.
+    private static let horizonBit: UInt8 = 0x80
 
     package init(id: UInt64, outcome: Outcome) {
         self.id = id
@@ -242,7 +250,8 @@ package struct RowsHead: Equatable, Sendable {
     ) throws(ByteDefect) {
         var cursor = ByteCursor(payload)
         id = try cursor.integer(bytes)
-        guard let outcome = Outcome(rawValue: try cursor.integer(bytes)) else {
+        let code: UInt8 = try cursor.integer(bytes)
+        guard let outcome = Outcome(rawValue: code & ~Self.horizonBit) else {
             throw ByteDefect(offset: cursor.offset)
         }
         self.outcome = outcome
@@ -251,15 +260,25 @@ package struct RowsHead: Equatable, Sendable {
         next = Sequence(try cursor.integer(bytes))
         end = Sequence(try cursor.integer(bytes))
         staleMilliseconds = try cursor.integer(bytes)
+        if code & Self.horizonBit != 0 {
+            horizon = ExpiryHorizon(
+                before: Sequence(try cursor.counter(bytes)),
+                recordedThrough: Timestamp(microseconds: try cursor.integer(bytes)))
+            expiredCount = UInt64(try cursor.integer(bytes, as: UInt32.self))
+        }
         rows = cursor.offset..<payload.upperBound
     }
 
     package func append(to payload: inout [UInt8]) {
         payload.append(littleEndian: id)
-        payload.append(outcome.rawValue)
+        payload.append(outcome.rawValue | (horizon == nil ? 0 : Self.horizonBit))
         payload.append(littleEndian: leader?.value ?? 0)
         payload.append(littleEndian: next.value)
         payload.append(littleEndian: end.value)
         payload.append(littleEndian: staleMilliseconds)
+        guard let horizon else { return }
+        payload.append(littleEndian: horizon.before.value)
+        payload.append(littleEndian: horizon.recordedThrough.microseconds)
+        payload.append(littleEndian: UInt32(clamping: expiredCount))
     }
 }

@@ -67,7 +67,7 @@ package struct CompactionEstimate: Equatable, Sendable {
         package let firstIndex: LogIndex
         package let generation: UInt32
         package let kept: UInt64
-        package let figures: CompactionFigures
+        package fileprivate(set) var figures: CompactionFigures
 
         package init(
             firstIndex: LogIndex, generation: UInt32, kept: UInt64, figures: CompactionFigures
@@ -96,6 +96,8 @@ package struct CompactionEstimate: Equatable, Sendable {
                     firstIndex: firstIndex, generation: generation, kept: kept,
                     figures: try CompactionFigures(&cursor, bytes)))
         }
+        guard cursor.remaining > 0 else { return }
+        for offset in rows.indices { rows[offset].figures.expired = try cursor.integer(bytes) }
     }
 
     func append(to payload: inout [UInt8]) {
@@ -107,5 +109,8 @@ package struct CompactionEstimate: Equatable, Sendable {
             payload.append(littleEndian: row.kept)
             row.figures.append(to: &payload)
         }
+        // Only gateways that know the policy `expire` ask for it.
+        guard rows.contains(where: { $0.figures.expired > 0 }) else { return }
+        for row in rows { payload.append(littleEndian: row.figures.expired) }
     }
 }

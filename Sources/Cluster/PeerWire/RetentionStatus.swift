@@ -4,6 +4,14 @@ package import Records
 /// A node's retention schedule and, on the leader, how far retention has come.
 package struct RetentionStatus: Equatable, Sendable {
     package struct Schedule: Equatable, Sendable {
+        /// Why no run begins. The number is the wire's.
+        package enum Suspension: UInt8, Sendable {
+            /// The setting comes from a backup, and has not been confirmed since.
+            case restore = 1
+            /// The flags ask for `expire`, which the log's rules do not have yet.
+            case upgrade = 2
+        }
+
         package let order: CompactionOrder
         package let periodMicroseconds: UInt64
         /// nil if a run is due at once, or the previous run is not known yet.
@@ -12,6 +20,9 @@ package struct RetentionStatus: Equatable, Sendable {
         package var timeBound: Timestamp?
         /// Whether that bound is earlier than the policy asked for.
         package var isHeldBack: Bool = false
+        /// When the cluster's setting was confirmed; nil for a schedule from the node's flags.
+        package var setAt: Timestamp?
+        package var suspension: Suspension?
 
         package init(order: CompactionOrder, periodMicroseconds: UInt64) {
             self.order = order
@@ -32,6 +43,8 @@ package struct RetentionStatus: Equatable, Sendable {
     package var segmentsToRecord: UInt64 = 0
     /// The oldest erasure or deletion whose bytes are still in segments; zero if there is none.
     package var oldestErasure: LogIndex = .zero
+    /// The schedule of the node's flags, while the cluster's setting overrides it.
+    package var ignoredFlags: Schedule?
 
     package init(schedule: Schedule?, oldestEvent: OldestEvent) {
         self.schedule = schedule
@@ -39,7 +52,7 @@ package struct RetentionStatus: Equatable, Sendable {
     }
 
     init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
-        schedule = try cursor.flag(bytes) ? try Schedule(&cursor, bytes) : nil
+        schedule = try Schedule.read(&cursor, bytes)
         switch try cursor.integer(bytes, as: UInt8.self) {
         case 0: oldestEvent = .unknown
         case 1: oldestEvent = .noEvents
@@ -51,11 +64,11 @@ package struct RetentionStatus: Equatable, Sendable {
         }
         segmentsToRecord = try cursor.integer(bytes)
         oldestErasure = LogIndex(try cursor.integer(bytes))
+        ignoredFlags = try Schedule.read(&cursor, bytes)
     }
 
     func append(to payload: inout [UInt8]) {
-        payload.append(schedule == nil ? 0 : 1)
-        schedule?.append(to: &payload)
+        Schedule.append(schedule, to: &payload)
         switch oldestEvent {
         case .unknown: payload.append(0)
         case .noEvents: payload.append(1)
@@ -66,11 +79,21 @@ package struct RetentionStatus: Equatable, Sendable {
         }
         payload.append(littleEndian: segmentsToRecord)
         payload.append(littleEndian: oldestErasure.value)
+        Schedule.append(ignoredFlags, to: &payload)
     }
 }
 
 extension RetentionStatus.Schedule {
-    fileprivate init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
+    static func read(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) -> Self? {
+        try cursor.flag(bytes) ? try Self(&cursor, bytes) : nil
+    }
+
+    static func append(_ schedule: Self?, to payload: inout [UInt8]) {
+        payload.append(schedule == nil ? 0 : 1)
+        schedule?.append(to: &payload)
+    }
+
+    private init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
         order = try CompactionOrder(&cursor, bytes)
         periodMicroseconds = try cursor.integer(bytes)
         let next: Int64 = try cursor.integer(bytes)
@@ -78,13 +101,20 @@ extension RetentionStatus.Schedule {
         let bound: Int64 = try cursor.integer(bytes)
         timeBound = bound == .min ? nil : Timestamp(microseconds: bound)
         isHeldBack = try cursor.flag(bytes)
+        let confirmed: Int64 = try cursor.integer(bytes)
+        setAt = confirmed == .min ? nil : Timestamp(microseconds: confirmed)
+        let cause: UInt8 = try cursor.integer(bytes)
+        suspension = Suspension(rawValue: cause)
+        guard cause == 0 || suspension != nil else { throw ByteDefect(offset: cursor.offset - 1) }
     }
 
-    fileprivate func append(to payload: inout [UInt8]) {
+    private func append(to payload: inout [UInt8]) {
         order.append(to: &payload)
         payload.append(littleEndian: periodMicroseconds)
         payload.append(littleEndian: nextRun?.microseconds ?? .min)
         payload.append(littleEndian: timeBound?.microseconds ?? .min)
         payload.append(isHeldBack ? 1 : 0)
+        payload.append(littleEndian: setAt?.microseconds ?? .min)
+        payload.append(suspension?.rawValue ?? 0)
     }
 }

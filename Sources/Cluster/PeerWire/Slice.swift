@@ -18,7 +18,8 @@ package struct SliceRequest: Equatable, Sendable {
         case summaries = 3
         /// Nothing of each: `EventSums` of all of them.
         case sums = 4
-        /// Of whatever is there, wanted or not, its place with when it was recorded.
+        /// Of whatever is there, wanted or not, its place with when it was recorded. Nothing of
+        /// pruned runs, which have no times.
         case moments = 5
         /// Its place, and a row with the beginning of its notes.
         case listings = 6
@@ -165,12 +166,14 @@ extension EventFilter {
     }
 }
 
-/// What became of an event: the one byte of its row in the form `removed`.
+/// What became of an event: the first byte of its row in the form `removed`.
 package enum RemovalMark: UInt8, Sendable {
     case compacted = 1
     case erased = 2
     /// It is erased, but its content is still stored.
     case hidden = 3
+    /// Consecutive expired events from its place on. Their number follows, in 4 bytes.
+    case expired = 4
 }
 
 /// Where a match stands in the log, and in a sort by start_time.

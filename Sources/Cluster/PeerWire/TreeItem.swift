@@ -1,3 +1,4 @@
+import Bytes
 package import Records
 
 /// What is asked of the tree over all events.
@@ -23,6 +24,9 @@ package enum TreeItem: Equatable, Sendable {
     /// The size of the newest committed checkpoint, as 8 bytes. Only a leader responds, after a
     /// majority has confirmed that it leads. From `PeerVersion.v6` on.
     case checkpointSize
+    /// Whether the log has an anchor of this holder, at this size or a larger one. If not, the leader
+    /// proposes one and responds `damaged` until it is committed. From `PeerVersion.v6` on.
+    case anchor(holder: UInt64, size: UInt64)
 
     /// Kind and numbers as they stand in a `Fetch`; nil for what cannot be.
     init?(kind: UInt8, _ index: UInt64, _ first: UInt32, _ second: UInt32) {
@@ -39,6 +43,8 @@ package enum TreeItem: Equatable, Sendable {
         case 31: self = .checkpointSize
         case 30 where index < LogIndex.limit:
             self = .inclusionPath(Sequence(index), size: UInt64(second) << 32 | UInt64(first))
+        case 40 where index < LogIndex.limit:
+            self = .anchor(holder: UInt64(second) << 32 | UInt64(first), size: index)
         default: return nil
         }
     }
@@ -56,6 +62,31 @@ package enum TreeItem: Equatable, Sendable {
         case .consistency(let old): (16, LogIndex(old), 0, 0)
         case .inclusionPath(let sequence, let size):
             (30, LogIndex(sequence.value), UInt32(truncatingIfNeeded: size), UInt32(size >> 32))
+        case .anchor(let holder, let size):
+            (40, LogIndex(size), UInt32(truncatingIfNeeded: holder), UInt32(holder >> 32))
         }
     }
+}
+
+extension Fetched {
+    /// The reply for an item of the tree that needs hashes of expired events. `minimumIndex`: tiles
+    /// of level 0 and of entries exist from this leaf on.
+    ///
+    /// Gateways that do not know expiry ignore the bytes. They would take an absent consistency proof
+    /// for a conflict with a witness, so that has the other outcome.
+    package init(id: UInt64, expired item: TreeItem, minimumIndex: UInt64) {
+        var bytes: [UInt8] = []
+        bytes.append(littleEndian: minimumIndex)
+        var outcome: Outcome = .absent
+        if case .consistency = item { outcome = .damaged }
+        self.init(id: id, outcome: outcome, bytes: bytes)
+    }
+
+    /// Of a reply about the tree; nil unless it says that the item has expired.
+    package var minimumIndex: UInt64? {
+        outcome != .found && bytes.count == 8 ? bytes.span.littleEndian(UInt64.self, at: 0) : nil
+    }
+
+    /// Of a reply about the tree.
+    package var isExpired: Bool { minimumIndex != nil }
 }

@@ -1,4 +1,5 @@
 import Bytes
+package import PeerWire
 package import Records
 package import RevisionTables
 package import SegmentLog
@@ -9,6 +10,7 @@ package struct ArchiveSource<D: Disk>: EntrySource {
     private let reader: LogReader<D>
     private let archive: ArchiveReader<D>
     private let revisions: LaterRevisions<D>
+    private let horizons: HorizonCache = HorizonCache()
 
     package init(disk: D) {
         self.disk = disk
@@ -29,6 +31,10 @@ package struct ArchiveSource<D: Disk>: EntrySource {
         let bytes = try archive.summary(of: place, in: manifest)
         var cursor = ByteCursor(0..<bytes.count)
         return try? SegmentSummary(&cursor, bytes.span)
+    }
+
+    package func horizon(of manifest: Manifest) -> ExpiryHorizon? {
+        horizons.horizon(of: manifest, self)
     }
 
     package func digests(

@@ -1,3 +1,4 @@
+package import PeerWire
 package import Records
 package import RevisionTables
 package import SegmentLog
@@ -11,6 +12,9 @@ package protocol EntrySource {
 
     /// What a filter needs to know to pass a segment of the archive by; nil when that is not known.
     func summary(of place: Int, in manifest: Manifest) throws(ReadFailure) -> SegmentSummary?
+
+    /// nil if no event of the archive has expired.
+    func horizon(of manifest: Manifest) -> ExpiryHorizon?
 
     /// The chunk digests of a segment of the archive.
     func digests(of place: Int, in manifest: Manifest) throws(ReadFailure) -> ChunkDigests

@@ -37,6 +37,10 @@ extension SliceReading {
             let stub = try RecordStub(decoding: bytes, in: stored.range)
             leafEntry = stub.leafEntry
             reason = filter.reach.accepts(stub) ? .compacted : .other
+        case .expired:
+            leafEntry = try RecordStub(decoding: bytes, in: stored.range).leafEntry
+            reason = filter.reach.acceptsErased ? .expired : .other
+        case .pruned: return
         }
         if isHidden || stored.resource == .erased {
             reason = filter.reach.acceptsErased ? .erased : .other
@@ -52,6 +56,8 @@ extension SliceReading {
         switch stored.resource {
         case .stub: mark = .compacted
         case .erased: mark = .erased
+        case .expired, .pruned:
+            return takeRemoved(expired: sequence..<sequence.advanced(by: stored.sequenceCount))
         case .auditEvent, .administration:
             guard job.hidden.holds(sequence) else { return }
             mark = .hidden

@@ -11,6 +11,7 @@ extension SliceReading {
     func mayExport(_ range: Range<Sequence>, _ summary: SegmentSummary) -> Bool {
         guard summary.mayBeRecorded(for: filter) else { return false }
         return summary.compactedCount > 0 || summary.erasedCount > 0
+            || summary.expiredCount > 0 && filter.reach.acceptsErased
             || job.hidden.contains(where: range.contains)
             || range.upperBound > options.rowsFrom && summary.mayMatch(filter)
     }

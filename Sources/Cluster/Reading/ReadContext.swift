@@ -74,7 +74,8 @@ package struct ReadContext {
     ) -> ReadJob {
         ReadJob(
             request, layout: layout, for: client, head: head, hidden: hidden, pieces: pieces,
-            tables: tables, indexed: min(ledger.index.firstSequence, tables.nextSequence))
+            archive: catalogue.archive, tables: tables,
+            indexed: min(ledger.index.firstSequence, tables.nextSequence))
     }
 
     // MARK: One event

@@ -78,6 +78,8 @@ package struct ReadJob: Sendable {
     /// Bytes of entries after which it ends.
     var entryLimit = ReadJob.entryBytes
     package private(set) var pieces: [Piece]
+    /// As it was when the pieces were chosen.
+    private var archive: Manifest
     /// The archived revisions, by which a thread finds out that a match is not the newest.
     let tables: IndexTables
     /// They tell of all events before this one.
@@ -91,7 +93,8 @@ package struct ReadJob: Sendable {
 
     init(
         _ request: SliceRequest, layout: Layout, for client: ClientID, head: RowsHead,
-        hidden: [Sequence], pieces: [Piece], tables: IndexTables, indexed: Sequence
+        hidden: [Sequence], pieces: [Piece], archive: Manifest, tables: IndexTables,
+        indexed: Sequence
     ) {
         self.request = request
         self.layout = layout
@@ -99,6 +102,7 @@ package struct ReadJob: Sendable {
         self.head = head
         self.hidden = hidden
         self.pieces = pieces
+        self.archive = archive
         self.tables = tables
         self.indexed = indexed
     }
@@ -132,6 +136,7 @@ package struct ReadJob: Sendable {
         }
         var head = head
         head.next = reading.next
+        head.horizon = horizon(source)
         let slice = UnsettledSlice(
             client: client, request: request, layout: layout, head: head, indexed: indexed,
             found: reading.found, fingerprint: fingerprint)
@@ -139,6 +144,16 @@ package struct ReadJob: Sendable {
         if request.export.listsRevisions { return .unsettled(slice) }
         slice.append(to: &output)
         return .answered
+    }
+
+    /// nil if nothing that the request asks for can have expired.
+    private func horizon(_ source: any EntrySource) -> ExpiryHorizon? {
+        guard request.from < min(request.until ?? .greatest, archive.nextSequence),
+            let horizon = source.horizon(of: archive), request.from < horizon.before
+        else { return nil }
+        guard let since = request.filter.recordedSince, !request.filter.wantsAllAdministration
+        else { return horizon }
+        return since <= horizon.recordedThrough ? horizon : nil
     }
 
     private func failed(at piece: Piece, _ reason: String) -> FailedRead {
@@ -166,22 +181,30 @@ package struct ReadJob: Sendable {
     /// The same, of the files as they are named now.
     package func refreshed(_ catalogue: Catalogue) -> ReadJob {
         var job = self
-        let archive = catalogue.archive
+        job.archive = catalogue.archive
         job.retries += 1
-        job.pieces = pieces.map { piece in
-            switch piece.location {
-            case .archived(let place, _):
-                return Piece(location: .archived(place, archive), records: piece.records)
-            case .held(let place, _):
-                guard let place = archive.place(holding: place.header.index) else { return piece }
-                var records = piece.records
-                if case .one(_, let sequence) = records {
-                    records = .one(offset: nil, sequence: sequence)
-                }
-                return Piece(location: .archived(place, archive), records: records)
-            }
-        }
+        job.pieces = pieces.flatMap { locate($0, in: catalogue.archive) }
         return job
+    }
+
+    /// Finds the piece by its sequences: segments may have been merged, or a merge undone.
+    private func locate(_ piece: Piece, in archive: Manifest) -> [Piece] {
+        switch piece.records {
+        case .one(_, let sequence):
+            guard let offset = archive.place(holding: sequence) else { return [piece] }
+            let records: Records = .one(offset: nil, sequence: sequence)
+            return [Piece(location: .archived(offset, archive), records: records)]
+        case .sequences(var rest):
+            guard rest.upperBound <= archive.nextSequence else { return [piece] }
+            var parts: [Piece] = []
+            while !rest.isEmpty, let offset = archive.place(holding: rest.lowerBound) {
+                let end: Sequence = min(rest.upperBound, archive.segments[offset].nextSequence)
+                let records: Records = .sequences(rest.lowerBound..<end)
+                parts.append(Piece(location: .archived(offset, archive), records: records))
+                rest = end..<rest.upperBound
+            }
+            return request.isFalling ? parts.reversed() : parts
+        }
     }
 
     /// Whether rows of a segment may be passed by for its summary. Not where erased events are

@@ -15,7 +15,9 @@ struct FoundMatches: Sendable {
         /// The row of an erased event.
         case erased
         /// An export counts these, and has no row for them.
-        case leftOutCompacted, leftOutErased
+        case leftOutCompacted, leftOutErased, leftOutExpired
+        /// The row of consecutive expired events.
+        case expired
     }
 
     struct Match: Sendable {
@@ -27,8 +29,15 @@ struct FoundMatches: Sendable {
         var kind: Kind
         /// Whether its unique_id has earlier revisions.
         let hasEarlier: Bool
+        /// Sequences from `place` on that it stands for. More than 1 only for expired events.
+        var count: Int = 1
 
-        var isLeftOut: Bool { kind == .leftOutCompacted || kind == .leftOutErased }
+        var isLeftOut: Bool {
+            kind == .leftOutCompacted || kind == .leftOutErased || kind == .leftOutExpired
+        }
+
+        var isExpired: Bool { kind == .expired || kind == .leftOutExpired }
+        var sequences: Range<Sequence> { place.sequence..<place.sequence.advanced(by: count) }
     }
 
     var matches: [Match] = []
@@ -64,6 +73,8 @@ struct SliceReading {
     /// Matches whose earlier revisions the node's loop will have to look up.
     private var lookups: Int = 0
     var found = FoundMatches()
+    /// When the newest event of the last match of expired events was recorded.
+    var lastExpiredAt: Timestamp = .absent
     /// Where the next slice goes on.
     private(set) var next: Sequence
 
@@ -151,7 +162,7 @@ struct SliceReading {
             if isExport { return mayExport(range, summary) }
             if job.request.form == .removed {
                 return summary.compactedCount > 0 || summary.erasedCount > 0
-                    || job.hidden.contains(where: range.contains)
+                    || summary.expiredCount > 0 || job.hidden.contains(where: range.contains)
             }
             if filter.wantsAllAdministration, summary.administrationCount > 0 { return true }
             return summary.mayBeRecorded(for: filter) && (!passes || summary.mayMatch(filter))
@@ -164,7 +175,8 @@ struct SliceReading {
     ) throws(Damage) -> Sequence? {
         guard case .sequences(var rest) = records else {
             let sequence = records.start(isFalling: false)
-            return try read(records, of: entry(holding: sequence, places, manifest), &leaf)
+            let holder: Place = place(holding: sequence, places, manifest)
+            return try read(records, of: entry(at: holder), &leaf)
         }
         if let since = filter.recordedSince, !isFalling, !rest.isEmpty,
             !job.request.form.isEvidence, !filter.wantsAllAdministration
@@ -176,10 +188,13 @@ struct SliceReading {
         while !rest.isEmpty {
             guard hasRoom, room > 0 else { return isFalling ? rest.upperBound : rest.lowerBound }
             let sequence = isFalling ? rest.upperBound.advanced(by: -1) : rest.lowerBound
-            let entry = try entry(holding: sequence, places, manifest)
-            let header = entry.header
-            let part = rest.clamped(to: header.firstSequence..<header.nextSequence)
-            if let stop = try read(.sequences(part), of: entry, &leaf) { return stop }
+            let place: Place = place(holding: sequence, places, manifest)
+            let part = rest.clamped(to: place.header.firstSequence..<place.header.nextSequence)
+            if place.header.kind != .pruned || readsPrunedRuns,
+                let stop = try read(.sequences(part), of: entry(at: place), &leaf)
+            {
+                return stop
+            }
             rest =
                 isFalling
                 ? rest.lowerBound..<part.lowerBound : part.upperBound..<rest.upperBound
@@ -187,11 +202,11 @@ struct SliceReading {
         return nil
     }
 
-    private mutating func entry(
+    private func place(
         holding sequence: Sequence, _ places: SegmentCatalogue, _ manifest: Manifest
-    ) throws(Damage) -> Entry {
+    ) -> Place {
         let index = places.index(holding: sequence)
-        return try entry(at: places.place(of: index, term: manifest.term(at: index)))
+        return places.place(of: index, term: manifest.term(at: index))
     }
 
     private mutating func entry(at place: Place) throws(Damage) -> Entry {
@@ -213,7 +228,8 @@ struct SliceReading {
             switch records {
             case .one(let offset?, let sequence):
                 let stored = try head(entry, at: offset)
-                try take(stored, of: entry, sequence, isNamed: true, &leaf)
+                let range: Range<Sequence> = sequence..<sequence.advanced(by: 1)
+                try take(stored, of: entry, sequence, within: range, isNamed: true, &leaf)
                 return nil
             case .one(nil, let sequence):
                 let range = sequence..<sequence.advanced(by: 1)
@@ -238,20 +254,20 @@ struct SliceReading {
         var passed: [StoredHead] = []
         while sequence < range.upperBound {
             let stored = try head(entry, at: offset)
-            if isFalling, sequence >= range.lowerBound {
+            let end: Sequence = sequence.advanced(by: stored.sequenceCount)
+            if isFalling, end > range.lowerBound {
                 passed.append(stored)
-            } else if sequence >= range.lowerBound {
-                guard hasRoom else { return sequence }
-                try take(stored, of: entry, sequence, isNamed: isNamed, &leaf)
+            } else if end > range.lowerBound {
+                guard hasRoom else { return max(sequence, range.lowerBound) }
+                try take(stored, of: entry, sequence, within: range, isNamed: isNamed, &leaf)
             }
-            offset = stored.range.upperBound
-            sequence = sequence.advanced(by: 1)
+            (offset, sequence) = (stored.range.upperBound, end)
         }
         reached = (entry.header.index, sequence, offset)
         while let stored = passed.popLast() {
-            guard hasRoom else { return sequence }
-            sequence = sequence.advanced(by: -1)
-            try take(stored, of: entry, sequence, isNamed: isNamed, &leaf)
+            guard hasRoom else { return min(sequence, range.upperBound) }
+            sequence = sequence.advanced(by: -stored.sequenceCount)
+            try take(stored, of: entry, sequence, within: range, isNamed: isNamed, &leaf)
         }
         return nil
     }
@@ -261,13 +277,16 @@ struct SliceReading {
             decoding: entry.bytes.span, at: offset, end: entry.header.bodyRange.upperBound)
     }
 
-    /// Takes one record or stub, when it is wanted.
+    /// Takes one record or stub when it is wanted, or the part of a pruned run that is in `range`.
     private mutating func take(
-        _ stored: StoredHead, of entry: Entry, _ sequence: Sequence, isNamed: Bool,
-        _ leaf: inout Leaf
+        _ stored: StoredHead, of entry: Entry, _ sequence: Sequence, within range: Range<Sequence>,
+        isNamed: Bool, _ leaf: inout Leaf
     ) throws(EntryDefect) {
         let ordinal = Int(sequence.value - entry.header.firstSequence.value)
         let recordedAt = entry.header.timestamp.advanced(byMicroseconds: ordinal)
+        guard stored.resource != .pruned else {
+            return try takeRun(stored, of: entry, sequence, recordedAt, within: range)
+        }
         switch job.request.form {
         case .evidence, .signedEvidence:
             return try takeEvidence(stored, of: entry, sequence, recordedAt, &leaf)
@@ -306,6 +325,10 @@ struct SliceReading {
                 EventRow.appendCompacted(stub, leaf: &leaf, to: &found.rows)
                 keep(sequence, rowFrom: start)
             }
+        case .expired:
+            guard job.request.form == .export, filter.resources != .administration else { return }
+            exportExpired(sequence..<sequence.advanced(by: 1), lastRecordedAt: recordedAt)
+        case .pruned: break
         }
     }
 

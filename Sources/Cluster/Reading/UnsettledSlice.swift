@@ -41,7 +41,9 @@ package struct UnsettledSlice: Sendable {
                 }
                 guard newest[key, default: .zero] <= sequence else { continue }
             }
-            if match.kind != .erased, sequence < before, ledger.retention.isHidden(sequence) {
+            if match.kind != .erased, !match.isExpired, sequence < before,
+                ledger.retention.isHidden(sequence)
+            {
                 guard request.form == .export, request.filter.reach.acceptsErased else { continue }
                 match.kind = .leftOutErased
             }
@@ -85,8 +87,8 @@ package struct UnsettledSlice: Sendable {
         let limit = Int(request.matchLimit)
         guard kept.count > limit, limit > 0 else { return }
         kept.removeLast(kept.count - limit)
-        let last = kept[limit - 1].place.sequence
-        head.next = request.isFalling ? last : last.advanced(by: 1)
+        let last: Range<Sequence> = kept[limit - 1].sequences
+        head.next = request.isFalling ? last.lowerBound : last.upperBound
     }
 
     private var sums: [UInt8] {
@@ -137,6 +139,9 @@ package struct UnsettledSlice: Sendable {
                 case .export:
                     slice.places = request.export.listsRevisions ? revisions : matches.map(\.place)
                     rows = export(rows)
+                    for match in found.matches where match.kind == .leftOutExpired {
+                        slice.head.expiredCount += UInt64(match.count)
+                    }
                 }
                 slice.rows = rows
                 slice.append(to: &payload)

@@ -66,7 +66,7 @@ package struct Replica {
             recovered: recovered, source: source, index: index, settings: settings, key: key,
             seed: seed, now: now)
         probes = ProbeSchedule(nonce: seed)
-        archive = Archive(settings, after: log.catalogue.lastIndex, seed: seed, now: now)
+        archive = Archive(settings, catalogue: log.catalogue, seed: seed, now: now)
         peerWatch = PeerWatch(now: now)
         integrity = IntegrityWatch(
             repairs: UnrecordedRepairs.reports(
@@ -203,6 +203,11 @@ package struct Replica {
             signing.requestSize(id: fetch.id, from: client, &log, &turn)
             return heed(&turn)
         }
+        if case .tree(.anchor(let holder, let size)) = fetch.item {
+            let outcome: Fetched.Outcome = tree.keepAnchor(of: holder, at: size, &log, &turn)
+            SigningWatch.send(Fetched(id: fetch.id, outcome: outcome), to: client, &turn)
+            return heed(&turn)
+        }
         log.answer(fetch, to: .client(client), tree: tree.report?.root, &turn)
     }
 
@@ -259,6 +264,7 @@ package struct Replica {
         administration.compactions.note(archive.report(log), of: log.identity.nodeID)
         administration.compactions.advance(&log, &turn)
         archive.repair(&log, &turn)
+        if archive.isSettled { archive.compression.advance(&log, &turn) }
         archive.sendFetches(log, &turn)
         if !archive.isSwapping {
             tree.grow(log, &turn)

@@ -41,6 +41,8 @@ package struct ReplicaSettings: Sendable {
     package var scrubPeriodNanoseconds: UInt64 = 7 * 86_400 * 1_000_000_000
     /// Bytes in a second that are read for it at most.
     package var scrubBytesPerSecond: UInt64 = 8 * 1_024 * 1_024
+    /// The newest archived segments that stay uncompressed; nil: nothing is compressed or measured.
+    package var uncompressedSegments: Int?
     /// Entries and chunks of segments that came from peers before this start, for the status.
     package var repairedEntries: UInt64 = 0
     package var repairedChunks: UInt64 = 0

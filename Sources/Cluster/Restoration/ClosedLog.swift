@@ -86,6 +86,7 @@ struct ClosedLog {
             throw .noState(file: FileName.state(last.lastIndex))
         }
         ledger = known ?? Ledger(seed: revisions.seed, archive: nil)
+        ledger.startedAfterExpiry = manifest.segments.contains(where: \.hasExpiry)
         stateDigest = manifest.segments.last?.stateTable ?? .zero
         let files: SegmentFiles
         do { files = try SegmentFiles(disk: disk) } catch { throw .source(error) }

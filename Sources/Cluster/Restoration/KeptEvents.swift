@@ -12,6 +12,9 @@ struct KeptEvents {
     private(set) var unremoved: Set<Sequence> = []
     private(set) var lost: LostRevisions
     private(set) var hasStubs: Bool = false
+    private(set) var expiredCount: UInt64 = 0
+    /// The time of the last pruned run's end, which its entry's header does not have.
+    private(set) var lastPrunedAt: Timestamp?
     private let erased: Set<Sequence>
     private let until: Sequence
     private var leaf: Leaf = Leaf(hash: SHA256())
@@ -38,8 +41,15 @@ struct KeptEvents {
             case .stub(let stub):
                 add(leaf.hash(entry: stub.leafEntry))
                 hasStubs = true
+                if case .expired = stub { expiredCount += 1 }
+            case .pruned(let run):
+                for subtree in run.subtrees { add(subtree.hash, height: subtree.height) }
+                hasStubs = true
+                expiredCount += UInt64(run.count)
+                lastPrunedAt = run.lastRecordedAt
+                return
             }
-            if case .stub(.erased) = stored { return }
+            if case .stub(let stub) = stored, stub.resource != .stub { return }
             if erased.contains(sequence) {
                 unremoved.insert(sequence)
             } else {
@@ -48,10 +58,13 @@ struct KeptEvents {
         }
     }
 
-    private mutating func add(_ leafHash: Digest) {
-        count += 1
-        var hash: Digest = leafHash
-        for _ in 0..<count.trailingZeroBitCount { hash = tree.parent(subtrees.removeLast(), hash) }
+    /// Adds a leaf, or a complete subtree of 2^`height` leaves.
+    private mutating func add(_ node: Digest, height: Int = 0) {
+        count += 1 << UInt64(height)
+        var hash: Digest = node
+        for _ in 0..<(count >> UInt64(height)).trailingZeroBitCount {
+            hash = tree.parent(subtrees.removeLast(), hash)
+        }
         subtrees.append(hash)
     }
 
@@ -64,7 +77,7 @@ struct KeptEvents {
 }
 
 extension SegmentFile {
-    /// Calls `body` with every record or stub in the segment's `bytes`, its sequence and its time.
+    /// Calls `body` with every record, stub or pruned run in the segment's `bytes`, its sequence and its time.
     func forEachEvent(
         in bytes: [UInt8], _ body: (StoredRecords.Stored, Sequence, Timestamp) -> Void
     ) throws(RestorationFailure) {

@@ -38,7 +38,7 @@ struct LostRevisions {
         if case .stub = stored { stubs[id] = sequence } else { stubs[id] = nil }
     }
 
-    /// nil for administrative and erased events.
+    /// nil for administrative, erased and expired events.
     private static func revision(
         of stored: StoredRecords.Stored, in bytes: [UInt8]
     ) -> ([UInt8], Revision)? {
@@ -46,7 +46,7 @@ struct LostRevisions {
         case .record(let record) where record.resource == .auditEvent:
             (Array(bytes[record.uniqueID]), record.revision)
         case .stub(.compacted(_, _, _, let revision, let id, _)): (id, revision)
-        case .record, .stub(.erased): nil
+        case .record, .stub(.erased), .stub(.expired), .pruned: nil
         }
     }
 }

@@ -19,6 +19,8 @@ struct OpenSegment {
 
     var term: Term { (last ?? before)?.term ?? .zero }
     var nextSequence: Sequence { (last ?? before)?.nextSequence ?? header.firstSequence }
+    /// How many sealed segments it counts as. A merged one keeps its number when it is cut.
+    var sealCount: UInt64 { UInt64(header.compaction?.sealCount ?? 1) }
     /// Behind the time of the last record.
     var nextTimestamp: Timestamp {
         guard let end = last ?? before else { return Timestamp(microseconds: 0) }
@@ -31,11 +33,9 @@ struct OpenSegment {
     }
 
     mutating func append(_ entry: EntryHeader, _ bytes: [UInt8]) {
-        precondition(
-            entry.index == (last ?? before)?.index.next ?? LogIndex(1), "entry \(entry.index)")
-        if runs.last?.term != entry.term {
-            runs.append(.init(firstIndex: entry.index, term: entry.term))
-        }
+        let next: LogIndex = (last ?? before)?.index.next ?? LogIndex(1)
+        precondition(entry.asFirst(from: next).index == next, "entry \(entry.index)")
+        if runs.last?.term != entry.term { runs.append(.init(firstIndex: next, term: entry.term)) }
         entries += bytes
         last = entry
     }
@@ -58,7 +58,8 @@ struct OpenSegment {
             clusterID: header.clusterID, after: before,
             compaction: CompactedHeader(
                 generation: compaction.generation, cut: compaction.cut,
-                compaction: compaction.compaction, sealChecksum: last.checksum))
+                compaction: compaction.compaction, sealChecksum: last.checksum,
+                sealCount: compaction.hasExpiry ? compaction.sealCount : nil))
     }
 
     func descriptor(state: StateTableFile, _ hash: SHA256) -> SegmentDescriptor {

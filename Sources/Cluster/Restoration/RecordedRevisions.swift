@@ -65,7 +65,7 @@ final class RecordedRevisions: ArchiveIndex {
         return erasure.uniqueID
     }
 
-    /// nil for what the index has no row of: administrative and erased events.
+    /// nil for what the index has no row of: administrative, erased and expired events.
     private func revision(
         of stored: StoredRecords.Stored, in bytes: Span<UInt8>
     ) -> (RevisionKey, Revision)? {
@@ -74,7 +74,7 @@ final class RecordedRevisions: ArchiveIndex {
             (RevisionKey(bytes, record.uniqueID, seed: seed), record.revision)
         case .stub(.compacted(_, _, _, let revision, let id, _)):
             (RevisionKey(id.span, 0..<id.count, seed: seed), revision)
-        case .record, .stub(.erased): nil
+        case .record, .stub(.erased), .stub(.expired), .pruned: nil
         }
     }
 
@@ -118,4 +118,5 @@ final class RecordedRevisions: ArchiveIndex {
     var isMergeDue: Bool { false }
     var blockCount: Int { 0 }
     func adopt(_ table: IndexTable) -> [IndexTable] { [] }
+    func adopt(_ expired: ExpiredRows) {}
 }

@@ -70,6 +70,7 @@ package struct Restoration<Source: Disk, Target: Disk> {
                 open = try cut(bytes, file, descriptor, at: until)
             } else {
                 try write(bytes, to: descriptor.file)
+                if log.ledger.rules.version >= .v4 { try compress(descriptor) }
                 manifest.append(descriptor, runs: runs(of: descriptor, in: parent))
             }
         }
@@ -82,14 +83,14 @@ package struct Restoration<Source: Disk, Target: Disk> {
         let origin = Restored.Parent(log, size: end.nextSequence, root: kept.root())
         let losses = Restored.Losses(
             of: ledger, end: origin.size, keepsTokens: keepsTokens,
-            compacted: kept.lost.sequences)
+            compacted: kept.lost.sequences, expiredEvents: kept.expiredCount)
         ledger.reopenErasures(of: kept.unremoved)
-        let lastKeptAt: Timestamp? = end.lastTimestamp
+        let lastKeptAt: Timestamp? = end.lastTimestamp.map { max($0, kept.lastPrunedAt ?? $0) }
         end.append(founding(on: origin, after: end))
         end.seal(term: end.term)
         guard let seal = end.last else { preconditionFailure("a segment without its SEAL") }
         ledger.found(
-            genesis, on: seal, segmentCount: manifest.segments.count + 1,
+            genesis, on: seal, segmentCount: Int(manifest.sealCount + end.sealCount),
             keepsTokens: keepsTokens, hasStubs: kept.hasStubs)
         let state = StateTableFile(
             seal: seal.index, bytes: StateTable.encode(ledger, clusterID: genesis.clusterID))
@@ -127,9 +128,9 @@ package struct Restoration<Source: Disk, Target: Disk> {
                 if let defect = entry.eventDefect(at: offset, in: bytes.span) {
                     throw .damaged(file, offset, .entry(defect))
                 }
-                guard entry.index == last?.entry.index.next ?? descriptor.firstIndex,
-                    entry.index <= descriptor.lastIndex,
-                    entry.term == parent.term(at: entry.index)
+                let next: LogIndex = last?.entry.index.next ?? descriptor.firstIndex
+                guard entry.asFirst(from: next).index == next, entry.index <= descriptor.lastIndex,
+                    entry.term == parent.term(at: next), entry.term == parent.term(at: entry.index)
                 else { throw .damaged(file, offset, .otherEntries) }
                 last = (entry, offset)
             }
@@ -177,13 +178,19 @@ package struct Restoration<Source: Disk, Target: Disk> {
     ) throws(RestorationFailure) -> Entry {
         let start = offset + entry.bodyRange.lowerBound
         var end = start
-        do throws(EntryDefect) {
-            for _ in 0..<count {
-                end += try RecordView.byteCount(
-                    bytes.span, at: end, end: offset + entry.bodyRange.upperBound)
+        var taken: Int = 0
+        while taken < count {
+            let head: StoredHead
+            do throws(EntryDefect) {
+                head = try StoredHead(
+                    decoding: bytes.span, at: end, end: offset + entry.bodyRange.upperBound)
+            } catch { throw .damaged(file, end, .entry(error)) }
+            let first: Sequence = entry.firstSequence.advanced(by: taken)
+            taken += head.sequenceCount
+            guard taken <= count else {
+                throw .expired(first..<first.advanced(by: head.sequenceCount))
             }
-        } catch {
-            throw .damaged(file, end, .entry(error))
+            end = head.range.upperBound
         }
         return Entry(
             kind: entry.kind, term: entry.term, after: open.last ?? open.before,
@@ -232,6 +239,13 @@ package struct Restoration<Source: Disk, Target: Disk> {
         try writing { () throws(DiskError) in
             try target.create(file, byteCount: 0)
             try target.write([bytes], to: file, at: 0)
+        }
+    }
+
+    /// At once, because the uncompressed archive may not fit the disk. Without room it is left to the node.
+    private func compress(_ segment: SegmentDescriptor) throws(RestorationFailure) {
+        _ = try writing { () throws(DiskError) in
+            try SegmentCompression(of: segment, on: target).run(isNode: true)
         }
     }
 

@@ -16,6 +16,8 @@ package enum RestorationFailure: Error, Equatable, Sendable {
     case newer(file: String)
     /// The events end before the sequence that was asked for.
     case beyondEnd(Sequence)
+    /// The sequence that was asked for lies inside these expired events.
+    case expired(Range<Sequence>)
     /// The genesis is of the cluster that was backed up.
     case sameCluster
 

@@ -80,12 +80,21 @@ package struct Restored: Equatable, Sendable {
         package let droppedMails: Int
         /// Running events that a `no stop_time` rule waited for, and that will raise no alert.
         package let droppedWatches: Int
+        /// The policy of the retention setting, which is suspended now.
+        package let suspendedPolicy: String?
         /// Compacted revisions that are their event's newest, because `until` left out the later ones.
         package let compacted: [Sequence]
+        /// Kept sequences whose events had expired in the source.
+        package let expiredEvents: UInt64
 
-        init(of ledger: Ledger, end: Sequence, keepsTokens: Bool, compacted: [Sequence]) {
+        init(
+            of ledger: Ledger, end: Sequence, keepsTokens: Bool, compacted: [Sequence],
+            expiredEvents: UInt64
+        ) {
+            self.expiredEvents = expiredEvents
             let directory: Directory = ledger.directory
             droppedWatches = ledger.watchCount
+            suspendedPolicy = ledger.retentionSetting?.setting.order.policyText
             self.compacted = compacted
             rewound = directory.subscriptions.filter { $0.position > end }
             sinks = directory.subscriptions.filter { $0.sink != nil }.map(\.name).sorted()

@@ -125,12 +125,18 @@ package enum CompactionPolicy: UInt32, Sendable {
     case latest = 1
     /// Events that were recorded before the time bound.
     case newerThan = 2
+    /// Such events with their stubs and index rows. From `LogRules.v4` on.
+    case expire = 4
+
+    /// Whether the clock decides what goes.
+    package var isByAge: Bool { self == .newerThan || self == .expire }
 
     package var slug: String {
         switch self {
         case .erasures: "erasures"
         case .latest: "latest"
         case .newerThan: "newer-than"
+        case .expire: "expire"
         }
     }
 }
@@ -160,13 +166,19 @@ package struct Compaction: Equatable, Sendable {
     /// Only with the policy `erasures`, from `LogRules.v4` on: a SEAL. The compaction removes the
     /// erasures before it, and no hold or later erasure makes it void. nil: it removes all.
     package let erasureBound: LogIndex?
+    /// How far the step takes its run or baseline, in segments as they were sealed. It differs from
+    /// the number of inputs only once an expiry has merged or skipped segments.
+    package let sealCount: UInt64
+    /// Present exactly with the policy `expire`.
+    package let expiry: ExpiryStep?
 
     package var isBaseline: Bool { policy == Self.baselinePolicy }
     package var isStepOfRun: Bool { policy != CompactionPolicy.erasures.rawValue && !isBaseline }
 
     package init(
         inputs: [Digest], cut: Sequence, policy: UInt32, policyVersion: UInt32,
-        timeBound: Timestamp, generation: UInt32, erasureBound: LogIndex? = nil
+        timeBound: Timestamp, generation: UInt32, erasureBound: LogIndex? = nil,
+        sealCount: UInt64? = nil, expiry: ExpiryStep? = nil
     ) {
         self.inputs = inputs
         self.cut = cut
@@ -175,6 +187,8 @@ package struct Compaction: Equatable, Sendable {
         self.timeBound = timeBound
         self.generation = generation
         self.erasureBound = erasureBound
+        self.sealCount = sealCount ?? UInt64(inputs.count)
+        self.expiry = policy == CompactionPolicy.expire.rawValue ? expiry ?? ExpiryStep() : nil
     }
 
     init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
@@ -187,6 +201,9 @@ package struct Compaction: Equatable, Sendable {
         inputs = try cursor.digests(bytes)
         let isBounded: Bool = policy == CompactionPolicy.erasures.rawValue && cursor.remaining > 0
         erasureBound = isBounded ? LogIndex(try cursor.integer(bytes)) : nil
+        let isCounted: Bool = policy != CompactionPolicy.erasures.rawValue && cursor.remaining > 0
+        sealCount = isCounted ? try cursor.counter(bytes) : UInt64(inputs.count)
+        expiry = policy == CompactionPolicy.expire.rawValue ? try ExpiryStep(&cursor, bytes) : nil
     }
 
     func append(to body: inout [UInt8]) {
@@ -197,6 +214,10 @@ package struct Compaction: Equatable, Sendable {
         body.append(littleEndian: generation)
         body.append(digests: inputs)
         if let erasureBound { body.append(littleEndian: erasureBound.value) }
+        if expiry != nil || sealCount != UInt64(inputs.count) {
+            body.append(littleEndian: sealCount)
+        }
+        expiry?.append(to: &body)
     }
 }
 
@@ -226,6 +247,12 @@ package struct Erasure: Equatable, Sendable {
     /// Only with the mark of a `RecordErasure`: the records that go, and the notifications.
     package var records: [Sequence] = []
     package var notifications: [UInt64] = []
+    /// The events of the unique_id, oldest first, once an expiry was ordered: nodes drop expired
+    /// index rows at different moments. Empty: each node asks its index.
+    package var events: [Sequence] = []
+
+    /// Of `events`. A full list is continued from the index.
+    package static let eventLimit: Int = 100_000
 
     package init(
         request: Identifier, author: TokenID, closedMark: Digest, uniqueID: [UInt8], reason: String
@@ -253,7 +280,13 @@ package struct Erasure: Equatable, Sendable {
             throw ByteDefect(offset: cursor.offset)
         }
         reason = try cursor.text(bytes)
-        guard RecordErasure.isMark(closedMark) else { return }
+        guard RecordErasure.isMark(closedMark) else {
+            guard cursor.remaining > 0 else { return }
+            events = try RecordErasure.numbers(&cursor, bytes, limit: Self.eventLimit)
+                .map { Sequence($0) }
+            guard !events.isEmpty else { throw ByteDefect(offset: cursor.offset - 4) }
+            return
+        }
         records = try RecordErasure.numbers(&cursor, bytes).map { Sequence($0) }
         notifications = try RecordErasure.numbers(&cursor, bytes)
     }
@@ -264,6 +297,7 @@ package struct Erasure: Equatable, Sendable {
         closedMark.append(to: &body)
         body.append(counted: uniqueID)
         body.append(counted: reason)
+        if !events.isEmpty { RecordErasure.append(events.map(\.value), to: &body) }
         guard RecordErasure.isMark(closedMark) else { return }
         RecordErasure.append(records.map(\.value), to: &body)
         RecordErasure.append(notifications, to: &body)
@@ -285,6 +319,9 @@ package enum ControlPayload: Equatable, Sendable {
     case erase(Erasure)
     /// The Merkle tree over the first `size` events; what is signed.
     case checkpoint(size: UInt64, root: Digest)
+    /// Somebody outside holds the root of the first `size` events, so expiry has to keep consistency
+    /// from there provable. From `LogRules.v4` on; the length of the body tells it from a checkpoint.
+    case anchor(holder: UInt64, size: UInt64)
     /// The apply rules from this entry on.
     case upgrade(applyRules: UInt32)
 
@@ -297,7 +334,7 @@ package enum ControlPayload: Equatable, Sendable {
         case .compactAbandoned: .compactAbandoned
         case .collect: .collect
         case .erase: .erase
-        case .checkpoint: .checkpoint
+        case .checkpoint, .anchor: .checkpoint
         case .upgrade: .upgrade
         }
     }
@@ -324,11 +361,14 @@ package enum ControlPayload: Equatable, Sendable {
             self = .compactAbandoned(compaction: compaction, reason)
         case .collect: self = .collect(compaction: LogIndex(try cursor.integer(bytes)))
         case .erase: self = .erase(try Erasure(&cursor, bytes))
+        case .checkpoint where cursor.remaining == 16:
+            let holder: UInt64 = try cursor.integer(bytes)
+            self = .anchor(holder: holder, size: try cursor.integer(bytes))
         case .checkpoint:
             let size = try cursor.integer(bytes, as: UInt64.self)
             self = .checkpoint(size: size, root: try Digest(&cursor, bytes))
         case .upgrade: self = .upgrade(applyRules: try cursor.integer(bytes))
-        case .genesis, .events, .noOperation, .directory:
+        case .genesis, .events, .noOperation, .directory, .pruned:
             throw ByteDefect(offset: cursor.offset)
         }
         try cursor.finish()
@@ -351,6 +391,9 @@ package enum ControlPayload: Equatable, Sendable {
         case .checkpoint(let size, let root):
             body.append(littleEndian: size)
             root.append(to: &body)
+        case .anchor(let holder, let size):
+            body.append(littleEndian: holder)
+            body.append(littleEndian: size)
         case .upgrade(let applyRules): body.append(littleEndian: applyRules)
         }
     }

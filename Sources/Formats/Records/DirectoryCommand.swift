@@ -36,26 +36,32 @@ package struct CompactionOrder: Equatable, Sendable {
     package let keptMicroseconds: UInt64
     /// Whether the open segment is sealed first, so that the run reaches everything before it.
     package let sealsFirst: Bool
+    /// Only with the policy `expire`.
+    package let applications: [ApplicationPeriod]
 
-    package init(policy: CompactionPolicy, keptMicroseconds: UInt64 = 0, sealsFirst: Bool) {
+    package init(
+        policy: CompactionPolicy, keptMicroseconds: UInt64 = 0, sealsFirst: Bool,
+        applications: [ApplicationPeriod] = []
+    ) {
+        self.applications = policy == .expire ? applications : []
         self.policy = policy
         self.keptMicroseconds = keptMicroseconds
         self.sealsFirst = sealsFirst
     }
 
-    /// The order with a policy as people write it: `latest`, or `newer-than:DAYS` with 1 to 36500
-    /// days. nil for other texts.
+    /// The order with a policy as people write it: `latest`, or `newer-than:DAYS` or
+    /// `expire:DAYS` with 1 to 36500 days. nil for other texts.
     package init?(_ policy: String, sealsFirst: Bool) {
         if policy == "latest" {
             self.init(policy: .latest, sealsFirst: sealsFirst)
             return
         }
-        let prefix = "newer-than:"
+        let byAge: CompactionPolicy = policy.hasPrefix("expire:") ? .expire : .newerThan
+        let prefix: String = byAge.slug + ":"
         guard policy.hasPrefix(prefix), let days = UInt64(policy.dropFirst(prefix.count)),
             (1...36_500).contains(days)
         else { return nil }
-        self.init(
-            policy: .newerThan, keptMicroseconds: days * 86_400_000_000, sealsFirst: sealsFirst)
+        self.init(policy: byAge, keptMicroseconds: days * 86_400_000_000, sealsFirst: sealsFirst)
     }
 
     package init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
@@ -67,12 +73,14 @@ package struct CompactionOrder: Equatable, Sendable {
         keptMicroseconds = try cursor.integer(bytes)
         guard keptMicroseconds < 1 << 62 else { throw ByteDefect(offset: place + 4) }
         sealsFirst = try cursor.integer(bytes, as: UInt8.self) != 0
+        applications = policy == .expire ? try ApplicationPeriod.list(&cursor, bytes) : []
     }
 
     package func append(to bytes: inout [UInt8]) {
         bytes.append(littleEndian: policy.rawValue)
         bytes.append(littleEndian: keptMicroseconds)
         bytes.append(sealsFirst ? 1 : 0)
+        if policy == .expire { ApplicationPeriod.append(applications, to: &bytes) }
     }
 }
 
@@ -97,6 +105,8 @@ package struct DirectoryCommand: Equatable, Sendable {
         /// unique_id that was asked for stands in it on the way to the leader only.
         case look(at: [UInt8])
         case directory(DirectoryChange)
+        /// nil clears the setting. From `LogRules.v4` on.
+        case setRetention(RetentionSetting?)
     }
 
     /// Names the request: repeating it changes nothing and gets the first answer.
@@ -193,6 +203,9 @@ extension DirectoryCommand.Change {
             self = .erase(uniqueID: uniqueID, reason: try cursor.text(bytes))
         case 40: self = .eraseRecords(try RecordErasure(&cursor, bytes))
         case 41: self = .eraseBatch(try ErasureBatch(&cursor, bytes))
+        case 50:
+            self = .setRetention(
+                try cursor.flag(bytes) ? try RetentionSetting(&cursor, bytes) : nil)
         case 25:
             let uniqueID = try cursor.counted(bytes)
             guard uniqueID.count <= Limits.shortStringBytes else {
@@ -244,6 +257,9 @@ extension DirectoryCommand.Change {
         case .eraseBatch(let batch):
             bytes.append(41)
             batch.append(to: &bytes)
+        case .setRetention(let setting):
+            bytes += [50, setting == nil ? 0 : 1]
+            setting?.append(to: &bytes)
         case .look(let uniqueID):
             bytes.append(25)
             bytes.append(counted: uniqueID)

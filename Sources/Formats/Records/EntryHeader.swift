@@ -24,6 +24,9 @@ package enum EntryKind: UInt8, CaseIterable, Sendable {
     case checkpoint = 12
     /// The apply rules are raised to a new version.
     case upgrade = 13
+    /// Only in compacted segments: stands for the entries after the previous one, through its own
+    /// index, of which an expiry left only `PrunedRun`s.
+    case pruned = 14
 }
 
 /// Why bytes are no entry. Offsets count from the entry's first byte.
@@ -57,7 +60,7 @@ package struct EntryHeader: Equatable, Sendable {
     package var index: LogIndex
     /// The sequence of the first record, or the next one to be given out when there is none.
     package var firstSequence: Sequence
-    /// Records in the body; each has one sequence.
+    /// Sequences in the body: one for each record or stub, and those of each `PrunedRun`.
     package var recordCount: Int
     /// The leader's time; record `i` counts as `i` microseconds later.
     package var timestamp: Timestamp
@@ -122,6 +125,14 @@ package struct EntryHeader: Equatable, Sendable {
         timestamp = Timestamp(microseconds: bytes.littleEndian(at: offset + 40))
         checksum = bytes.littleEndian(at: offset + 52)
         guard isCountable, recordCount <= Limits.entryRecords else { throw .record(offset: 0) }
+    }
+
+    /// A pruned entry with the index of the first entry that it stands for, for checks of continuity.
+    /// Other entries stay as they are.
+    package func asFirst(from first: LogIndex) -> EntryHeader {
+        var header: EntryHeader = self
+        if kind == .pruned { header.index = min(index, first) }
+        return header
     }
 
     /// Whether its numbers are below 2⁶², which no log reaches: they can be counted on from.

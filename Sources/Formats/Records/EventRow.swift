@@ -86,6 +86,20 @@ package enum EventRow {
         appendEnd(recordedAt, leafHash, to: &output)
     }
 
+    /// Appends one row for consecutive expired events, and a line feed. Its `sequence` is the last
+    /// one, so a reader resumes after it as after any other row.
+    package static func appendExpired(
+        _ sequences: Range<Sequence>, lastRecordedAt: Timestamp, to output: inout [UInt8]
+    ) {
+        JSONWriter.appendRaw("{\"expired\":true,\"first_sequence\":", to: &output)
+        JSONWriter.append(sequences.lowerBound.value, to: &output)
+        JSONWriter.appendRaw(",\"sequence\":", to: &output)
+        JSONWriter.append(sequences.upperBound.value - 1, to: &output)
+        JSONWriter.appendRaw(",\"recorded_at\":\"", to: &output)
+        RFC3339.append(lastRecordedAt, to: &output)
+        JSONWriter.appendRaw("\"}\n", to: &output)
+    }
+
     private static func appendEnd(
         _ recordedAt: Timestamp, _ leafHash: Digest, to output: inout [UInt8]
     ) {

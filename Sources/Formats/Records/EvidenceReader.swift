@@ -19,6 +19,9 @@ package struct EvidenceReader {
         package var hasUnsignedTimes: Bool = false
         /// Whether the line has `written_by_name`, which is in no record.
         package var hasWriterName: Bool = false
+        /// Of a line that stands for a subtree of expired events: their number. `leafHash` is then
+        /// the subtree's root, and `recordedAt` is absent.
+        package var subtreeCount: UInt64?
     }
 
     package enum Defect: Error, Equatable, Sendable {
@@ -42,7 +45,9 @@ package struct EvidenceReader {
         else { throw .malformed }
         var expected: [UInt8] = []
         let found: Line
-        if let label = text("left_out", line) {
+        if text("left_out", line) != nil, let root = text("subtree", line) {
+            found = try subtree(Sequence(number), root, line, &expected)
+        } else if let label = text("left_out", line) {
             found = try leftOut(Sequence(number), label, line, &expected)
         } else {
             found = try event(Sequence(number), line, &expected)
@@ -52,6 +57,22 @@ package struct EvidenceReader {
             throw .differs
         }
         return found
+    }
+
+    private func subtree(
+        _ first: Sequence, _ root: String, _ line: Span<UInt8>, _ expected: inout [UInt8]
+    ) throws(Defect) -> Line {
+        guard let count = integer("count", line), count > 0, count.nonzeroBitCount == 1,
+            count.trailingZeroBitCount
+                <= min(Subtree.heightLimit, first.value.trailingZeroBitCount),
+            let hash = Base64.decode(root), hash.count == Digest.byteCount
+        else { throw .malformed }
+        let subtree: Subtree = Subtree(
+            first: first, height: count.trailingZeroBitCount, hash: Digest(hash))
+        EvidenceRow.append(subtree, to: &expected)
+        return Line(
+            sequence: first, recordedAt: .absent, reason: .expired, leafHash: subtree.hash,
+            subtreeCount: UInt64(count))
     }
 
     private mutating func leftOut(

@@ -14,6 +14,13 @@ package enum EvidenceRow {
         case erased
         /// It was recorded before or behind the period, and shows where that begins or ends.
         case outside
+        case expired
+
+        /// The reasons that a manifest with these counts lists. Released verifiers compare the list,
+        /// and do not know `expired`.
+        package static func listed(for counts: [Reason: UInt64]) -> [Reason] {
+            allCases.filter { $0 != .expired || counts[$0] ?? 0 > 0 }
+        }
     }
 
     /// Appends an event as `EventRow` has it, with its salt and the canonical record.
@@ -53,6 +60,19 @@ package enum EvidenceRow {
         signed.startedAt = ExactTime.timestamp(bytes.copy(record.startTime)) ?? .absent
         signed.stoppedAt = ExactTime.timestamp(bytes.copy(record.stopTime ?? 0..<0)) ?? .absent
         return signed
+    }
+
+    /// Appends expired events of which only the hash of their subtree is left.
+    package static func append(_ subtree: Subtree, to output: inout [UInt8]) {
+        var hash: [UInt8] = []
+        subtree.hash.append(to: &hash)
+        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        object.member("left_out", Reason.expired.rawValue, to: &output)
+        object.member("sequence", subtree.first.value, to: &output)
+        object.member("count", UInt64(subtree.count), to: &output)
+        object.member("subtree", Base64.encode(hash), to: &output)
+        object.close(to: &output)
+        output.append(0x0A)
     }
 
     /// Appends what is left of an event that is left out.

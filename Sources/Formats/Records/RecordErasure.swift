@@ -81,7 +81,7 @@ package struct RecordErasure: Equatable, Sendable {
 
     /// Reads a count, and that many numbers in ascending order.
     static func numbers(
-        _ cursor: inout ByteCursor, _ bytes: Span<UInt8>
+        _ cursor: inout ByteCursor, _ bytes: Span<UInt8>, limit: Int = RecordErasure.limit
     ) throws(ByteDefect) -> [UInt64] {
         let count: UInt32 = try cursor.integer(bytes)
         guard count <= limit else { throw ByteDefect(offset: cursor.offset - 4) }

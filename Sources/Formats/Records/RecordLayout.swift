@@ -10,6 +10,10 @@ package enum Resource: UInt8, Sendable {
     case stub = 3
     /// What an erasure leaves of a record.
     case erased = 4
+    /// What an application's expiry leaves of a record.
+    case expired = 5
+    /// A `PrunedRun`, which stands for several sequences.
+    case pruned = 6
 }
 
 /// The offsets of a stored record; docs/reference/record-format.md has the tables.

@@ -1,6 +1,6 @@
 package import Bytes
 
-/// What a compaction leaves of a record (resource 3), or an erasure (resource 4).
+/// What a compaction leaves of a record (resource 3), an erasure (4) or an expiry (5).
 ///
 /// Behind the length and the resource, where every stored record has them, stands the leaf entry,
 /// which holds sequence and recorded_at; docs/reference/record-format.md has the tables.
@@ -12,6 +12,8 @@ package enum RecordStub: Equatable, Sendable {
         uniqueID: [UInt8], authorship: Authorship? = nil)
     /// Enough to prove the tree and to keep the unique_id closed.
     case erased(leafEntry: [UInt8], closedMark: Digest)
+    /// Enough to prove the tree.
+    case expired(leafEntry: [UInt8])
 
     /// Who wrote the record.
     package struct Authorship: Equatable, Sendable {
@@ -27,7 +29,17 @@ package enum RecordStub: Equatable, Sendable {
 
     package var leafEntry: [UInt8] {
         switch self {
-        case .compacted(let leafEntry, _, _, _, _, _), .erased(let leafEntry, _): leafEntry
+        case .compacted(let leafEntry, _, _, _, _, _), .erased(let leafEntry, _),
+            .expired(let leafEntry):
+            leafEntry
+        }
+    }
+
+    package var resource: Resource {
+        switch self {
+        case .compacted: .stub
+        case .erased: .erased
+        case .expired: .expired
         }
     }
 
@@ -58,6 +70,7 @@ package enum RecordStub: Equatable, Sendable {
                 self = try Self.compacted(leafEntry, &cursor, bytes, of: range.lowerBound)
             case Resource.erased.rawValue:
                 self = .erased(leafEntry: leafEntry, closedMark: try Digest(&cursor, bytes))
+            case Resource.expired.rawValue: self = .expired(leafEntry: leafEntry)
             default: throw ByteDefect(offset: range.lowerBound + 4)
             }
             guard authorship != nil || ownership.allSatisfy({ bytes[$0] == 0 }) else {
@@ -106,11 +119,6 @@ package enum RecordStub: Equatable, Sendable {
         precondition(leafEntry.count == Leaf.entryByteCount, "a leaf of \(leafEntry.count) bytes")
         let start = output.count
         output.append(littleEndian: UInt32(0))
-        let resource: Resource
-        switch self {
-        case .compacted: resource = .stub
-        case .erased: resource = .erased
-        }
         output.append(littleEndian: UInt32(resource.rawValue))
         output.append(contentsOf: leafEntry)
         switch self {
@@ -123,6 +131,7 @@ package enum RecordStub: Equatable, Sendable {
             output.append(contentsOf: uniqueID)
             authorship?.append(toStubAt: start, in: &output)
         case .erased(_, let closedMark): closedMark.append(to: &output)
+        case .expired: break
         }
         output.put(littleEndian: UInt32(output.count - start), at: start)
     }

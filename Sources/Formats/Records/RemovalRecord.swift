@@ -24,19 +24,22 @@ package struct RemovalRecord: Equatable, Sendable {
         }
     }
 
-    /// `latest`, `newer-than`, `erasure`, a `BaselineCause`, or any text of a later release.
+    /// `latest`, `newer-than`, `expire`, `erasure`, a `BaselineCause`, or any text of a later release.
     package let cause: String
     package let cut: Sequence
-    /// Only with `newer-than`.
+    /// Only with `newer-than` and `expire`.
     package let timeBound: Timestamp?
+    /// Only with `expire`: the latest bound of an application with a shorter period.
+    package let applicationBound: Timestamp?
     /// Whether this record's entry and the earlier ones record every stub of the log.
     package let isBaselineComplete: Bool
     package let ranges: [RemovalRange]
 
     package init(
         cause: String, cut: Sequence, timeBound: Timestamp?, isBaselineComplete: Bool = false,
-        ranges: [RemovalRange]
+        ranges: [RemovalRange], applicationBound: Timestamp? = nil
     ) {
+        self.applicationBound = applicationBound
         self.cause = cause
         self.cut = cut
         self.timeBound = timeBound
@@ -63,6 +66,9 @@ package struct RemovalRecord: Equatable, Sendable {
         object.member("cause", cause, to: &text)
         object.member("cut", cut.value, to: &text)
         if let timeBound { object.member("time_bound", RFC3339.text(timeBound), to: &text) }
+        if let applicationBound {
+            object.member("application_bound", RFC3339.text(applicationBound), to: &text)
+        }
         if isBaselineComplete { object.member("baseline", "complete", to: &text) }
         object.name("ranges", to: &text)
         var array: JSONArrayWriter = JSONArrayWriter(to: &text)
@@ -73,6 +79,9 @@ package struct RemovalRecord: Equatable, Sendable {
             element.member("count", range.count, to: &text)
             element.member("compacted", range.compacted.description, to: &text)
             element.member("erased", range.erased.description, to: &text)
+            if let expired = range.expired {
+                element.member("expired", expired.description, to: &text)
+            }
             element.close(to: &text)
         }
         array.close(to: &text)
@@ -96,7 +105,8 @@ package struct RemovalRecord: Equatable, Sendable {
         self.init(
             cause: cause, cut: Sequence(cut),
             timeBound: details.text("time_bound").flatMap(RFC3339.timestamp),
-            isBaselineComplete: details.text("baseline") == "complete", ranges: ranges)
+            isBaselineComplete: details.text("baseline") == "complete", ranges: ranges,
+            applicationBound: details.text("application_bound").flatMap(RFC3339.timestamp))
     }
 
     /// The events before `sequence` that the record of an erasure names; nil for any other record.
@@ -174,8 +184,11 @@ private struct Details {
             let compacted = digest("compacted", of: object),
             let erased = digest("erased", of: object)
         else { return nil }
+        let expired: Digest? = digest("expired", of: object)
+        guard expired != nil || member("expired", of: object) == nil else { return nil }
         return RemovalRange(
-            first: Sequence(first), count: count, compacted: compacted, erased: erased)
+            first: Sequence(first), count: count, compacted: compacted, erased: erased,
+            expired: expired)
     }
 
     private func digest(_ name: StaticString, of object: Int) -> Digest? {

@@ -5,13 +5,16 @@ package struct StoredRecords {
     package enum Stored {
         case record(RecordView)
         case stub(RecordStub)
+        case pruned(PrunedRun)
     }
 
     private var offset: Int
     private let end: Int
     private var left: Int
-    private var isFirst: Bool
-    /// Of the one that `next` gave last.
+    /// Sequences of the one that `next` gave last.
+    private var lastCount: Int = 0
+    /// Of the one that `next` gave last. Of a pruned run: its first sequence, and a time before which
+    /// none of its events was recorded.
     package private(set) var sequence: Sequence
     package private(set) var recordedAt: Timestamp
 
@@ -22,27 +25,31 @@ package struct StoredRecords {
         left = header.recordCount
         sequence = header.firstSequence
         recordedAt = header.timestamp
-        isFirst = true
     }
 
     /// The next one; nil behind the last. `bytes` are those that the entry stands in.
     package mutating func next(_ bytes: Span<UInt8>) throws(EntryDefect) -> Stored? {
         guard left > 0 else { return nil }
-        if !isFirst {
-            sequence = sequence.advanced(by: 1)
-            recordedAt = recordedAt.advanced(byMicroseconds: 1)
-        }
-        isFirst = false
+        sequence = sequence.advanced(by: lastCount)
+        recordedAt = recordedAt.advanced(byMicroseconds: lastCount)
         let head = try StoredHead(decoding: bytes, at: offset, end: end)
+        lastCount = head.sequenceCount
         defer {
             offset = head.range.upperBound
-            left -= 1
+            left -= head.sequenceCount
         }
         switch head.resource {
         case .auditEvent, .administration:
             return .record(
                 try RecordView(decoding: bytes, at: offset, end: head.range.upperBound))
-        case .stub, .erased: return .stub(try RecordStub(decoding: bytes, in: head.range))
+        case .stub, .erased, .expired:
+            return .stub(try RecordStub(decoding: bytes, in: head.range))
+        case .pruned:
+            let run: PrunedRun = try PrunedRun(decoding: bytes, in: head.range)
+            guard run.sequences.lowerBound == sequence, run.count <= left else {
+                throw .record(offset: offset)
+            }
+            return .pruned(run)
         }
     }
 }

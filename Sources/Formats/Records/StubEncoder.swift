@@ -5,6 +5,7 @@ package import Crypto
 package struct StubEncoder {
     /// Bytes of what an erasure leaves.
     package static let erasedByteCount = 8 + Leaf.entryByteCount + Digest.byteCount
+    package static let expiredByteCount: Int = 8 + Leaf.entryByteCount
 
     private let hash: SHA256
     /// Length, resource and leaf entry, in which the digest is zero.
@@ -77,6 +78,16 @@ package struct StubEncoder {
         hash.finish(into: &output, at: output.count - Digest.byteCount)
     }
 
+    /// Appends what an application's expiry leaves of `record`.
+    package mutating func append(
+        expiring record: RecordView, in bytes: Span<UInt8>, sequence: Sequence,
+        recordedAt: Timestamp, to output: inout [UInt8]
+    ) {
+        appendHead(
+            .expired, byteCount: Self.expiredByteCount, record, bytes, sequence, recordedAt,
+            to: &output)
+    }
+
     /// Appends what an erasure leaves of the stub that begins at `offset` in `bytes`.
     package func append(
         erasingStubAt offset: Int, in bytes: Span<UInt8>, closedMark: Digest,
@@ -89,18 +100,36 @@ package struct StubEncoder {
     }
 }
 
-/// Length and kind of anything that an entry holds for one event: a record or a stub.
+/// Length and kind of anything that an entry holds for events: a record, a stub or a pruned run.
 package struct StoredHead: Equatable, Sendable {
     package let resource: Resource
     package let range: Range<Int>
+    /// 1, except for a pruned run.
+    package let sequenceCount: Int
 
     /// Reads the head at `offset`; what it stands for must end at or before `end`.
     package init(decoding bytes: Span<UInt8>, at offset: Int, end: Int) throws(EntryDefect) {
-        let byteCount = try RecordView.byteCount(bytes, at: offset, end: end)
+        guard end - offset >= StubEncoder.expiredByteCount else { throw .record(offset: offset) }
         guard let resource = Resource(rawValue: bytes[offset + RecordLayout.resourceOffset])
         else { throw .record(offset: offset + RecordLayout.resourceOffset) }
+        // What an expiry leaves can be shorter than any record.
+        let byteCount: Int =
+            resource == .expired || resource == .pruned
+            ? Int(bytes.littleEndian(UInt32.self, at: offset))
+            : try RecordView.byteCount(bytes, at: offset, end: end)
+        guard byteCount <= end - offset else { throw .record(offset: offset) }
         let isErased = byteCount == StubEncoder.erasedByteCount
         guard resource != .erased || isErased else { throw .record(offset: offset) }
+        if resource == .pruned {
+            guard byteCount > PrunedRun.headByteCount else { throw .record(offset: offset) }
+            sequenceCount = Int(bytes.littleEndian(UInt32.self, at: offset + PrunedRun.countOffset))
+            guard sequenceCount > 0 else { throw .record(offset: offset) }
+        } else {
+            guard resource != .expired || byteCount == StubEncoder.expiredByteCount else {
+                throw .record(offset: offset)
+            }
+            sequenceCount = 1
+        }
         self.resource = resource
         range = offset..<(offset + byteCount)
     }

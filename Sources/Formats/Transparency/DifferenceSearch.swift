@@ -78,6 +78,9 @@ package struct DifferenceSearch: Sendable {
     private mutating func descend(_ tiles: [Tile], _ hashes: [[Digest]], _ own: some TreeHashes) {
         wanted = nil
         for (tile, others) in zip(tiles, hashes) {
+            if tile.level == 0, let nodes = try? own.nodes(in: tile.range) {
+                return compare(others, of: tile, with: nodes)
+            }
             let owns = try? own.hashes(level: tile.level, tile.range)
             guard let place = others.indices.first(where: { owns?[$0] != others[$0] }) else {
                 continue
@@ -91,5 +94,23 @@ package struct DifferenceSearch: Sendable {
             }
             return
         }
+    }
+
+    /// The own tree may be pruned there. Then the difference is at the first leaf of a subtree.
+    private mutating func compare(_ others: [Digest], of tile: Tile, with own: [TreeNode]) {
+        let leaves: [TreeNode] = zip(tile.range, others).map {
+            TreeNode(first: $0, height: 0, hash: $1)
+        }
+        difference = NodeComparison(found: own, known: leaves).differences.first.map {
+            Difference(leaf: $0.leaves.lowerBound, own: $0.found, other: $0.expected)
+        }
+    }
+
+    /// The other tree has pruned the wanted tile. Below the edge, its first leaf stands for the difference.
+    package mutating func endAtPrunedTile(own: some TreeHashes) {
+        guard let tile = wanted.take(), let parent else { return }
+        let owns: [Digest]? = try? own.hashes(
+            level: tile.level + 1, tile.number..<(tile.number + 1))
+        difference = Difference(leaf: tile.range.lowerBound, own: owns?.first, other: parent)
     }
 }

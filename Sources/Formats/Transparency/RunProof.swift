@@ -60,25 +60,27 @@ package struct RunProof: Equatable, Sendable {
     }
 
     /// The root of the tree of `size` leaves that has this run; nil where hashes are missing or left over. `next`
-    /// gives the hashes of the run's leaves in their order; nil ends it.
+    /// gives the hashes of the run's leaves in their order; nil ends it. `isGiven`: whether its next hash is the
+    /// root of exactly these leaves instead.
     package func root(
-        size: UInt64, _ hash: inout TreeHash, next: () -> Digest?
+        size: UInt64, _ hash: inout TreeHash, next: () -> Digest?,
+        isGiven: (Range<UInt64>) -> Bool = { _ in false }
     ) -> Digest? {
         guard size > 0, first + count <= size else { return nil }
         var rest = outside[...]
-        let root = root(of: 0..<size, &rest, &hash, next)
+        let root = root(of: 0..<size, &rest, &hash, next, isGiven)
         return rest.isEmpty ? root : nil
     }
 
     private func root(
         of range: Range<UInt64>, _ rest: inout ArraySlice<Digest>, _ hash: inout TreeHash,
-        _ next: () -> Digest?
+        _ next: () -> Digest?, _ isGiven: (Range<UInt64>) -> Bool
     ) -> Digest? {
         if range.isOutside(first..<(first + count)) { return rest.popFirst() }
-        if range.upperBound - range.lowerBound == 1 { return next() }
+        if range.upperBound - range.lowerBound == 1 || isGiven(range) { return next() }
         let split = range.split
-        guard let left = root(of: range.lowerBound..<split, &rest, &hash, next),
-            let right = root(of: split..<range.upperBound, &rest, &hash, next)
+        guard let left = root(of: range.lowerBound..<split, &rest, &hash, next, isGiven),
+            let right = root(of: split..<range.upperBound, &rest, &hash, next, isGiven)
         else { return nil }
         return hash.parent(left, right)
     }

@@ -3,14 +3,33 @@ package import Bytes
 /// Where the hashes of a tree are found.
 ///
 /// Hash n of level L is the root over the leaves from n·256^L up to (n + 1)·256^L; it is there once
-/// all of these are.
+/// all of these are. A pruned tree has all levels from 1 up, but in place of some leaves only the nodes
+/// above them.
 package protocol TreeHashes {
     associatedtype Failure: Error
 
     func hashes(level: Int, _ range: Range<UInt64>) throws(Failure) -> [Digest]
+
+    /// The lowest nodes that have a leaf of `range`, sorted. None is higher than a tile.
+    func nodes(in range: Range<UInt64>) throws(Failure) -> [TreeNode]
+
+    /// The hash of a subtree that is lower than a tile.
+    func subtree(at first: UInt64, height: Int, _ hash: inout TreeHash) throws(Failure) -> Digest
 }
 
 extension TreeHashes {
+    /// For a tree that has all its leaves.
+    package func nodes(in range: Range<UInt64>) throws(Failure) -> [TreeNode] {
+        zip(range, try hashes(level: 0, range)).map { TreeNode(first: $0, height: 0, hash: $1) }
+    }
+
+    /// For a tree that has all its leaves.
+    package func subtree(
+        at first: UInt64, height: Int, _ hash: inout TreeHash
+    ) throws(Failure) -> Digest {
+        hash.root(over: try hashes(level: 0, first..<(first + 1 << UInt64(height))))
+    }
+
     /// The root of the tree's first `size` leaves.
     package func root(
         size: UInt64, _ hash: inout TreeHash
@@ -94,8 +113,12 @@ extension TreeHashes {
             let count = Self.greatestPower(upTo: range.upperBound - start)
             let height = count.trailingZeroBitCount
             let first = start >> (height / 8 * 8)
-            let hashes = try hashes(level: height / 8, first..<(first + 1 << (height % 8)))
-            parts.append(hash.root(over: hashes))
+            if height < TreeNode.tileHeight {
+                parts.append(try subtree(at: first, height: height, &hash))
+            } else {
+                let hashes = try hashes(level: height / 8, first..<(first + 1 << (height % 8)))
+                parts.append(hash.root(over: hashes))
+            }
             start += count
         }
         var root = parts.removeLast()

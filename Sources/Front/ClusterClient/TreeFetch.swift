@@ -5,7 +5,7 @@ import Transparency
 
 // Invariants:
 // - a response has no older checkpoint than any that a gateway had returned when the request began
-// - "absent" is never the response for something that such a checkpoint covers
+// - "absent" is never the response for something that such a checkpoint covers, unless it has expired
 //
 // Both rest on the size of the newest checkpoint, which the leader confirms with a majority. Leaders
 // before `PeerVersion.v6` cannot: then the largest size that a node reports stands in for it.
@@ -47,9 +47,12 @@ struct TreeFetch {
             return .ask(node, item)
         }
         guard let leading = nodes.first(where: { $0.id == leader }) else { return .wait }
-        if size == nil, leading.versions.flatMap({ PeerVersion(common: $0) }) ?? .v3 >= .v6 {
-            return .ask(leading.id, .checkpointSize)
+        let version: PeerVersion = leading.versions.flatMap { PeerVersion(common: $0) } ?? .v3
+        if case .anchor = item {
+            return version >= .v6
+                ? .ask(leading.id, item) : .finish(Fetched(id: 0, outcome: .absent))
         }
+        if size == nil, version >= .v6 { return .ask(leading.id, .checkpointSize) }
         let size: UInt64 = self.size ?? reported
         self.size = size
         if isTile, !isCovered(by: size) { return .finish(Fetched(id: 0, outcome: .absent)) }
@@ -80,7 +83,10 @@ struct TreeFetch {
                 size = response.bytes.span.littleEndian(at: 0) as UInt64
                 return nil
             }
+        } else if case .anchor = asked {
+            if let response, response.outcome != .damaged { return response }
         } else if let response {
+            if response.isExpired { return response }
             if response.outcome == .absent, isTile, !isTileMissing {
                 isTileMissing = true
                 return nil

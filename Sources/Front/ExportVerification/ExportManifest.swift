@@ -44,7 +44,7 @@ package struct ExportManifest: Sendable {
     package func hasCounts(
         events: UInt64, leftOut: [EvidenceRow.Reason: UInt64], parts: Int, isComplete: Bool
     ) -> Bool {
-        let labels: [String] = EvidenceRow.Reason.allCases.map {
+        let labels: [String] = EvidenceRow.Reason.listed(for: leftOut).map {
             "\"\($0.rawValue)\":\(leftOut[$0] ?? 0)"
         }
         let expected: String =

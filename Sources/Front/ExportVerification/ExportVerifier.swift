@@ -30,8 +30,8 @@ package struct ExportVerifier {
     private var partCount: Int = 0
     /// Erasures among the run's first and last line.
     private var outerErasureCount: Int = 0
-    /// The leaf hashes of the current part that the root has not taken yet.
-    private var leaves: ArraySlice<Digest> = []
+    /// The hashes of the current part that the root has not taken yet, each with its number of leaves.
+    private var leaves: ArraySlice<(hash: Digest, count: UInt64)> = []
 
     private init(_ tar: TarReader, run: Range<UInt64>, root: TreeRoot) {
         self.tar = tar
@@ -88,18 +88,24 @@ package struct ExportVerifier {
     ) throws(ProofError) {
         var failure: ProofError?
         var hash: TreeHash = TreeHash()
+        // A subtree is aligned, so its line is the next one when the walk comes to its root.
         let computed: Digest? = proof.root(size: root.size, &hash) { () -> Digest? in
-            do throws(ProofError) {
-                if leaves.isEmpty { try readPart(onErasure) }
-            } catch {
-                failure = error
-            }
-            return leaves.popFirst()
+            fill(&failure, onErasure)
+            return leaves.popFirst()?.hash
+        } isGiven: { range in
+            guard range.lowerBound >= proof.first else { return false }
+            fill(&failure, onErasure)
+            return leaves.first?.count == range.upperBound - range.lowerBound
         }
         if let failure { throw failure }
         guard computed == root.hash else {
             throw ProofError("its events are not those that were signed")
         }
+    }
+
+    private mutating func fill(_ failure: inout ProofError?, _ onErasure: (String) -> Void) {
+        guard leaves.isEmpty, failure == nil else { return }
+        do throws(ProofError) { try readPart(onErasure) } catch { failure = error }
     }
 
     /// Reads the lines of the next part and its tables.
@@ -110,13 +116,13 @@ package struct ExportVerifier {
         partCount += 1
         let name: String = MemberLines.name("events", partCount, "ndjson")
         var lines: MemberLines = try MemberLines(try tar.take(name), of: name)
-        var hashes: [Digest] = []
+        var hashes: [(hash: Digest, count: UInt64)] = []
         var (audit, administration): ([UInt8], [UInt8]) = ([], [])
         while !lines.isAtEnd {
             let text: [UInt8] = lines.next() + [0x0A]
             let line: EvidenceReader.Line = try read(text)
             try tally.add(line, removals)
-            hashes.append(line.leafHash)
+            hashes.append((line.leafHash, line.subtreeCount ?? 1))
             if line.record?.resource == .auditEvent { audit += text }
             if line.record?.resource == .administration { administration += text }
             guard let erasure = ErasureLine.text(of: line) else { continue }
@@ -180,8 +186,9 @@ package struct ExportVerifier {
     }
 
     private func knows(readme: [UInt8]) -> Bool {
-        if layout == .complete { return readme.elementsEqual(ExportReadme.complete.utf8) }
-        return readme.elementsEqual(ExportReadme.standard.utf8)
-            || Self.earlierReadmes.contains(Hex.encode(SHA256().hash(readme)))
+        let text: String = layout == .complete ? ExportReadme.complete : ExportReadme.standard
+        return [text, text + ExportReadme.expiry].contains { readme.elementsEqual($0.utf8) }
+            || layout != .complete
+                && Self.earlierReadmes.contains(Hex.encode(SHA256().hash(readme)))
     }
 }

@@ -22,7 +22,7 @@ package struct ProvenPeriod: Sendable {
         let run: Range<UInt64> = tally.run
         guard let times = tally.times else { throw ProofError("its proof covers no event") }
         let endsBefore: Bool =
-            tally.insideTimes == nil && Self.precedesPeriod(run, last: times.upperBound, manifest)
+            !tally.hasInside && Self.precedesPeriod(run, last: times.upperBound, manifest)
         let hasAfter: Bool = tally.endsOutside && !endsBefore
         let first: UInt64 = endsBefore ? run.upperBound : run.lowerBound + tally.leadingCount
         sequences = first..<(run.upperBound - (hasAfter ? 1 : 0))

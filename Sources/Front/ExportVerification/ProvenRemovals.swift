@@ -8,12 +8,13 @@ import JSON
 package import Records
 package import Transparency
 
-/// The events of a run that the log has recorded as compacted or erased, from `removals-*.ndjson`.
+/// The events of a run that the log has recorded as removed, from `removals-*.ndjson`.
 package struct ProvenRemovals {
     private let run: Range<UInt64>
     private let root: TreeRoot
     private var compacted: SequenceSet = SequenceSet()
     private var erased: SequenceSet = SequenceSet()
+    private var expired: SequenceSet = SequenceSet()
     private var baseline: SequenceSet = SequenceSet()
     private var lastRecord: Sequence?
     private var evidence: EvidenceReader = EvidenceReader()
@@ -30,6 +31,7 @@ package struct ProvenRemovals {
         switch reason {
         case .compacted: compacted.contains(Sequence(sequence))
         case .erased: erased.contains(Sequence(sequence))
+        case .expired: expired.contains(Sequence(sequence))
         case .other, .administration, .outside: false
         }
     }
@@ -101,7 +103,11 @@ package struct ProvenRemovals {
                 let isErased: Bool = bitmaps.isErased(sequence)
                 if isCompacted { compacted.insert(sequence) }
                 if isErased { erased.insert(sequence) }
-                if removal.isBaseline, isCompacted || isErased { baseline.insert(sequence) }
+                let isExpired: Bool = bitmaps.isExpired(sequence)
+                if isExpired { expired.insert(sequence) }
+                if removal.isBaseline, isCompacted || isErased || isExpired {
+                    baseline.insert(sequence)
+                }
             }
         }
         return true
@@ -112,14 +118,18 @@ package struct ProvenRemovals {
             let compacted = base64(document.member("compacted", of: 0, in: line.span), line),
             let erased = base64(document.member("erased", of: 0, in: line.span), line)
         else { return nil }
+        let expired: [UInt8]? = base64(document.member("expired", of: 0, in: line.span), line)
+        let last: String = expired.map { ",\"expired\":\"\(Base64.encode($0))\"}" } ?? "}"
         let end: String =
-            ",\"compacted\":\"\(Base64.encode(compacted))\",\"erased\":\"\(Base64.encode(erased))\"}"
+            ",\"compacted\":\"\(Base64.encode(compacted))\",\"erased\":\"\(Base64.encode(erased))\""
+            + last
         for range in removal.ranges {
             let start: String = "{\"first\":\(range.first.value)"
             guard line.starts(with: start.utf8),
                 line.dropFirst(start.utf8.count).elementsEqual(end.utf8)
             else { continue }
-            return RemovalBitmaps(compacted: compacted, erased: erased, matching: range)
+            return RemovalBitmaps(
+                compacted: compacted, erased: erased, expired: expired, matching: range)
         }
         return nil
     }

@@ -29,6 +29,8 @@ struct RunTally {
     /// When the last of those was recorded.
     private(set) var leadingTime: Timestamp?
     private(set) var endsOutside: Bool = false
+    /// Whether a line is not `outside`. Those of subtrees have no time.
+    private(set) var hasInside: Bool = false
 
     init(run: Range<UInt64>) {
         self.run = run
@@ -42,6 +44,7 @@ struct RunTally {
         guard line.sequence.value == sequence else {
             throw ProofError("event \(sequence) is missing")
         }
+        if let count = line.subtreeCount { return try addSubtree(count, removals) }
         guard times?.upperBound ?? time <= time else {
             throw ProofError("event \(sequence) was recorded before the event that precedes it")
         }
@@ -49,6 +52,7 @@ struct RunTally {
         times = (times?.lowerBound ?? time)...time
         if let reason = line.reason { leftOut[reason, default: 0] += 1 }
         guard line.reason != .outside else { return try addOutside(sequence, time) }
+        hasInside = true
         insideTimes = (insideTimes?.lowerBound ?? time)...time
         guard let reason = line.reason else {
             eventCount += 1
@@ -56,6 +60,23 @@ struct RunTally {
             if line.hasWriterName { writerNameCount += 1 }
             return
         }
+        confirm(reason, of: sequence, removals)
+    }
+
+    private mutating func addSubtree(_ count: UInt64, _ removals: ProvenRemovals) throws(ProofError)
+    {
+        guard count <= run.upperBound - next else {
+            throw ProofError("it has more than its proof says")
+        }
+        for sequence in next..<(next + count) { confirm(.expired, of: sequence, removals) }
+        leftOut[.expired, default: 0] += count
+        next += count
+        hasInside = true
+    }
+
+    private mutating func confirm(
+        _ reason: EvidenceRow.Reason, of sequence: UInt64, _ removals: ProvenRemovals
+    ) {
         guard removals.confirm(reason, of: sequence) else { return }
         provenLeftOut[reason, default: 0] += 1
         if removals.isBaseline(sequence) { baselineCount += 1 }
@@ -64,7 +85,7 @@ struct RunTally {
     private mutating func addOutside(_ sequence: UInt64, _ time: Timestamp) throws(ProofError) {
         if next == run.upperBound {
             endsOutside = true
-        } else if insideTimes == nil {
+        } else if !hasInside {
             leadingCount += 1
             leadingTime = time
         } else {

@@ -82,7 +82,8 @@ extension GatewayServer {
                 return
             }
             switch outcome {
-            case .holds, .estimate: if !revalidateCredential(connection, now: now) { return }
+            case .holds, .estimate, .retention:
+                if !revalidateCredential(connection, now: now) { return }
             // The outcome of a change is told in any case.
             default: break
             }
@@ -99,7 +100,7 @@ extension GatewayServer {
         _ found: Fetched?, of item: FetchItem, to exchange: ExchangeID, now: Instant
     ) {
         if let place = WitnessPost.place(exchange) {
-            return take(proof: found, forWitness: place, now: now)
+            return take(found, of: item, forWitness: place, now: now)
         }
         guard let connection = connection(exchange) else { return }
         if item.endsWithNote, holdForCosignatures(found, of: item, connection, now: now) {

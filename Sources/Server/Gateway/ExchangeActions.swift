@@ -78,9 +78,13 @@ extension GatewayServer {
         switch incident {
         case .damage(let location): log.write(.error, "a replay met damage", [("where", location)])
         case .malformedSlice: log.write(.error, "a node sent a malformed slice of an export")
+        case .overtakenByExpiry(let sequence):
+            log.write(
+                .warning, "broke off a replay: events expired before it sent them",
+                [("sequence", "\(sequence)")])
         case .unprovenRemoval(let sequence):
             log.write(
-                .warning, "broke off a complete export: an event was removed while it ran",
+                .warning, "broke off a tar export: an event was removed while it ran",
                 [("sequence", "\(sequence)")])
         }
     }

@@ -12,17 +12,22 @@ package struct SegmentTally: Equatable, Sendable, CustomStringConvertible {
     package var erased = 0
     /// Control entries that lose an erased unique_id, or what describes a deleted user.
     package var redacted = 0
+    /// Events and compacted stubs that expire.
+    package var expired: Int = 0
+    /// Entries that an expiry drops, and expired stubs that join a pruned run.
+    package var pruned: Int = 0
     package var inputBytes = 0
     package var outputBytes = 0
 
     package init() {}
 
     /// Whether the output differs from the input.
-    package var changes: Bool { compacted + erased + redacted > 0 }
+    package var changes: Bool { compacted + erased + redacted + expired + pruned > 0 }
 
     package var description: String {
         guard changes else { return "\(inputBytes) bytes stay as they are" }
         return "\(kept) events stay, \(compacted) are compacted away, \(erased) are erased, "
+            + (expired > 0 ? "\(expired) expire, " : "")
             + "\(stubs) were gone before; \(inputBytes) bytes become \(outputBytes)"
     }
 
@@ -32,6 +37,8 @@ package struct SegmentTally: Equatable, Sendable, CustomStringConvertible {
         left.compacted += right.compacted
         left.erased += right.erased
         left.redacted += right.redacted
+        left.expired += right.expired
+        left.pruned += right.pruned
         left.inputBytes += right.inputBytes
         left.outputBytes += right.outputBytes
     }

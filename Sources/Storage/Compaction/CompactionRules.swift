@@ -27,6 +27,8 @@ package struct CompactionRules: Equatable, Sendable {
     package var settled: LogIndex
     /// The newest erasure of records: commands before it lose the text that they quote.
     package var quotesErasedBefore: LogIndex = .zero
+    /// Counts only with the policy `expire`.
+    package var expiry: ExpiryStep = ExpiryStep()
 
     package init(
         compaction: LogIndex, generation: UInt32, policy: CompactionPolicy, cut: Sequence,
@@ -57,6 +59,7 @@ package struct CompactionRules: Equatable, Sendable {
             compaction: index, generation: compaction.generation, policy: policy,
             cut: compaction.cut, timeBound: compaction.timeBound, held: held, erased: erased,
             knownUsers: knownUsers, keepsWriters: keepsWriters, settled: settled)
+        expiry = compaction.expiry ?? ExpiryStep()
     }
 
     /// Whether the command of the entry at `index` loses something.
@@ -174,6 +177,11 @@ package struct SupersededBits: Equatable, Sendable {
     package let first: Sequence
     /// Bit `i` of word `w` stands for `first` + 64 `w` + `i`; what lies beyond is not superseded.
     package let words: [UInt64]
+    /// For an expiry: revisions whose unique_id has another one at or after a later time bound, the
+    /// cluster's or an application's, with the latest such bound.
+    package var continued: [Sequence: Timestamp] = [:]
+    /// Revisions that stay because a hold covers another one of their unique_id.
+    package var pinned: Set<Sequence> = []
 
     package init(first: Sequence = .zero, words: [UInt64]) {
         self.first = first

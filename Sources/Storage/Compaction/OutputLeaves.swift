@@ -2,10 +2,11 @@ import Bytes
 import Crypto
 import Records
 
-/// The leaf hashes of the events that a compaction writes, which are also those of its input.
+/// The leaves and pruned subtrees that a compaction writes. The tree must have the same.
 struct OutputLeaves {
     private var leaf: Leaf = Leaf(hash: SHA256())
-    private(set) var hashes: [Digest] = []
+    /// A leaf has height 0.
+    private(set) var hashes: [Subtree] = []
 
     /// Adds the events of the entry at `start` of `bytes`.
     mutating func append(
@@ -13,14 +14,18 @@ struct OutputLeaves {
     ) throws(EntryDefect) {
         var records = StoredRecords(header, at: start)
         while let stored = try records.next(bytes) {
+            let hash: Digest
             switch stored {
             case .record(let record):
-                hashes.append(
-                    leaf.hash(
-                        of: record, in: bytes, sequence: records.sequence,
-                        recordedAt: records.recordedAt))
-            case .stub(let stub): hashes.append(leaf.hash(entry: stub.leafEntry))
+                hash = leaf.hash(
+                    of: record, in: bytes, sequence: records.sequence,
+                    recordedAt: records.recordedAt)
+            case .stub(let stub): hash = leaf.hash(entry: stub.leafEntry)
+            case .pruned(let run):
+                hashes += run.subtrees
+                continue
             }
+            hashes.append(Subtree(first: records.sequence, height: 0, hash: hash))
         }
     }
 }

@@ -1,4 +1,4 @@
-package import Bytes
+import Bytes
 import Crypto
 package import Records
 package import SegmentLog
@@ -25,24 +25,27 @@ package struct SegmentCompaction<D: Disk> {
         package let tally: SegmentTally
         package let removals: RemovalBitmaps
         /// The leaf hashes of what was written.
-        package let leaves: [Digest]
+        package let leaves: [Subtree]
     }
 
     private let disk: D
     private let input: SegmentDescriptor
+    private let merged: [SegmentDescriptor]
     private let before: SegmentDescriptor?
     private let rules: CompactionRules
     private let superseded: SupersededBits
     private let recycled: String?
 
     /// `before` is the segment in front of the input, nil in front of the first; `recycled` a file
-    /// that nobody needs, and that the output may become.
+    /// that nobody needs, and that the output may become. `merged` follow the input into its output.
     package init(
-        disk: D, input: SegmentDescriptor, after before: SegmentDescriptor?,
+        disk: D, input: SegmentDescriptor, merging merged: [SegmentDescriptor] = [],
+        after before: SegmentDescriptor?,
         rules: CompactionRules, superseded: SupersededBits, recycling recycled: String? = nil
     ) {
         self.disk = disk
         self.input = input
+        self.merged = merged
         self.before = before
         self.rules = rules
         self.superseded = superseded
@@ -54,6 +57,26 @@ package struct SegmentCompaction<D: Disk> {
         var compactor = compactor(.plan)
         try read(into: &compactor) { _ throws(ReadFailure) in true }
         return try compactor.finish()
+    }
+
+    /// Like `plan`, with the bytes on this node's disk, where the input is compressed. Stubs do not
+    /// compress, so the output is made and compressed in memory.
+    package func planStored() throws(ReadFailure) -> SegmentTally {
+        let stored: Int?
+        do { stored = try disk.storedByteCount(of: input.file) } catch { throw .disk(error) }
+        var tally: SegmentTally = try plan()
+        guard let stored, stored < input.byteCount else { return tally }
+        tally.inputBytes = stored
+        guard tally.changes else { return tally }
+        var compactor: Compactor = compactor(.run)
+        var size: CompressedSize = CompressedSize()
+        try read(into: &compactor) { compactor throws(ReadFailure) in
+            size.append(compactor.output)
+            compactor.drain()
+            return true
+        }
+        tally.outputBytes = size.storedByteCount
+        return tally
     }
 
     /// The same for a segment that may still grow: reads `byteCount` bytes, and expects no SEAL.
@@ -119,14 +142,25 @@ package struct SegmentCompaction<D: Disk> {
     }
 
     private func compactor(_ mode: Compactor.Mode) -> Compactor {
-        Compactor(input, after: before, rules: rules, superseded: superseded, mode: mode)
+        Compactor(input, merging: merged, after: before, rules: rules, superseded: superseded, mode: mode)
     }
 
-    /// Brings the file to `compactor`, piece by piece, as long as `goOn` says so behind each.
+    /// Brings the files to `compactor`, piece by piece, as long as `goOn` says so behind each.
     private func read(
         into compactor: inout Compactor, limit: Int = .max, checksDigest: Bool = false,
         goOn: (inout Compactor) throws(ReadFailure) -> Bool
     ) throws(ReadFailure) {
+        for (place, segment) in ([input] + merged).enumerated() {
+            if place > 0 { try compactor.beginNextInput() }
+            guard try read(segment, into: &compactor, limit, checksDigest, goOn) else { return }
+        }
+    }
+
+    /// false if `goOn` ended it.
+    private func read(
+        _ input: SegmentDescriptor, into compactor: inout Compactor, _ limit: Int,
+        _ checksDigest: Bool, _ goOn: (inout Compactor) throws(ReadFailure) -> Bool
+    ) throws(ReadFailure) -> Bool {
         var offset = 0
         var hasher: ChunkHasher = ChunkHasher()
         while offset < input.byteCount {
@@ -144,10 +178,11 @@ package struct SegmentCompaction<D: Disk> {
             let taken: Int = try compactor.take(piece.span)
             if checksDigest { hasher.update(piece.span, in: 0..<taken) }
             offset += taken
-            guard try goOn(&compactor) else { return }
+            guard try goOn(&compactor) else { return false }
         }
         if checksDigest, hasher.finish().root(SHA256()) != input.digest {
             throw .corrupt(file: input.file, offset: 0, defect: .digest)
         }
+        return true
     }
 }

@@ -4,6 +4,8 @@ package import Compaction
 package import Records
 package import RevisionTables
 package import SegmentLog
+import Transparency
+import TreeFiles
 
 /// The parts of a compaction that are work on files; each is bounded by the segments
 /// of one step (`ReplicaSettings.compactionSegments`).
@@ -33,6 +35,8 @@ package enum CompactionTask: Equatable, Sendable {
     /// Files of segments, and state tables, that the archive covers and does not name are removed;
     /// `fetched`: and what is left of takeovers that nobody goes on with.
     case sweep(fetched: Bool)
+    /// One more step of pruning the tree, with which a sweep ends.
+    case pruneTree
 }
 
 /// What came of such a part, durably.
@@ -44,7 +48,7 @@ package enum CompactionTaskReport: Equatable, Sendable {
     case made(compaction: LogIndex, [MadeSegment])
     /// An input is damaged, or there is no room for an output.
     case failed(compaction: LogIndex, ReadFailure)
-    case swapped(compaction: LogIndex, Manifest)
+    case swapped(compaction: LogIndex, Manifest, ExpiredRows)
     /// The same of an estimate.
     case planning
     /// nil where the manifest has no such place.
@@ -56,6 +60,8 @@ package enum CompactionTaskReport: Equatable, Sendable {
     case listedRuns(around: LogIndex, firstIndex: LogIndex, [RunEntry]?)
     /// Whether the segment at this place has to be compacted, as one that is damaged may have.
     case lookedForUsers(place: Int, version: UInt32, describesOthers: Bool)
+    /// The tree is not pruned yet; `swept` follows the last step.
+    case pruningTree
     case swept
     /// There are more steps.
     case forgetting(compaction: LogIndex)
@@ -80,16 +86,21 @@ extension Maintainer {
     ) throws(ReadFailure) -> CompactionTaskReport {
         switch task {
         case .make(let inputs, let rules):
-            guard let superseded = try supersededBits(for: rules) else {
-                return .preparing(compaction: rules.compaction)
+            let superseded: SupersededBits?
+            do { superseded = try supersededBits(for: rules, of: inputs.map(\.segment)) } catch {
+                guard manifest.segments.contains(where: { error.isDamage(of: $0.file) }) else {
+                    throw error
+                }
+                return .failed(compaction: rules.compaction, error)
             }
+            guard let superseded else { return .preparing(compaction: rules.compaction) }
             return try make(inputs, rules, superseded)
         case .plan(let place, let rules, let tail):
             do {
-                guard let bits = try estimatedBits(for: rules, tail: tail) else { return .planning }
+                guard let bits = try estimatedBits(for: rules, at: place, tail: tail) else { return .planning }
                 return try plan(place, rules, bits, tail: tail)
             } catch {
-                guard tail.contains(where: { error.isDamage(of: $0.file) }) else { throw error }
+                guard segments(with: tail).contains(where: { error.isDamage(of: $0.file) }) else { throw error }
                 return .unplanned(error)
             }
         case .findEvent(let search):
@@ -103,53 +114,73 @@ extension Maintainer {
             return try forget(compaction, sequences)
         case .takeOver(let segments, let compaction):
             try takeOver(segments, through: compaction)
-            return .swapped(compaction: compaction, manifest)
+            return try swapped(compaction)
         case .swap(let compaction, let outputs):
             if manifest.compactedThrough < compaction {
                 var next = manifest
                 next.replace(with: outputs, through: compaction)
                 replacedFiles += replaced(by: outputs)
                 if PlantedBug.inputsRemovedEarly.isPlanted { try removeFound(replacedFiles) }
-                try onDisk { disk throws(DiskError) in try next.store(on: disk, hash) }
-                manifest = next
+                if next.segments == manifest.segments {
+                    (manifest, hasUnstoredSteps) = (next, true)
+                } else {
+                    try store(next)
+                }
             }
-            return .swapped(compaction: compaction, manifest)
+            return try swapped(compaction)
         case .sweep(let fetched):
             try endPasses()
             try sweep(fetched: fetched)
-            return .swept
+            if hasUnstoredSteps { try store(manifest) }
+            return try beginPruningTree()
+        case .pruneTree: return try pruneTree() ? .pruningTree : .swept
         }
     }
 
     private mutating func make(
         _ inputs: [CompactionInput], _ rules: CompactionRules, _ superseded: SupersededBits
     ) throws(ReadFailure) -> CompactionTaskReport {
+        let segments: [SegmentDescriptor] = inputs.map(\.segment)
+        var inputs: [CompactionInput] = inputs
+        do {
+            inputs = try MergePlan.groups(
+                of: inputs, rules: rules, superseded: superseded, on: disk)
+        } catch {
+            return try failure(error, of: segments, rules)
+        }
         let recycled = try takeRecycled(atMost: inputs.count)
-        let known = KnownLeaves(tree: try openTree(), disk: disk)
+        let root: TreeRoot = try openTree().newestRoot
         var makings: [SegmentMaking] = []
         for (place, input) in inputs.enumerated() {
             makings.append(
                 SegmentMaking(
                     input: input, rules: rules, superseded: superseded,
                     recycled: place < recycled.count ? recycled[place] : nil,
-                    leaves: try known.leaves(of: input.segment)))
+                    tree: root))
         }
         let results = try run(makings) { () throws(ReadFailure) in try removeFound(replacedFiles) }
         replacedFiles = []
         // Where the output is the input nothing is written over.
         try removeFound(recycled)
         var made: [MadeSegment] = []
-        for (input, result) in zip(inputs, results) {
+        for result in results {
             switch result {
             case .success(let segment): made.append(segment)
-            case .failure(let error):
-                // What does not fit is swept away: no manifest names it.
-                guard error.isCorrupt || error.isDamage(of: input.segment.file) || error.isNoSpace
-                else { throw error }
-                return .failed(compaction: rules.compaction, error)
+            case .failure(let error): return try failure(error, of: segments, rules)
             }
         }
         return .made(compaction: rules.compaction, made)
+    }
+
+    /// Throws unless an input is damaged or an output does not fit, which is swept away later.
+    private func failure(
+        _ error: ReadFailure, of inputs: [SegmentDescriptor], _ rules: CompactionRules
+    ) throws(ReadFailure) -> CompactionTaskReport {
+        guard
+            error.isCorrupt || error.isNoSpace
+                || inputs.contains(where: { error.isDamage(of: $0.file) })
+        else { throw error }
+        return .failed(compaction: rules.compaction, error)
     }
 
     /// On threads of their own where there are some, with `work` beside them; else one behind the
@@ -181,8 +212,7 @@ extension Maintainer {
             try segment.describe(
                 after: place > 0 ? next.segments[place - 1] : nil, on: disk)
         }
-        try onDisk { disk throws(DiskError) in try next.store(on: disk, hash) }
-        manifest = next
+        try store(next)
     }
 
     private func plan(
@@ -199,7 +229,7 @@ extension Maintainer {
                 disk: disk, input: segments[place], after: place > 0 ? segments[place - 1] : nil,
                 rules: rules, superseded: superseded)
             let isArchived = place < manifest.segments.count
-            let tally = isArchived ? try compaction.plan() : try compaction.planPrefix()
+            let tally = isArchived ? try compaction.planStored() : try compaction.planPrefix()
             return .planned(segments[place], tally)
         } catch {
             guard error.isCorrupt || error.isDamage(of: segments[place].file) else { throw error }
@@ -219,7 +249,7 @@ extension Maintainer {
             var index = segment.firstIndex
             while index <= segment.lastIndex {
                 let entry = places.place(of: index, term: manifest.term(at: index))
-                index = index.next
+                index = entry.header.index.next
                 guard entry.header.kind == .directory,
                     let command = try LogReader(disk: disk).command(at: entry)
                 else { continue }
@@ -240,12 +270,14 @@ extension Maintainer {
 
     /// The files of this manifest's segments that `outputs` replace.
     private func replaced(by outputs: [SegmentDescriptor]) -> [String] {
-        outputs.flatMap { output -> [String] in
-            guard let place = manifest.place(holding: output.firstIndex),
-                case let input = manifest.segments[place], input.file != output.file
-            else { return [] }
-            return [input.file, input.places]
+        var files: [String] = []
+        for (place, output) in outputs.enumerated() where place == 0 || outputs[place - 1] != output {
+            let inputs: Range<Int> = manifest.places(overlapping: output.firstIndex...output.lastIndex)
+            for input in manifest.segments[inputs] where input.file != output.file {
+                files += [input.file, input.places]
+            }
         }
+        return files
     }
 
     /// Takes segments out of what is to be removed, to be written over.

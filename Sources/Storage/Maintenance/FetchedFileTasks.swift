@@ -28,7 +28,8 @@ extension Maintainer {
         if isResumed { try rewrite(file, digests, except: Set(bad)) }
         guard bad.isEmpty else { return bad }
         try onDisk { disk throws(DiskError) in
-            if try disk.byteCount(of: file) != digests.byteCount {
+            let hasTableDamage: Bool = try disk.tableDamage(of: file) != nil
+            if try disk.byteCount(of: file) != digests.byteCount || hasTableDamage {
                 try disk.resize(file, byteCount: digests.byteCount)
             }
             if FetchedFiles.isName(file) { try disk.sync([file]) }

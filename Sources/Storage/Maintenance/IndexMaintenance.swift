@@ -1,5 +1,4 @@
 import BugZoo
-import Compaction
 package import Records
 package import RevisionTables
 package import SegmentLog
@@ -12,6 +11,7 @@ package import SegmentLog
 //   first: a merge that is under way is given up for them, and none begins before their rows have left
 // - a file that was replaced goes when the node's loop has let go of it and no pass reads it
 // - when the rows of erased events have left, no file holds them any more, replaced ones included
+// - rows of expired events are hidden with the manifest that shows them as expired, and leave later
 
 /// Rows of erased events that leave the index.
 struct Forgetting {
@@ -20,13 +20,6 @@ struct Forgetting {
     var left: ArraySlice<Sequence>
     /// The table that is written again.
     var merge: TableMerge?
-}
-
-/// Which events have a later revision below a cut, that of a compaction or of an estimate.
-enum SupersededSearch {
-    /// The pass over the tables is under way.
-    case passing(cut: Sequence, SupersededPass)
-    case known(cut: Sequence, SupersededBits)
 }
 
 extension Maintainer {
@@ -45,14 +38,20 @@ extension Maintainer {
     }
 
     /// Goes one step on with the merge that is under way, or begins the next. While erased events
-    /// leave, and when there is no room, the tables stay as they are.
-    mutating func mergeStep() throws(ReadFailure) -> MaintenanceReport {
-        guard forgetting == nil else { return .merged(nil) }
+    /// leave, and when there is no room, the tables stay as they are. `purges`: the next one drops
+    /// expired rows.
+    mutating func mergeStep(purges: Bool) throws(ReadFailure) -> MaintenanceReport {
+        guard forgetting == nil, !hasVoidTables else { return .merged(nil) }
         var next = merge.take()
         do throws(IndexFailure) {
             if next == nil {
-                guard let inputs = tables.nextMerge() else { return .merged(nil) }
-                next = try TableMerge(joining: inputs, disk: disk)
+                guard let inputs = purges ? tables.nextPurge() : tables.nextMerge() else {
+                    return .merged(nil)
+                }
+                next =
+                    purges
+                    ? try TableMerge(purging: inputs, of: tables.expired, disk: disk)
+                    : try TableMerge(joining: inputs, expired: tables.expired, disk: disk)
             }
             guard let table = try next?.step(byteBudget: mergeStepBytes, disk: disk) else {
                 merge = next
@@ -62,7 +61,8 @@ extension Maintainer {
             return .merged(table)
         } catch .disk(let error) where error.code == DiskError.noSpace {
             try abandon(next)
-            return .merged(nil)
+            // A purge may fit where the merge before it did not.
+            return purges && next?.isPurge == false ? .merging : .merged(nil)
         } catch {
             throw try discarding(error)
         }
@@ -85,7 +85,8 @@ extension Maintainer {
         do throws(IndexFailure) {
             if work.merge == nil {
                 work.merge = try TableMerge(
-                    rewriting: next, leavingOutEvents: sequences, disk: disk)
+                    rewriting: next, leavingOutEvents: sequences, expired: tables.expired,
+                    disk: disk)
             }
             let table = try work.merge?.step(byteBudget: mergeStepBytes, disk: disk)
             if let table {
@@ -110,96 +111,25 @@ extension Maintainer {
         try onDisk { disk throws(DiskError) in try merge.abandon(disk: disk) }
     }
 
-    /// Which events have a later revision below the cut of a compaction that asks for it; nil when
-    /// that takes another step. Known for one cut at a time: all inputs of a run share it.
-    mutating func supersededBits(
-        for rules: CompactionRules
-    ) throws(ReadFailure) -> SupersededBits? {
-        var search = superseded.take()
-        let bits = try goOn(&search, for: rules)
-        superseded = search
-        try removeTables()
-        return bits
-    }
-
-    /// The same for an estimate, whose cut may lie in `tail`.
-    mutating func estimatedBits(
-        for rules: CompactionRules, tail: [SegmentDescriptor]
-    ) throws(ReadFailure) -> SupersededBits? {
-        var search = estimated.take()
-        let bits = try goOn(&search, for: rules, tail: tail)
-        estimated = search
-        try removeTables()
-        return bits
-    }
-
-    private func goOn(
-        _ search: inout SupersededSearch?, for rules: CompactionRules,
-        tail: [SegmentDescriptor] = []
-    ) throws(ReadFailure) -> SupersededBits? {
-        guard rules.policy == .latest else { return SupersededBits(words: []) }
-        if case .known(rules.cut, let bits) = search { return bits }
-        var begun: SupersededPass?
-        if case .passing(rules.cut, let pass) = search.take() { begun = pass }
-        let tailRows = begun == nil ? try rows(of: tail, before: rules.cut) : nil
-        do throws(IndexFailure) {
-            var pass: SupersededPass
-            if let begun = begun.take() {
-                pass = begun
-            } else if let tailRows {
-                pass = try SupersededPass(tables, tail: tailRows, cut: rules.cut, disk: disk)
-            } else {
-                let cut = PlantedBug.cutIgnored.isPlanted ? tables.nextSequence : rules.cut
-                pass = try SupersededPass(
-                    tables, cut: min(cut, tables.nextSequence), disk: disk)
-            }
-            guard let found = try pass.step(byteBudget: supersededStepBytes, disk: disk) else {
-                search = .passing(cut: rules.cut, pass)
-                return nil
-            }
-            let bits = SupersededBits(words: found.words)
-            search = .known(cut: rules.cut, bits)
-            return bits
-        } catch {
-            throw try discarding(error)
-        }
-    }
-
-    /// The rows of the events before `cut` that no table has yet; nil if there are none.
-    private func rows(
-        of tail: [SegmentDescriptor], before cut: Sequence
-    ) throws(ReadFailure) -> SegmentRows? {
-        guard !tail.isEmpty, tables.nextSequence < cut else { return nil }
-        var rows = SegmentRows(seed: tables.seed, within: tables.nextSequence..<cut)
-        for segment in segments(with: tail).dropFirst(manifest.segments.count) {
-            try walk(segment) { step, walk throws(ReadFailure) in
-                try rows.append(step, of: walk)
-                return true
-            }
-        }
-        return rows
-    }
-
     /// Gives up the passes that are under way, when there are some: nothing asks for that of a
     /// compaction any more, and an estimate begins its own anew.
     mutating func endPasses() throws(ReadFailure) {
-        if case .passing = superseded { superseded = nil }
-        if case .passing = estimated { estimated = nil }
+        if superseded?.isPassing == true { superseded = nil }
+        if estimated?.isPassing == true { estimated = nil }
         try removeTables()
     }
 
     /// Removes the tables that nobody uses any more. A pass that is under way goes on with those
     /// that it began with.
     mutating func removeTables() throws(ReadFailure) {
-        if case .passing = superseded { return }
-        if case .passing = estimated { return }
+        guard superseded?.isPassing != true, estimated?.isPassing != true else { return }
         let files = tablesToRemove
         tablesToRemove = []
         try onDisk { disk throws(DiskError) in try disk.remove(files) }
     }
 
     /// What to say of `failure`. A damaged table is removed, so that the next start makes it again.
-    private func discarding(_ failure: IndexFailure) throws(ReadFailure) -> ReadFailure {
+    func discarding(_ failure: IndexFailure) throws(ReadFailure) -> ReadFailure {
         if let file = failure.file {
             try onDisk { disk throws(DiskError) in try disk.remove(file) }
         }
@@ -227,6 +157,7 @@ extension IndexTables {
             opened = try open(disk: disk, through: archive.nextSequence, seed: seed)
         } catch { throw .disk(error) }
         var tables = opened.tables
+        try tables.hideExpiredRows(of: archive, disk: disk)
         for range in opened.missing {
             for place in archive.segments.indices {
                 let segment = archive.segments[place]
@@ -234,7 +165,9 @@ extension IndexTables {
                 guard !part.isEmpty else { continue }
                 let rows = try rows(of: place, in: archive, part, tables.seed, disk)
                 do throws(IndexFailure) {
-                    _ = tables.adopt(try rows.write(sequences: part, disk: disk))
+                    let stamp: UInt64 = tables.expired.stamp(of: part)
+                    _ = tables.adopt(
+                        try rows.write(sequences: part, expiryStamp: stamp, disk: disk))
                 } catch {
                     throw ReadFailure(error)
                 }
@@ -244,7 +177,7 @@ extension IndexTables {
     }
 
     /// The rows of a segment of the archive that are of events in `part`.
-    private static func rows(
+    static func rows(
         of place: Int, in archive: Manifest, _ part: Range<Sequence>, _ seed: RevisionKey.Seed,
         _ disk: some Disk
     ) throws(ReadFailure) -> SegmentRows {

@@ -6,21 +6,25 @@ import TreeFiles
 
 /// What a node's tree says of the events in files that are about to replace its own.
 struct KnownLeaves<D: Disk> {
-    let tree: EventTree
+    /// The tree's newest root, from memory.
+    let root: TreeRoot
     let disk: D
 
-    /// Checked against the root. nil if the tree does not reach so far, or its files are damaged.
-    func leaves(of segment: SegmentDescriptor) throws(ReadFailure) -> [Digest]? {
-        var tree: EventTree = tree
-        guard tree.size >= segment.nextSequence.value else { return nil }
-        do throws(ReadFailure) {
-            let root: TreeRoot = try tree.root(size: tree.size, on: disk)
-            return try VerifiedHashes(StoredHashes(disk), root: root).hashes(
-                level: 0, segment.firstSequence.value..<segment.nextSequence.value)
-        } catch {
-            guard error.isCorrupt || error.isUnreadable else { throw error }
-            return nil
+    /// Whether `subtrees` leave out some of `sequences`, or the tree has other events. What the tree
+    /// lacks, or has in damaged files, is not compared.
+    func contradicts(_ subtrees: [Subtree], as sequences: Range<Sequence>) throws(ReadFailure)
+        -> Bool
+    {
+        var next: Sequence = sequences.lowerBound
+        for subtree in subtrees {
+            guard subtree.first == next else { return true }
+            next = subtree.sequences.upperBound
         }
+        guard next == sequences.upperBound else { return true }
+        let comparison: NodeComparison? = try unlessDamaged { hashes throws(ReadFailure) in
+            try hashes.comparison(with: subtrees.map { TreeNode($0) }, size: root.size)
+        }
+        return comparison?.differences.isEmpty == false
     }
 
     /// The first event of the fetched files that the tree contradicts. Segments that replace none
@@ -28,8 +32,10 @@ struct KnownLeaves<D: Disk> {
     func contradiction(
         in fetched: [SegmentDescriptor], replacing archive: Manifest
     ) throws(ReadFailure) -> Alteration? {
-        for segment in fetched where archive.place(holding: segment.firstIndex) != nil {
-            guard let leaves = try leaves(of: segment) else { continue }
+        for segment in fetched
+        where archive.place(holding: segment.firstIndex) != nil
+            && segment.firstSequence.value < root.size
+        {
             let file: SegmentEvents
             do {
                 file = try SegmentEvents(
@@ -37,13 +43,32 @@ struct KnownLeaves<D: Disk> {
             } catch { throw .disk(error) }
             // Damage since the fetch is this node's, and is repaired like any other.
             guard file.digest == segment.digest else { continue }
-            for (offset, leaf) in leaves.enumerated() {
-                let sequence: Sequence = segment.firstSequence.advanced(by: offset)
-                let found: Digest = file[sequence]?.leaf ?? .zero
-                guard found != leaf else { continue }
-                return Alteration(.archive, at: sequence, found: found, expected: leaf)
+            let differences: [NodeComparison.Difference]? = try unlessDamaged {
+                hashes throws(ReadFailure) in
+                try file.compare(as: segment, with: hashes, size: root.size).differences
             }
+            if let first = differences?.first { return Alteration(.archive, first) }
         }
         return nil
+    }
+
+    private func unlessDamaged<Value>(
+        _ read: (VerifiedHashes) throws(ReadFailure) -> Value
+    ) throws(ReadFailure) -> Value? {
+        do throws(ReadFailure) {
+            return try read(VerifiedHashes(StoredHashes(disk), root: root))
+        } catch {
+            guard error.isCorrupt || error.isUnreadable else { throw error }
+            return nil
+        }
+    }
+}
+
+extension Alteration {
+    /// A subtree of expired events differs at its first sequence.
+    init(_ kind: Kind, _ difference: NodeComparison.Difference) {
+        self.init(
+            kind, at: Sequence(difference.leaves.lowerBound), found: difference.found,
+            expected: difference.expected)
     }
 }

@@ -13,9 +13,14 @@ package struct Maintainer<D: Disk> {
     let disk: D
     let hash = SHA256()
     package internal(set) var manifest: Manifest
+    package var manifestWriter: ManifestWriter = ManifestWriter()
+    /// Compaction steps that changed no segment are only in memory. A start would do them again.
+    var hasUnstoredSteps: Bool = false
     var tables: IndexTables
     var merge: TableMerge?
     var forgetting: Forgetting?
+    /// Some tables wait to be rebuilt by the next start: none is merged any more.
+    var hasVoidTables: Bool = false
     /// What was scrubbed last.
     var scrubbing: (segment: SegmentDescriptor, digests: ChunkDigests)?
     /// Bytes of rows that one step of writing an index table from others handles: about 20 ms of
@@ -37,6 +42,8 @@ package struct Maintainer<D: Disk> {
         )?
     /// nil before it was asked for, and when its files have to be looked at again.
     var tree: EventTree?
+    /// The pruning of the tree that is under way, or was done last.
+    var treePruning: TreePruning?
     /// Files that the swap before replaced; the next makings go on beside their removal.
     var replacedFiles: [String] = []
     /// Tables that are to be removed once no pass under way reads them any more.
@@ -78,7 +85,8 @@ package struct Maintainer<D: Disk> {
                 guard error.isDamage(of: segment.file) else { throw error }
             }
             return .done
-        case .mergeIndex: return try mergeStep()
+        case .mergeIndex: return try mergeStep(purges: false)
+        case .purgeIndex: return try mergeStep(purges: true)
         case .removeTables(let files):
             tablesToRemove += files
             try removeTables()
@@ -95,11 +103,16 @@ package struct Maintainer<D: Disk> {
             if var tree { try tree.store(on: disk) }
             try onDisk { disk throws(DiskError) in try DifferenceMark.store(root, on: disk) }
             return .installed
+        case .compression(let task):
+            do { return try perform(task) } catch { throw .disk(error) }
         case .compaction(let task):
             if case .takeOver(let fetched, _) = task, let refusal = try refusal(of: fetched) {
                 return refusal
             }
-            return .compaction(try perform(task))
+            if case .takeOver(let fetched, _) = task { try voidTables(lackingRowsOf: fetched) }
+            let report: CompactionTaskReport = try perform(task)
+            if case .takeOver = task, hasVoidTables { return .installed }
+            return .compaction(report)
         }
     }
 
@@ -108,7 +121,7 @@ package struct Maintainer<D: Disk> {
     private func refusal(of fetched: [SegmentDescriptor]) throws(ReadFailure) -> MaintenanceReport?
     {
         guard let tree,
-            let found = try KnownLeaves(tree: tree, disk: disk).contradiction(
+            let found = try KnownLeaves(root: tree.newestRoot, disk: disk).contradiction(
                 in: fetched, replacing: manifest)
         else { return nil }
         try removeFetched(except: [])
@@ -135,9 +148,8 @@ package struct Maintainer<D: Disk> {
         try onDisk { disk throws(DiskError) in
             try disk.replace(descriptor.places, with: places.encoded)
             try segment.state.store(on: disk)
-            try next.store(on: disk, hash)
         }
-        manifest = next
+        try store(next)
         try removeOldStates()
         return table
     }
@@ -157,14 +169,21 @@ package struct Maintainer<D: Disk> {
         try removeFetched(except: fetched)
         var next = next
         next.beginTakeover(from: manifest)
+        try voidTables(lackingRowsOf: fetched)
         let stale = tables.tables.filter { erased.contains(where: $0.sequences.contains) }
         try onDisk { disk throws(DiskError) in
             try IndexTables.void(stale, disk: disk)
             try FetchedFiles.verify(fetched, on: disk)
             try state.store(on: disk)
-            try next.store(on: disk, hash)
         }
+        try store(next)
+    }
+
+    /// Makes `next` the manifest, durably.
+    mutating func store(_ next: Manifest) throws(ReadFailure) {
+        do { try manifestWriter.store(next, on: disk) } catch { throw .disk(error) }
         manifest = next
+        hasUnstoredSteps = false
     }
 
     /// On a full disk the reports stay in memory.

@@ -28,6 +28,8 @@ package enum MaintenanceTask: Equatable, Sendable {
     case describe(SegmentDescriptor, after: SegmentDescriptor?)
     /// One step of a merge of index tables, the one that is under way or the next.
     case mergeIndex
+    /// The same, where the next one drops the rows of expired events.
+    case purgeIndex
     /// Files of index tables that were merged, and that nobody uses any more, are removed.
     case removeTables([String])
     /// Chunks of an archived segment are held against their digests. An audit follows the last
@@ -46,6 +48,7 @@ package enum MaintenanceTask: Equatable, Sendable {
     /// The events of this log are not those of a majority, whose tree has this root.
     case markDifference(TreeRoot)
     case compaction(CompactionTask)
+    case compression(CompressionTask)
 }
 
 /// A segment whose SEAL is applied.
@@ -92,12 +95,14 @@ package enum MaintenanceReport: Equatable, Sendable {
     case audited(AuditResult)
     case tree(TreeReport)
     case compaction(CompactionTaskReport)
+    /// The segments that a `CompressionTask` got to, in its order.
+    case compressed([StoredSegment])
     case done
 
     /// Whether the task may have removed files that others have open.
     package var mayRemoveFiles: Bool {
         switch self {
-        case .compaction(.made), .compaction(.swept), .done: true
+        case .compaction(.made), .compaction(.swept), .compressed, .done: true
         default: false
         }
     }

@@ -14,8 +14,10 @@ extension Maintainer {
         }
         let bad = try survey(segment.file, digests, chunks)
         let count = chunks.reduce(0) { $0 + digests.range(of: $1).count }
+        var isGood: Bool = bad.isEmpty
+        if isGood, chunks.upperBound == all { isGood = try !repairTables(of: segment) }
         return .scrubbed(
-            segment, through: chunks.upperBound, byteCount: count, isGood: bad.isEmpty,
+            segment, through: chunks.upperBound, byteCount: count, isGood: isGood,
             bad.isEmpty && chunks.upperBound < all
                 ? .skipped : try audit(segment, isSuspect: !bad.isEmpty))
     }

@@ -9,6 +9,7 @@ package struct SegmentAudit: Equatable, Sendable {
     package let segment: SegmentDescriptor
     /// Empty if the file is the manifest's, and each event has its leaf.
     package let alterations: Alterations
+    /// Events of pruned runs count too.
     package let stubCount: UInt64
     /// What a removal record has to say of it; nil without stubs.
     package let stubs: RemovalRange?
@@ -33,18 +34,22 @@ extension Maintainer {
     /// Without a tree it can still tell an edit from damage, if the file is not the manifest's.
     func audit(_ segment: SegmentDescriptor?, isSuspect: Bool) throws(ReadFailure) -> AuditResult {
         guard segment.map(manifest.names) ?? true else { return .skipped }
-        var (leaves, fallback): ([Digest]?, AuditResult) = (nil, .skipped)
+        let root: TreeRoot? = tree?.newestRoot
+        var file: SegmentEvents?
+        var fallback: AuditResult = .skipped
+        if let segment, isSuspect || root?.size ?? 0 >= segment.nextSequence.value {
+            do { file = try events(of: segment) } catch { throw .disk(error) }
+        }
         do throws(ReadFailure) {
-            leaves = try verifiedLeaves(from: segment)
+            if let root, let result = try compare(segment, file, with: root) { return result }
         } catch {
             guard error.isCorrupt || error.isUnreadable else { throw error }
             fallback = .damagedTree
         }
-        guard let segment, leaves != nil || isSuspect else { return fallback }
-        let file: SegmentEvents
-        do { file = try events(of: segment) } catch { throw .disk(error) }
-        guard leaves != nil || file.digest != segment.digest else { return fallback }
-        return .audited(SegmentAudit(segment, file, leaves))
+        guard let segment, let file, isSuspect, file.digest != segment.digest else {
+            return fallback
+        }
+        return .audited(SegmentAudit(segment, file, []))
     }
 
     /// Skips a segment that is intact, or fails its checksums.
@@ -54,16 +59,24 @@ extension Maintainer {
         return found.alterations.listed.contains { $0.kind != .damaged } ? result : .skipped
     }
 
-    /// nil while the tree does not have the whole segment.
-    private func verifiedLeaves(from segment: SegmentDescriptor?) throws(ReadFailure) -> [Digest]? {
-        guard var tree, tree.size >= segment?.nextSequence.value ?? 0 else { return nil }
-        let first: Sequence = segment?.firstSequence ?? manifest.nextSequence
-        var end: UInt64 = tree.size
-        if let segment, segment.lastIndex < manifest.lastIndex { end = segment.nextSequence.value }
-        guard first.value <= end else { return nil }
-        let root: TreeRoot = try tree.root(size: tree.size, on: disk)
-        return try VerifiedHashes(StoredHashes(disk), root: root).hashes(
-            level: 0, first.value..<end)
+    /// nil without a segment, and while the tree does not have all of it. Throws for a damaged tree.
+    private func compare(
+        _ segment: SegmentDescriptor?, _ file: SegmentEvents?, with root: TreeRoot
+    ) throws(ReadFailure) -> AuditResult? {
+        guard root.size >= segment?.nextSequence.value ?? 0 else { return nil }
+        let hashes: VerifiedHashes = VerifiedHashes(StoredHashes(disk), root: root)
+        if segment.map({ $0.lastIndex == manifest.lastIndex }) ?? true,
+            manifest.nextSequence.value <= root.size
+        {
+            _ = try hashes.nodes(in: manifest.nextSequence.value..<root.size)
+        }
+        guard let segment, let file else { return nil }
+        guard file.digest != nil else { return .audited(SegmentAudit(segment, file, [])) }
+        let (differences, isTreeCoarser) = try file.compare(
+            as: segment, with: hashes, size: root.size)
+        // The tree lacks hashes that proofs of this segment's events need.
+        if isTreeCoarser, differences.isEmpty, file.digest == segment.digest { return .damagedTree }
+        return .audited(SegmentAudit(segment, file, differences))
     }
 
     private func events(of segment: SegmentDescriptor) throws(DiskError) -> SegmentEvents {
@@ -90,18 +103,12 @@ extension Maintainer {
 }
 
 extension SegmentAudit {
-    /// `leaves` begin at the segment's first sequence.
-    fileprivate init(_ segment: SegmentDescriptor, _ file: SegmentEvents, _ leaves: [Digest]?) {
+    fileprivate init(
+        _ segment: SegmentDescriptor, _ file: SegmentEvents,
+        _ differences: [NodeComparison.Difference]
+    ) {
         var alterations = Alterations()
-        let count = Int(segment.nextSequence.value - segment.firstSequence.value)
-        for offset in 0..<count {
-            guard let leaves, file.digest != nil else { break }
-            let sequence: Sequence = segment.firstSequence.advanced(by: offset)
-            let found: Digest = file[sequence]?.leaf ?? .zero
-            guard found != leaves[offset] else { continue }
-            alterations.append(
-                Alteration(.content, at: sequence, found: found, expected: leaves[offset]))
-        }
+        for difference in differences { alterations.append(Alteration(.content, difference)) }
         if alterations.isEmpty, file.digest != segment.digest {
             alterations.append(
                 Alteration(
@@ -109,12 +116,18 @@ extension SegmentAudit {
                     found: file.digest ?? .zero, expected: segment.digest))
         }
         var bitmaps = RemovalBitmaps(segment.firstSequence..<segment.nextSequence)
-        for (offset, event) in file.events.enumerated() {
-            bitmaps.insert(event.resource, at: file.firstSequence.advanced(by: offset))
+        var stubCount: UInt64 = 0
+        for event in file.events where event.isStub {
+            let first: Sequence = Sequence(event.node.first)
+            stubCount += event.node.end - event.node.first
+            if event.resource == .pruned {
+                bitmaps.insert(expired: first..<Sequence(event.node.end))
+            } else {
+                bitmaps.insert(event.resource, at: first)
+            }
         }
         self.init(
-            segment: segment, alterations: alterations,
-            stubCount: UInt64(file.events.count(where: \.isStub)),
+            segment: segment, alterations: alterations, stubCount: stubCount,
             stubs: bitmaps.hasStubs ? bitmaps.range : nil, removals: file.removals,
             matchesManifest: file.digest == segment.digest)
     }

@@ -5,12 +5,18 @@ import Crypto
 package import Records
 import RevisionTables
 package import SegmentLog
+import Transparency
 
 /// One segment that a compaction reads, and the segment in front of it.
 package struct CompactionInput: Equatable, Sendable {
     package let segment: SegmentDescriptor
     /// nil in front of the first.
     package let before: SegmentDescriptor?
+    /// The segments behind it that go into the same output.
+    var merged: [SegmentDescriptor] = []
+
+    var last: SegmentDescriptor { merged.last ?? segment }
+    var sequences: Range<Sequence> { segment.firstSequence..<last.nextSequence }
 
     package init(_ segment: SegmentDescriptor, after before: SegmentDescriptor?) {
         self.segment = segment
@@ -24,6 +30,8 @@ package struct MadeSegment: Equatable, Sendable {
     package let tally: SegmentTally
     /// nil if it has no stubs.
     package let removals: RemovalRange?
+    /// More than 1 if it was merged.
+    package let inputCount: Int
 }
 
 /// The making of one output, and of what stands beside it. Depends on no other output, so several
@@ -34,20 +42,23 @@ package struct SegmentMaking: Sendable {
     let superseded: SupersededBits
     /// A file that nobody needs any more, and no other making has.
     let recycled: String?
-    /// The tree's hashes of the input's events; nil if the tree lacks them.
-    let leaves: [Digest]?
+    /// The root of the node's tree, whose files do not change meanwhile.
+    let tree: TreeRoot
 
     /// Makes the output and its places, durable on return. Memory is that of `SegmentCompaction`.
     package func run(on disk: some Disk) throws(ReadFailure) -> MadeSegment {
         let output = try SegmentCompaction(
-            disk: disk, input: input.segment, after: input.before, rules: rules,
+            disk: disk, input: input.segment, merging: input.merged, after: input.before,
+            rules: rules,
             superseded: superseded, recycling: recycled
         ).run()
         let made = MadeSegment(
             descriptor: output.descriptor, tally: output.tally,
-            removals: output.removals.hasStubs ? output.removals.range : nil)
+            removals: output.removals.hasStubs ? output.removals.range : nil,
+            inputCount: 1 + input.merged.count)
         guard let written = output.written else { return made }
-        if let leaves, leaves != output.leaves {
+        let known: KnownLeaves = KnownLeaves(root: tree, disk: disk)
+        if try known.contradicts(output.leaves, as: input.sequences) {
             throw .corrupt(file: input.segment.file, offset: 0, defect: .otherEntries)
         }
         let places: SegmentPlaces
@@ -67,11 +78,11 @@ package struct SegmentMaking: Sendable {
     }
 
     /// The input's, with other counts: it may match more than it has to, which costs a read at
-    /// worst. nil where something was erased, of which no trace may stay, or the input has none.
+    /// worst. nil where something was erased or expired, of which no trace may stay, or the input has none.
     private func carriedSummary(
         _ tally: SegmentTally, on disk: some Disk
     ) throws(ReadFailure) -> SegmentSummary? {
-        guard tally.erased == 0, tally.redacted == 0 else { return nil }
+        guard tally.erased == 0, tally.redacted == 0, rules.policy != .expire else { return nil }
         let places: SegmentPlaces?
         do {
             places = try SegmentPlaces.load(

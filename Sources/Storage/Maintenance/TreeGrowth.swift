@@ -11,6 +11,8 @@ package struct TreeReport: Equatable, Sendable {
     package let root: TreeRoot
     /// Of the sizes that were asked for.
     package let roots: [TreeRoot]
+    /// Those sizes that lie inside a subtree of expired events, and have no root any more.
+    package var prunedSizes: [UInt64] = []
     /// Why it has no more; nil when all that was handed over is in it.
     package let failure: ReadFailure?
     /// The wrong hashes that a rebuild, which has just ended, found in the tree's files.
@@ -27,8 +29,8 @@ extension Maintainer {
         var failure: ReadFailure?
         if anew {
             var former: EventTree = tree ?? EventTree(hash)
-            try former.beginRebuild(on: disk)
-            tree = former
+            former.beginRebuild()
+            (tree, treePruning) = (former, nil)
         }
         do throws(ReadFailure) {
             try grow(with: entries)
@@ -41,27 +43,33 @@ extension Maintainer {
         var tree = try openTree()
         self.tree = nil
         var roots: [TreeRoot] = []
+        var prunedSizes: [UInt64] = []
         var repaired: Alterations = Alterations()
         do throws(ReadFailure) {
             for size in sizes where size <= tree.size {
-                roots.append(try tree.root(size: size, on: disk))
+                let root: TreeRoot? = try tree.rootUnlessPruned(size: size, on: disk)
+                if let root { roots.append(root) } else { prunedSizes.append(size) }
             }
             repaired = try tree.takeRepairs(on: disk)
         } catch {
             // The tree's own files are damaged: it is made again.
             guard error.isCorrupt || error.isUnreadable else { throw error }
             failure = error
-            try tree.beginRebuild(on: disk)
-            roots = []
+            tree.beginRebuild()
+            (roots, prunedSizes, treePruning) = ([], [], nil)
         }
-        let root = try tree.root(size: tree.size, on: disk)
         self.tree = tree
         return TreeReport(
-            lastIndex: tree.lastIndex, root: root, roots: roots, failure: failure,
+            lastIndex: tree.lastIndex, root: tree.newestRoot, roots: roots,
+            prunedSizes: prunedSizes,
+            failure: failure,
             repaired: repaired)
     }
 
     private mutating func grow(with entries: [Place]) throws(ReadFailure) {
+        self.tree = try openTree()
+        // Appending a run would turn all the leaves before it into nodes, expired ones too.
+        if self.tree?.lastIndex ?? .zero < manifest.lastIndex, try pruneTree() { return }
         var tree = try openTree()
         self.tree = nil
         if try tree.appendNext(of: manifest, on: disk) {
@@ -74,7 +82,7 @@ extension Maintainer {
                     throw .corrupt(file: place.file, offset: place.offset, defect: .entry(error))
                 }
             }
-            do { try tree.write(to: disk) } catch { throw .disk(error) }
+            try tree.write(to: disk)
         }
         self.tree = tree
     }

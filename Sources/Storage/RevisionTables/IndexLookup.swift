@@ -42,7 +42,7 @@ extension IndexTables {
         for place in tables.indices where wantsMore {
             let table = tables[order == .oldestFirst ? place : tables.count - 1 - place]
             try table.visit(key, in: wanted, order, &blocks) { row in
-                wantsMore = visit(row)
+                wantsMore = expired.contains(row.sequence) || visit(row)
                 return wantsMore
             }
         }
@@ -69,7 +69,7 @@ extension IndexTables {
         guard !hasGap else { throw .incomplete(nextSequence) }
         var found: RevisionRow?
         for table in tables.reversed() where found == nil {
-            found = try Self.later(of: key, with: digest, before: end, in: table, &blocks)
+            found = try later(of: key, with: digest, before: end, in: table, &blocks)
         }
         guard found == nil else { return found }
         try visit(key, in: .zero..<end, .oldestFirst, &blocks) { row in
@@ -81,7 +81,7 @@ extension IndexTables {
     }
 
     /// The newest of the later revisions in `table` with this content.
-    private static func later(
+    private func later(
         of key: RevisionKey, with digest: Digest, before end: Sequence, in table: IndexTable,
         _ blocks: inout BlockReader<some Disk>
     ) throws(IndexFailure) -> RevisionRow? {
@@ -89,7 +89,7 @@ extension IndexTables {
         let withContents = table.withContents
         let contents = withContents.clamped(to: .zero..<end)
         try table.visit(key.content(digest), in: contents, .newestFirst, &blocks) { row in
-            guard row.digest == digest else { return true }
+            guard row.digest == digest, !expired.contains(row.sequence) else { return true }
             found = RevisionRow(
                 key: key, sequence: row.sequence, revision: row.revision, digest: digest,
                 isForeign: row.isForeign)
@@ -99,6 +99,7 @@ extension IndexTables {
         // An earlier release wrote these.
         let others = .zero..<min(end, withContents.lowerBound)
         try table.visit(key, in: others, .newestFirst, &blocks) { row in
+            guard !expired.contains(row.sequence) else { return true }
             if row.digest == digest, row.revision >= ContentRows.firstRevision { found = row }
             return found == nil && row.revision >= ContentRows.firstRevision
         }

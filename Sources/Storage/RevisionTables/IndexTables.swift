@@ -12,12 +12,15 @@ package struct IndexTables: Sendable {
     /// Neighbours of one level that a merge joins. A node has at most 7 tables of each level, and
     /// of 10⁹ events no more than six levels.
     package static let fanIn = 8
+    /// Rows that a purge takes over from tables in front of its own, at most: 1 MiB.
+    private static let absorbedRows: Int = 16_384
 
     package let seed: RevisionKey.Seed
     package private(set) var tables: [IndexTable]
     /// Where the tables without a gap from 0 end.
     package private(set) var nextSequence: Sequence = .zero
     private(set) var hasGap = false
+    package private(set) var expired: ExpiredRows = ExpiredRows()
 
     /// The set of a node that has none.
     package init(seed: RevisionKey.Seed) {
@@ -71,9 +74,13 @@ package struct IndexTables: Sendable {
             "\(table.file) overlaps another table")
         tables.insert(table, at: place)
         measure()
+        expired.releaseMasks(unusedBy: tables)
         // The same table read again keeps its file.
         return covered.filter { $0.file != table.file }
     }
+
+    /// Takes in what `ExpiredRows.following` returned for the same tables.
+    package mutating func adopt(_ expired: ExpiredRows) { self.expired = expired }
 
     /// Takes the damaged table with this file out of the set, which has a gap then.
     package mutating func drop(_ file: String) {
@@ -109,6 +116,20 @@ package struct IndexTables: Sendable {
             start = end
         }
         return nil
+    }
+
+    /// The first table that may have expired rows, after what earlier expiries left in front of it,
+    /// so that nearly empty tables do not pile up. Nil when there is none, or there is a gap.
+    package func nextPurge() -> [IndexTable]? {
+        guard !hasGap, let last = tables.firstIndex(where: expired.isStale) else { return nil }
+        var first: Int = last
+        var rowCount: Int = 0
+        while first > 0, last - first + 1 < Self.fanIn, tables[first - 1].header.expiryStamp != 0 {
+            rowCount += tables[first - 1].rowCount
+            guard rowCount <= Self.absorbedRows else { break }
+            first -= 1
+        }
+        return Array(tables[first...last])
     }
 
     /// The table that has the rows of this event, if it has any.

@@ -18,25 +18,14 @@ package final class LaterRevisions<D: Disk> {
 
     private struct Pass {
         let table: IndexTable
-        /// Bit `i` of word `w` stands for event 64 `w` + `i` of the table.
-        var bits: [UInt64]
+        var bits: SequenceBits = SequenceBits()
         var nextBlock = 0
         /// The row in front of `nextBlock`.
         var last = (RevisionKey(high: 0, low: 0), Sequence.greatest)
 
-        init(_ table: IndexTable) {
-            self.table = table
-            let range = table.sequences
-            let count = Int(range.upperBound.value - range.lowerBound.value)
-            bits = [UInt64](repeating: 0, count: (count + 63) / 64)
-        }
+        init(_ table: IndexTable) { self.table = table }
 
         var isWhole: Bool { nextBlock == table.blockCount }
-
-        subscript(sequence: Sequence) -> Bool {
-            let place = Int(sequence.value - table.sequences.lowerBound.value)
-            return bits[place / 64] >> UInt64(place % 64) & 1 == 1
-        }
 
         mutating func advance(_ disk: D) throws(IndexFailure) {
             let end = min(nextBlock + LaterRevisions.blocksPerQuestion, table.blockCount)
@@ -47,10 +36,7 @@ package final class LaterRevisions<D: Disk> {
                 let count = bytes.littleEndian(UInt32.self, at: start + BlockLayout.countOffset)
                 for row in 0..<Int(count) {
                     let next = RowLayout.order(bytes, at: start + row * RowLayout.byteCount)
-                    if next.0 == last.0, last.1 != .greatest {
-                        let place = Int(last.1.value - table.sequences.lowerBound.value)
-                        bits[place / 64] |= 1 << UInt64(place % 64)
-                    }
+                    if next.0 == last.0, last.1 != .greatest { bits.insert(last.1) }
                     last = next
                 }
             }
@@ -77,15 +63,15 @@ package final class LaterRevisions<D: Disk> {
             let later = sequence.advanced(by: 1)..<max(end, sequence.advanced(by: 1))
             let wanted = later.clamped(to: table.sequences)
             guard !wanted.isEmpty else { continue }
-            if table.sequences.contains(sequence) {
+            if table.sequences.contains(sequence), !tables.expired.overlaps(table.sequences) {
                 let isThere = try isFollowed(sequence, in: table, of: tables)
                 guard isThere != false else { return false }
                 if isThere == true, wanted.upperBound == table.sequences.upperBound { return true }
             }
             var isFound = false
-            try table.visit(key, in: wanted, .newestFirst, &blocks) { _ in
-                isFound = true
-                return false
+            try table.visit(key, in: wanted, .newestFirst, &blocks) { row in
+                isFound = !tables.expired.contains(row.sequence)
+                return !isFound
             }
             if isFound { return true }
         }
@@ -107,6 +93,6 @@ package final class LaterRevisions<D: Disk> {
         }
         let last = passes.count - 1
         if !passes[last].isWhole { try passes[last].advance(disk) }
-        return passes[last].isWhole ? passes[last][sequence] : nil
+        return passes[last].isWhole ? passes[last].bits[sequence] : nil
     }
 }

@@ -20,6 +20,11 @@ package struct SegmentRows {
 
     package var count: Int { rows.count }
 
+    /// The events that have a row.
+    package var sequences: SequenceBits {
+        rows.reduce(into: SequenceBits()) { $0.insert($1.sequence) }
+    }
+
     /// Takes a record as it was stored. Only audit events have a row.
     package mutating func append(
         _ record: RecordView, in bytes: Span<UInt8>, sequence: Sequence
@@ -32,7 +37,7 @@ package struct SegmentRows {
                 isForeign: record.foreignOwner != nil))
     }
 
-    /// Takes what a compaction left of a record. What an erasure left has no row.
+    /// Takes what a compaction left of a record. What an erasure or an expiry left has no row.
     private mutating func append(_ stub: RecordStub, sequence: Sequence) {
         guard case .compacted(_, let digest, _, let revision, let uniqueID, let authorship) = stub
         else { return }
@@ -68,13 +73,14 @@ package struct SegmentRows {
         switch stored {
         case .record(let record): append(record, in: bytes, sequence: sequence)
         case .stub(let stub): append(stub, sequence: sequence)
+        case .pruned: break
         }
     }
 
     /// Writes the table of the segment that holds `sequences`, which are not none. Durable on
     /// return.
     package consuming func write(
-        sequences: Range<Sequence>, disk: some Disk
+        sequences: Range<Sequence>, expiryStamp: UInt64 = 0, disk: some Disk
     ) throws(IndexFailure) -> IndexTable {
         precondition(
             rows.allSatisfy { sequences.contains($0.sequence) },
@@ -82,9 +88,10 @@ package struct SegmentRows {
         var rows = rows
         rows += rows.compactMap(ContentRows.row)
         rows.sort { RowLayout.precedes($0.key, $0.sequence, $1.key, $1.sequence) }
-        let header = TableHeader(
+        var header: TableHeader = TableHeader(
             sequences: sequences, level: 0, rewrite: 0, seed: seed,
             contentsFrom: sequences.lowerBound, rowCapacity: rows.count)
+        header.expiryStamp = expiryStamp
         var writer = try writing { () throws(DiskError) in
             try TableWriter(header, rowCapacity: rows.count, disk: disk)
         }

@@ -7,6 +7,8 @@ package import Records
 /// What a replay must know of a segment to pass it by. Node-local, rebuilt from the segment.
 package struct SegmentSummary: Equatable, Sendable {
     private static let format: UInt32 = 1
+    /// Of a segment with expired events: what is known of them follows the sets.
+    private static let expiryFormat: UInt32 = 2
 
     /// The least and the greatest of some times; no times at all at the beginning.
     package struct Times: Equatable, Sendable {
@@ -31,7 +33,7 @@ package struct SegmentSummary: Equatable, Sendable {
         }
     }
 
-    /// When events were recorded, compacted and erased ones too.
+    /// When events were recorded, removed ones too.
     package private(set) var recordedAt = Times()
     /// Of audit events alone, as everything below.
     package private(set) var startedAt = Times()
@@ -41,6 +43,11 @@ package struct SegmentSummary: Equatable, Sendable {
     package private(set) var administrationCount: UInt64 = 0
     package private(set) var compactedCount: UInt64 = 0
     package private(set) var erasedCount: UInt64 = 0
+    /// Expired stubs, and the events of pruned runs.
+    package private(set) var expiredCount: UInt64 = 0
+    /// The sequence after the last of them, and when that was recorded.
+    package private(set) var expiredBefore: Sequence = .zero
+    package private(set) var lastExpiredAt: Timestamp = .absent
     private var scriptNames = ValueSet()
     private var hostNames = ValueSet()
     private var fileNames = ValueSet()
@@ -72,7 +79,16 @@ package struct SegmentSummary: Equatable, Sendable {
         switch stub {
         case .compacted: compactedCount += 1
         case .erased: erasedCount += 1
+        case .expired:
+            insert(expired: stub.sequence..<stub.sequence.advanced(by: 1), through: stub.recordedAt)
         }
+    }
+
+    /// Records come in the order of their sequences.
+    private mutating func insert(expired sequences: Range<Sequence>, through time: Timestamp) {
+        recordedAt.insert(time)
+        expiredCount += sequences.upperBound.value - sequences.lowerBound.value
+        (expiredBefore, lastExpiredAt) = (sequences.upperBound, time)
     }
 
     package mutating func insert(
@@ -81,6 +97,9 @@ package struct SegmentSummary: Equatable, Sendable {
         switch stored {
         case .record(let record): insert(record, in: bytes, recordedAt: time)
         case .stub(let stub): insert(stub)
+        case .pruned(let run):
+            recordedAt.insert(time)
+            insert(expired: run.sequences, through: run.lastRecordedAt)
         }
     }
 
@@ -157,13 +176,18 @@ package struct SegmentSummary: Equatable, Sendable {
     /// Appends the encoded form, which ends with its checksum.
     package func append(to output: inout [UInt8]) {
         let start = output.count
-        output.append(littleEndian: Self.format)
+        output.append(littleEndian: expiredCount > 0 ? Self.expiryFormat : Self.format)
         output.append(littleEndian: UInt32(0))
         for times in [recordedAt, startedAt, stoppedAt] { times.append(to: &output) }
         for count in [auditEventCount, administrationCount, compactedCount, erasedCount] {
             output.append(littleEndian: count)
         }
         for set in [scriptNames, hostNames, fileNames, writers] { set.append(to: &output) }
+        if expiredCount > 0 {
+            output.append(littleEndian: expiredCount)
+            output.append(littleEndian: expiredBefore.value)
+            output.append(littleEndian: lastExpiredAt.microseconds)
+        }
         output.put(littleEndian: UInt32(output.count + 4 - start), at: start + 4)
         let checksum = CRC32C.checksum(output.span.extracting(start..<output.count))
         output.append(littleEndian: checksum)
@@ -189,7 +213,9 @@ package struct SegmentSummary: Equatable, Sendable {
         let start = cursor.offset
         let format = try cursor.integer(bytes, as: UInt32.self)
         let byteCount = Int(try cursor.integer(bytes, as: UInt32.self))
-        guard format == Self.format, byteCount >= 12 else { throw ByteDefect(offset: start) }
+        guard format == Self.format || format == Self.expiryFormat, byteCount >= 12 else {
+            throw ByteDefect(offset: start)
+        }
         let rest = try cursor.take(byteCount - 8)
         let end = rest.upperBound - 4
         guard
@@ -208,6 +234,12 @@ package struct SegmentSummary: Equatable, Sendable {
         hostNames = try ValueSet(&fields, bytes)
         fileNames = try ValueSet(&fields, bytes)
         writers = try ValueSet(&fields, bytes)
+        if format == Self.expiryFormat {
+            expiredCount = try fields.counter(bytes)
+            expiredBefore = Sequence(try fields.counter(bytes))
+            lastExpiredAt = Timestamp(microseconds: try fields.integer(bytes))
+            guard expiredCount > 0 else { throw ByteDefect(offset: start) }
+        }
         try fields.finish()
     }
 }

@@ -142,6 +142,8 @@ struct TableHeader: Equatable, Sendable {
     var blockCount = 0
     var filterChecksum: UInt32 = 0
     var fencesChecksum: UInt32 = 0
+    /// `ExpiredRows.stamp` of its range when it was written.
+    var expiryStamp: UInt64 = 0
 
     /// The header of a table that will have at most `rowCapacity` rows.
     init(
@@ -187,6 +189,7 @@ struct TableHeader: Equatable, Sendable {
         (blocksOffset, blockCount) = (Int(counts[2]), Int(counts[3]))
         filterChecksum = bytes.littleEndian(at: 96)
         fencesChecksum = bytes.littleEndian(at: 100)
+        expiryStamp = bytes.littleEndian(at: 104)
         guard lineCount > 0, blocksOffset % BlockLayout.byteCount == 0,
             fencesOffset + blockCount * 8 <= blocksOffset,
             rowCount <= blockCount * BlockLayout.rows, max(level, rewrite) < .max
@@ -223,6 +226,7 @@ struct TableHeader: Equatable, Sendable {
         bytes.put(littleEndian: UInt64(blockCount), at: 88)
         bytes.put(littleEndian: filterChecksum, at: 96)
         bytes.put(littleEndian: fencesChecksum, at: 100)
+        bytes.put(littleEndian: expiryStamp, at: 104)
         bytes.put(
             littleEndian: CRC32C.checksum(bytes.span.extracting(0..<Self.checksumOffset)),
             at: Self.checksumOffset)

@@ -9,17 +9,37 @@ package import SegmentLog
 /// output, whatever the size.
 package struct TableMerge {
     package let inputs: [IndexTable]
+    /// Whether its purpose is to drop expired rows. Every other merge drops them too.
+    package private(set) var isPurge: Bool = false
+    private let level: UInt32
+    private let rewrite: UInt32
     private var rows: MergedRows
-    private var writer: TableWriter
+    /// nil while the rows that stay are counted, so that the filter shrinks with them.
+    private var writer: TableWriter?
+    private var keptCount: Int = 0
     /// Rising; those before the present row's key are dropped as the merge goes on.
     private var leftOut: ArraySlice<RevisionKey>
     /// Rows of these events are dropped; rising.
     private let dropped: [Sequence]
+    private let expired: ExpiredRows
 
     /// Joins `tables`, which follow each other without gaps, into one of a higher level.
-    package init(joining tables: [IndexTable], disk: some Disk) throws(IndexFailure) {
+    package init(
+        joining tables: [IndexTable], expired: ExpiredRows = ExpiredRows(), disk: some Disk
+    ) throws(IndexFailure) {
         let level = tables.map(\.header.level).max() ?? 0
-        try self.init(tables, level: level + 1, rewrite: 0, leavingOut: [], disk: disk)
+        try self.init(tables, level: level + 1, rewrite: 0, expired: expired, disk: disk)
+    }
+
+    /// Writes one or more neighbours as one table of the same level, without expired rows.
+    package init(
+        purging tables: [IndexTable], of expired: ExpiredRows, disk: some Disk
+    ) throws(IndexFailure) {
+        let rewrite: UInt32 = tables.count == 1 ? tables[0].header.rewrite + 1 : 0
+        try self.init(
+            tables, level: tables.map(\.header.level).max() ?? 0, rewrite: rewrite,
+            expired: expired, disk: disk)
+        isPurge = true
     }
 
     /// Writes `table` again without the rows of `keys`.
@@ -28,43 +48,53 @@ package struct TableMerge {
     ) throws(IndexFailure) {
         try self.init(
             [table], level: table.header.level, rewrite: table.header.rewrite + 1,
-            leavingOut: keys, disk: disk)
+            leavingOut: keys, expired: ExpiredRows(), disk: disk)
     }
 
     /// Writes `table` again without the rows of the events `sequences`, which rise.
     package init(
-        rewriting table: IndexTable, leavingOutEvents sequences: [Sequence], disk: some Disk
+        rewriting table: IndexTable, leavingOutEvents sequences: [Sequence],
+        expired: ExpiredRows = ExpiredRows(), disk: some Disk
     ) throws(IndexFailure) {
         try self.init(
             [table], level: table.header.level, rewrite: table.header.rewrite + 1,
-            leavingOut: [], dropping: sequences, disk: disk)
+            dropping: sequences, expired: expired, disk: disk)
     }
 
     private init(
-        _ tables: [IndexTable], level: UInt32, rewrite: UInt32, leavingOut keys: [RevisionKey],
-        dropping sequences: [Sequence] = [], disk: some Disk
+        _ tables: [IndexTable], level: UInt32, rewrite: UInt32, leavingOut keys: [RevisionKey] = [],
+        dropping sequences: [Sequence] = [], expired: ExpiredRows, disk: some Disk
     ) throws(IndexFailure) {
-        guard let first = tables.first, let last = tables.last else {
-            preconditionFailure("a merge of nothing")
-        }
+        precondition(!tables.isEmpty, "a merge of nothing")
         for (left, right) in zip(tables, tables.dropFirst()) {
             precondition(
                 left.sequences.upperBound == right.sequences.lowerBound,
                 "\(left.file) and \(right.file) are no neighbours")
         }
         inputs = tables
+        self.level = level
+        self.rewrite = rewrite
         leftOut = keys.sorted()[...]
         dropped = sequences
-        let capacity = tables.reduce(0) { $0 + $1.rowCount }
-        let header = TableHeader(
-            sequences: first.sequences.lowerBound..<last.sequences.upperBound, level: level,
-            rewrite: rewrite, seed: first.header.seed,
-            contentsFrom: tables.last { !$0.withContents.contains($0.sequences.lowerBound) }?
-                .withContents.lowerBound ?? first.sequences.lowerBound,
-            rowCapacity: capacity)
+        self.expired = expired
         rows = try MergedRows(tables, disk: disk)
-        writer = try writing { () throws(DiskError) in
-            try TableWriter(header, rowCapacity: capacity, disk: disk)
+        guard !expired.overlaps(self.sequences) else { return }
+        writer = try makeWriter(rowCapacity: tables.reduce(0) { $0 + $1.rowCount }, disk: disk)
+    }
+
+    private var sequences: Range<Sequence> {
+        inputs[0].sequences.lowerBound..<inputs[inputs.count - 1].sequences.upperBound
+    }
+
+    private func makeWriter(rowCapacity: Int, disk: some Disk) throws(IndexFailure) -> TableWriter {
+        var header: TableHeader = TableHeader(
+            sequences: sequences, level: level, rewrite: rewrite, seed: inputs[0].header.seed,
+            contentsFrom: inputs.last { !$0.withContents.contains($0.sequences.lowerBound) }?
+                .withContents.lowerBound ?? sequences.lowerBound,
+            rowCapacity: rowCapacity)
+        header.expiryStamp = expired.stamp(of: sequences)
+        return try writing { () throws(DiskError) in
+            try TableWriter(header, rowCapacity: rowCapacity, disk: disk)
         }
     }
 
@@ -73,19 +103,37 @@ package struct TableMerge {
         byteBudget: Int, disk: some Disk
     ) throws(IndexFailure) -> IndexTable? {
         var rowsLeft = max(1, byteBudget / RowLayout.byteCount)
+        guard var output = writer.take() else {
+            try count(rowLimit: rowsLeft, disk: disk)
+            return nil
+        }
+        defer { writer = output }
         while !rows.isEmpty {
             guard rowsLeft > 0 else { return nil }
             rowsLeft -= 1
-            if !isLeftOut(rows.key), !isDropped(rows.sequence) {
-                try rows.append(to: &writer, disk: disk)
+            if !isLeftOut(rows.key), !isDropped(rows.sequence), !expired.contains(rows.sequence) {
+                try rows.append(to: &output, disk: disk)
             }
             try rows.advance(disk: disk)
         }
-        return try writer.finish(disk: disk)
+        return try output.finish(disk: disk)
+    }
+
+    /// Begins the file when all rows are counted.
+    private mutating func count(rowLimit: Int, disk: some Disk) throws(IndexFailure) {
+        var rowsLeft: Int = rowLimit
+        while !rows.isEmpty {
+            guard rowsLeft > 0 else { return }
+            rowsLeft -= 1
+            if !expired.contains(rows.sequence) { keptCount += 1 }
+            try rows.advance(disk: disk)
+        }
+        if keptCount > 0 { rows = try MergedRows(inputs, disk: disk) }
+        writer = try makeWriter(rowCapacity: keptCount, disk: disk)
     }
 
     /// Removes what was written so far, when the merge is not to be finished.
-    package func abandon(disk: some Disk) throws(DiskError) { try writer.abandon(disk: disk) }
+    package func abandon(disk: some Disk) throws(DiskError) { try writer?.abandon(disk: disk) }
 
     private func isDropped(_ sequence: Sequence) -> Bool {
         if PlantedBug.mergeLosesRow.isPlanted, inputs.last?.sequences.lowerBound == sequence {

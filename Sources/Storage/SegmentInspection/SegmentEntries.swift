@@ -27,6 +27,8 @@ package struct SegmentEntries {
     package private(set) var isSealed = false
 
     private let isOpenAllowed: Bool
+    /// Whether it may have pruned entries, and so gaps in its indexes.
+    private let hasExpiry: Bool
     private let headerDefect: SegmentHeaderDefect?
     private var saysHeader: Bool
     private var position: Int
@@ -57,6 +59,7 @@ package struct SegmentEntries {
             }
         } catch { defect = error }
         header = found
+        hasExpiry = found?.hasExpiry ?? file.descriptor?.hasExpiry ?? false
         headerDefect = defect
         saysHeader = defect != nil
         position = found?.byteCount ?? file.headerByteCount
@@ -107,6 +110,8 @@ package struct SegmentEntries {
     }
 
     private func follows(_ entry: EntryHeader) -> Bool {
+        guard entry.kind != .pruned || hasExpiry else { return false }
+        let entry: EntryHeader = entry.asFirst(from: lastIndex.next)
         if let previous { return entry.follows(previous) }
         // Behind damage the index alone can be held against anything.
         guard lastIndex.next == header?.firstIndex ?? .zero, let header else {
@@ -153,7 +158,7 @@ package struct SegmentEntries {
         while offset < end, offset + EntryHeader.encodedSize <= bytes.count {
             if bytes[offset] == EntryHeader.format {
                 let index = LogIndex(bytes.littleEndian(at: offset + 16))
-                if index > lastIndex, index <= furthest,
+                if index > lastIndex, index <= furthest || hasExpiry,
                     (try? EntryHeader(verifying: bytes, at: offset)) != nil
                 {
                     return offset

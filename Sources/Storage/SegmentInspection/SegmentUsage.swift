@@ -4,7 +4,7 @@ package import Records
 /// What the bytes of one segment are for.
 ///
 /// Each is the sum of the lengths of stored records and stubs. What is in none of them is headers,
-/// padding, entries without records, and the stubs that compaction left.
+/// padding, entries without records, and what compaction and expiry left.
 package struct SegmentUsage: Equatable, Sendable {
     /// Records that nothing replaced, administrative ones among them.
     package internal(set) var liveBytes = 0
@@ -15,6 +15,8 @@ package struct SegmentUsage: Equatable, Sendable {
     package internal(set) var records = 0
     package internal(set) var stubs = 0
     package internal(set) var erasedStubs = 0
+    /// Expired stubs, and the events of pruned runs.
+    package internal(set) var expiredEvents: Int = 0
     package internal(set) var entries = 0
     /// Before this sequence a later revision counts; nil: everywhere in the log.
     let cut: Sequence?
@@ -57,6 +59,8 @@ package struct UsageCount {
             case .stub(.erased):
                 segments[current].erasedStubs += 1
                 segments[current].erasedBytes += event.byteCount
+            case .stub(.expired): segments[current].expiredEvents += 1
+            case .pruned(let run): segments[current].expiredEvents += run.count
             }
         }
         guard entry.kind == .erase else { return }

@@ -1,11 +1,12 @@
 import Bytes
 package import Records
 
-/// One thing that an entry holds for an event: a record, or what was left of it.
+/// One thing that an entry holds for events: a record, or what was left of one or of several.
 struct StoredEvent {
     enum Content {
         case record(RecordView)
         case stub(RecordStub)
+        case pruned(PrunedRun)
     }
 
     let sequence: Sequence
@@ -16,9 +17,6 @@ struct StoredEvent {
 
 /// Walks the events of an entry that lies somewhere in a buffer.
 struct StoredEvents {
-    /// Where each of them says what it is.
-    private static let resourceOffset = 4
-
     /// What comes next in the buffer; behind the last event the payload of the entry's kind.
     private(set) var offset: Int
     let end: Int
@@ -34,27 +32,34 @@ struct StoredEvents {
     /// The next one; nil behind the last. `bytes` are the buffer.
     mutating func next(_ bytes: Span<UInt8>) throws(EntryDefect) -> StoredEvent? {
         guard ordinal < header.recordCount else {
-            guard header.kind != .events || offset == end else { throw .record(offset: offset) }
+            let hasPayload: Bool = header.kind != .events && header.kind != .pruned
+            guard hasPayload || offset == end else { throw .record(offset: offset) }
             return nil
         }
-        let next = offset + (try RecordView.byteCount(bytes, at: offset, end: end))
+        let head: StoredHead = try StoredHead(decoding: bytes, at: offset, end: end)
+        let sequence: Sequence = header.firstSequence.advanced(by: ordinal)
         let content: StoredEvent.Content
-        switch Resource(rawValue: bytes[offset + Self.resourceOffset]) {
+        guard header.kind != .pruned || head.resource == .pruned else {
+            throw .record(offset: offset)
+        }
+        switch head.resource {
         case .auditEvent, .administration:
             let record = try RecordView(decoding: bytes, at: offset, end: end)
             guard record.revision <= .greatest else { throw .record(offset: offset) }
             content = .record(record)
-        case .stub, .erased:
-            content = .stub(try RecordStub(decoding: bytes, in: offset..<next))
-        case nil: throw .record(offset: offset)
+        case .stub, .erased, .expired:
+            content = .stub(try RecordStub(decoding: bytes, in: head.range))
+        case .pruned:
+            let run: PrunedRun = try PrunedRun(decoding: bytes, in: head.range)
+            guard run.sequences.lowerBound == sequence, run.count <= header.recordCount - ordinal
+            else { throw .record(offset: offset) }
+            content = .pruned(run)
         }
         defer {
-            offset = next
-            ordinal += 1
+            offset = head.range.upperBound
+            ordinal += head.sequenceCount
         }
-        return StoredEvent(
-            sequence: header.firstSequence.advanced(by: ordinal), byteCount: next - offset,
-            content: content)
+        return StoredEvent(sequence: sequence, byteCount: head.range.count, content: content)
     }
 }
 

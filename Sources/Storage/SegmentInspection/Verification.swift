@@ -98,6 +98,7 @@ package struct Verification<D: Disk> {
                 min(byteCount, segment.byteCount)..<max(byteCount, segment.byteCount),
                 "\(Counted.text(byteCount, "byte")), the manifest says \(segment.byteCount)")
         }
+        if let damage = try Damage(ofTableOf: file.name, on: disk) { return damage }
         let bytes = try disk.read(file.name, at: 0, count: min(file.headerByteCount, byteCount))
         do throws(SegmentHeaderDefect) {
             let header = try SegmentHeader(verifying: bytes.span)
@@ -282,12 +283,12 @@ package struct Verification<D: Disk> {
                 do {
                     if let streamed = try stream(file) {
                         done.insert(file.name)
-                        report(streamed)
+                        report(try streamed.addingTableDamage(on: disk))
                         progress(streamed.byteCount)
                     } else {
                         let bytes = try SegmentBytes.read(file, from: disk)
                         done.insert(file.name)
-                        report(try verify(file, bytes))
+                        report(try verify(file, bytes).addingTableDamage(on: disk))
                         progress(bytes.count)
                     }
                     try places(of: file, report)
@@ -335,7 +336,7 @@ package struct Verification<D: Disk> {
     ) -> String {
         "\(file.isArchived ? "archive" : "tail"), generation \(file.generation), "
             + "\(Counted.text(count.entries, "entry", "entries")), "
-            + Counted.text(count.records, "record")
+            + Counted.text(count.records, file.descriptor?.hasExpiry == true ? "sequence" : "record")
     }
 
     private mutating func verify(

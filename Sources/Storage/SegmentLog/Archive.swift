@@ -37,8 +37,11 @@ struct Archive<D: Disk> {
         missing = try recovering { () throws(DiskError) in
             var missing: [SegmentDescriptor] = []
             for segment in manifest.segments
-            where try disk.byteCount(of: segment.file) != segment.byteCount {
-                missing.append(segment)
+            where try disk.storedByteCount(of: segment.file) != segment.byteCount {
+                // Only now is a header read: the file may be compressed.
+                if try disk.byteCount(of: segment.file) != segment.byteCount {
+                    missing.append(segment)
+                }
             }
             return missing
         }

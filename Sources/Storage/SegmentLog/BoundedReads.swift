@@ -34,18 +34,19 @@ extension Disk {
         return try read(name, at: 0, count: byteCount)
     }
 
-    /// A copy of the manifest. Empty if it is long, and its counts of segments and terms give another
-    /// length (docs/reference/segment-format.md#manifest). nil when there is none.
+    /// A copy of the manifest. Empty if it is long, and more than twice what its counts of segments and
+    /// terms give (docs/reference/segment-format.md#manifest). nil when there is none.
     package func manifestFile(_ name: String) throws(DiskError) -> [UInt8]? {
         guard let byteCount = try byteCount(of: name) else { return nil }
         if byteCount > Self.uncheckedBytes {
             var end: Int = 48
-            for elementBytes in [172, 16] {
+            let isExtended: Bool = try read(name, at: 8, count: 1) == [2]
+            for elementBytes in [isExtended ? 176 : 172, 16] {
                 let count: [UInt8] = try read(name, at: end, count: 4)
                 guard count.count == 4 else { return [] }
                 end += 4 + elementBytes * Int(count.span.littleEndian(UInt32.self, at: 0))
             }
-            guard end + Digest.byteCount == byteCount else { return [] }
+            guard end < byteCount, byteCount <= 2 * (end + Digest.byteCount) else { return [] }
         }
         return try read(name, at: 0, count: byteCount)
     }

@@ -25,6 +25,13 @@ package protocol Disk {
     /// Bytes of the file; nil when there is none of this name.
     func byteCount(of name: String) throws(DiskError) -> Int?
 
+    /// Bytes that the file takes on the disk: fewer than `byteCount` if it is a compressed segment.
+    func storedByteCount(of name: String) throws(DiskError) -> Int?
+
+    /// Where a compressed segment's file is damaged outside its chunks, which no read may show.
+    /// nil if it is not, and for other files.
+    func tableDamage(of name: String) throws(DiskError) -> Int?
+
     /// Makes a file of zeros that are really written. Contents and directory entry are durable on
     /// return. Fails with EEXIST when the name is taken.
     func create(_ name: String, byteCount: Int) throws(DiskError)
@@ -65,6 +72,12 @@ package protocol Disk {
 }
 
 extension Disk {
+    package func storedByteCount(of name: String) throws(DiskError) -> Int? {
+        try byteCount(of: name)
+    }
+
+    package func tableDamage(of name: String) throws(DiskError) -> Int? { nil }
+
     /// Unlinks the file. The directory is synced on return.
     package func remove(_ name: String) throws(DiskError) { try remove([name]) }
 

@@ -90,7 +90,10 @@ package enum LogDirectory {
         let inspection = try Inspection(
             disk: disk, clusterID: clusterID, heldSegments: settings.heldSegments)
         if let faulty = inspection.recovered.faulty { throw .faulty(faulty) }
-        do { return try inspection.repair(settings: settings) } catch { throw .disk(error) }
+        do {
+            try ManifestWriter.rewriteChanges(on: disk)
+            return try inspection.repair(settings: settings)
+        } catch { throw .disk(error) }
     }
 }
 

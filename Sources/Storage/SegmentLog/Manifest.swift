@@ -24,6 +24,8 @@ package struct Manifest: Equatable, Sendable {
     /// "DAYBKMAN"
     private static let magic: UInt64 = 0x4e41_4d4b_4259_4144
     private static let format: UInt32 = 1
+    /// Once an expiry has changed a segment: descriptors end with their number of SEALs.
+    private static let expiredFormat: UInt32 = 2
 
     package let clusterID: Identifier
     /// How often the manifest was written.
@@ -56,18 +58,40 @@ package struct Manifest: Equatable, Sendable {
         version += 1
     }
 
-    /// Puts compacted segments in the place of those with the same first entries.
+    /// Puts compacted segments in the place of those with the same entries. `outputs` are in log
+    /// order; one that was merged from several inputs may stand there once for each.
     package mutating func replace(with outputs: [SegmentDescriptor], through index: LogIndex) {
-        for output in outputs {
-            let place = segments.firstPosition { $0.firstIndex >= output.firstIndex }
-            precondition(
-                place < segments.count && segments[place].firstIndex == output.firstIndex
-                    && segments[place].lastIndex == output.lastIndex,
-                "no segment \(output.firstIndex)...\(output.lastIndex) to replace")
-            segments[place] = output
+        precondition(canReplace(with: outputs), "no segments for \(outputs.map(\.file)) to replace")
+        for stretch in Self.stretches(of: outputs) {
+            segments.replaceSubrange(places(overlapping: stretch.indexes), with: stretch.segments)
         }
         compactedThrough = max(compactedThrough, index)
         version += 1
+    }
+
+    /// Whether `outputs` have exactly the entries of some whole segments.
+    package func canReplace(with outputs: [SegmentDescriptor]) -> Bool {
+        Self.stretches(of: outputs).allSatisfy { stretch in
+            let own: ArraySlice<SegmentDescriptor> = segments[places(overlapping: stretch.indexes)]
+            return own.first?.firstIndex == stretch.indexes.lowerBound
+                && own.last?.lastIndex == stretch.indexes.upperBound
+        }
+    }
+
+    private typealias Stretch = (indexes: ClosedRange<LogIndex>, segments: [SegmentDescriptor])
+
+    /// Neighbouring segments together, each once.
+    private static func stretches(of outputs: [SegmentDescriptor]) -> [Stretch] {
+        var stretches: [Stretch] = []
+        for output in outputs where output != stretches.last?.segments.last {
+            if let known = stretches.last?.indexes, known.upperBound.next == output.firstIndex {
+                stretches[stretches.count - 1].indexes = known.lowerBound...output.lastIndex
+                stretches[stretches.count - 1].segments.append(output)
+            } else {
+                stretches.append((output.firstIndex...output.lastIndex, [output]))
+            }
+        }
+        return stretches
     }
 
     /// Makes this, which a peer sent, the manifest after `own`.
@@ -98,6 +122,25 @@ package struct Manifest: Equatable, Sendable {
         return segments.firstPosition { $0.firstIndex > index } - 1
     }
 
+    /// The places in `segments` of those that hold one of these entries.
+    package func places(overlapping indexes: ClosedRange<LogIndex>) -> Range<Int> {
+        let start: Int = segments.firstPosition { $0.lastIndex >= indexes.lowerBound }
+        return start..<segments.firstPosition { $0.firstIndex > indexes.upperBound }
+    }
+
+    /// How many segments were sealed. The log's state counts these, also after they were merged.
+    package var sealCount: UInt64 { segments.reduce(0) { $0 + $1.sealCount } }
+
+    /// How many of `segments` consist only of the first `sealCount` that were sealed.
+    package func segmentCount(sealCount: UInt64) -> Int {
+        var sealed: UInt64 = 0
+        for (place, segment) in segments.enumerated() {
+            sealed += segment.sealCount
+            if sealed > sealCount { return place }
+        }
+        return segments.count
+    }
+
     /// Whether the segment is in this archive too, with the same bytes.
     package func names(_ segment: SegmentDescriptor) -> Bool {
         guard let place = place(holding: segment.firstIndex) else { return false }
@@ -119,64 +162,61 @@ package struct Manifest: Equatable, Sendable {
 
     // MARK: - Bytes
 
-    /// Reads and verifies a copy; nil when it is not whole.
+    /// Reads and verifies a copy with the changes appended to it; nil when it is not whole.
     package init?(_ bytes: Span<UInt8>, _ hash: SHA256) {
-        let end = bytes.count - Digest.byteCount
-        guard end >= 56, bytes.littleEndian(UInt64.self, at: 0) == Self.magic,
-            bytes.littleEndian(UInt32.self, at: 8) == Self.format
+        guard bytes.count >= 56 + Digest.byteCount,
+            bytes.littleEndian(UInt64.self, at: 0) == Self.magic,
+            case let format = bytes.littleEndian(UInt32.self, at: 8),
+            format == Self.format || format == Self.expiredFormat
         else { return nil }
-        hash.begin()
-        hash.update(bytes, in: 0..<end)
-        guard hash.finishDigest() == Digest(bytes, at: end) else { return nil }
         self.init(clusterID: Identifier(bytes, at: 16))
         voidsTail = bytes.littleEndian(UInt32.self, at: 12) & 1 == 1
-        var cursor = ByteCursor(32..<end)
+        var cursor = ByteCursor(32..<bytes.count)
+        var hashed: Int = 0
         do {
-            version = try cursor.integer(bytes)
-            compactedThrough = LogIndex(try cursor.integer(bytes))
-            for _ in 0..<(try cursor.integer(bytes, as: UInt32.self)) {
-                let segment = try SegmentDescriptor(&cursor, bytes)
-                guard segment.firstIndex == lastIndex.next,
-                    segment.firstSequence == nextSequence
+            repeat {
+                let change: ManifestChange = try ManifestChange(
+                    &cursor, bytes, isFirst: hashed == 0,
+                    countsSeals: hashed > 0 || format == Self.expiredFormat)
+                hash.begin()
+                hash.update(bytes, in: hashed..<cursor.offset)
+                hashed = cursor.offset
+                guard try Digest(&cursor, bytes) == hash.finishDigest(),
+                    change.replaced.upperBound <= segments.count
                 else { return nil }
-                segments.append(segment)
-            }
-            for _ in 0..<(try cursor.integer(bytes, as: UInt32.self)) {
-                let first = LogIndex(try cursor.integer(bytes))
-                let run = TermRun(firstIndex: first, term: Term(try cursor.integer(bytes)))
-                guard continues(run) else { return nil }
-                termRuns.append(run)
-            }
-            try cursor.finish()
-            guard max(version, compactedThrough.value) < LogIndex.limit,
-                termRuns.isEmpty == segments.isEmpty
-            else { return nil }
+                (version, compactedThrough) = (change.version, change.compactedThrough)
+                segments.replaceSubrange(change.replaced, with: change.segments)
+                termRuns += change.termRuns
+            } while cursor.remaining > 0
         } catch { return nil }
+        guard isWellFormed else { return nil }
     }
 
-    /// Whether the run can be the next of `termRuns`.
-    private func continues(_ run: TermRun) -> Bool {
-        guard let before = termRuns.last else { return run.firstIndex == LogIndex(1) }
-        return run.firstIndex > before.firstIndex && run.firstIndex <= lastIndex
-            && run.term > before.term && run.term <= segments.last?.seal.term ?? .zero
+    /// Whether the invariants hold.
+    private var isWellFormed: Bool {
+        var next: (index: LogIndex, sequence: Sequence) = (LogIndex(1), .zero)
+        for segment in segments {
+            guard (segment.firstIndex, segment.firstSequence) == next else { return false }
+            next = (segment.lastIndex.next, segment.nextSequence)
+        }
+        let lastTerm: Term = segments.last?.seal.term ?? .zero
+        return termRuns.first?.firstIndex == segments.first?.firstIndex
+            && zip(termRuns, termRuns.dropFirst()).allSatisfy { before, run in
+                run.firstIndex > before.firstIndex && run.firstIndex <= lastIndex
+                    && run.term > before.term && run.term <= lastTerm
+            }
     }
 
     package func encoded(_ hash: SHA256) -> [UInt8] {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(128 + 192 * segments.count + 16 * termRuns.count)
         bytes.append(littleEndian: Self.magic)
-        bytes.append(littleEndian: Self.format)
+        let hasExpiry: Bool = segments.contains(where: \.hasExpiry)
+        bytes.append(littleEndian: hasExpiry ? Self.expiredFormat : Self.format)
         bytes.append(littleEndian: UInt32(voidsTail ? 1 : 0))
         clusterID.append(to: &bytes)
-        bytes.append(littleEndian: version)
-        bytes.append(littleEndian: compactedThrough.value)
-        bytes.append(littleEndian: UInt32(segments.count))
-        for segment in segments { segment.append(to: &bytes) }
-        bytes.append(littleEndian: UInt32(termRuns.count))
-        for run in termRuns {
-            bytes.append(littleEndian: run.firstIndex.value)
-            bytes.append(littleEndian: run.term.value)
-        }
+        ManifestChange(from: Manifest(clusterID: clusterID), to: self)
+            .append(isFirst: true, countsSeals: hasExpiry, to: &bytes)
         hash.begin()
         hash.update(bytes)
         hash.finishDigest().append(to: &bytes)

@@ -17,6 +17,8 @@ package struct SegmentCatalogue: Equatable, Sendable {
     private var timestamps: [Int64] = []
     /// Kind in the upper five bits, bytes of padding in the lower three.
     private var kinds: [UInt8] = []
+    /// Empty unless `header.hasExpiry`: only there are indexes not consecutive.
+    private var indexes: [UInt64] = []
 
     package init(header: SegmentHeader) {
         self.header = header
@@ -26,7 +28,7 @@ package struct SegmentCatalogue: Equatable, Sendable {
 
     package var count: Int { offsets.count }
     package var firstIndex: LogIndex { header.firstIndex }
-    package var lastIndex: LogIndex { header.firstIndex.advanced(by: count - 1) }
+    package var lastIndex: LogIndex { index(at: count - 1) }
     package var isSealed: Bool { kinds.last.map { $0 >> 3 == EntryKind.seal.rawValue } ?? false }
 
     package mutating func append(_ entry: EntryHeader) {
@@ -38,6 +40,7 @@ package struct SegmentCatalogue: Equatable, Sendable {
         checksums.append(entry.checksum)
         timestamps.append(entry.timestamp.microseconds)
         kinds.append(entry.kind.rawValue << 3 | UInt8(padding))
+        if header.hasExpiry { indexes.append(entry.index.value) }
         end += entry.byteCount
         nextSequence = entry.nextSequence
     }
@@ -57,12 +60,19 @@ package struct SegmentCatalogue: Equatable, Sendable {
 
     func offset(of index: LogIndex) -> Int { Int(offsets[position(of: index)]) }
 
-    /// Where the entry is; `term` is kept by the whole catalogue.
+    /// The index before all that the entry at `index` stands for.
+    package func index(before index: LogIndex) -> LogIndex {
+        let position: Int = position(of: index)
+        return position == 0 ? firstIndex.previous : self.index(at: position - 1)
+    }
+
+    /// Where the entry is, or the pruned entry that stands for it; `term` is kept by the whole
+    /// catalogue.
     package func place(of index: LogIndex, term: Term) -> Place {
         Place(
             segment: firstIndex, generation: header.compaction?.generation ?? 0,
             offset: offset(of: index), header: entryHeader(at: index, term: term),
-            opens: firstIndex == index ? header : nil)
+            opens: position(of: index) == 0 ? header : nil)
     }
 
     /// The entry's header as it was appended; `term` is kept by the whole catalogue.
@@ -77,7 +87,7 @@ package struct SegmentCatalogue: Equatable, Sendable {
         return EntryHeader(
             kind: kind, byteCount: byteCount,
             bodyByteCount: byteCount - EntryHeader.encodedSize - Int(kinds[position] & 7),
-            term: term, index: index, firstSequence: sequence(position),
+            term: term, index: self.index(at: position), firstSequence: sequence(position),
             recordCount: Int(next.value - sequence(position).value),
             timestamp: Timestamp(microseconds: timestamps[position]),
             previousChecksum: position == 0 ? header.previousChecksum : checksums[position - 1],
@@ -88,7 +98,7 @@ package struct SegmentCatalogue: Equatable, Sendable {
     package func index(holding sequence: Sequence) -> LogIndex {
         let relative = sequence.value - header.firstSequence.value
         let after = sequences.firstPosition { UInt64($0) > relative }
-        return firstIndex.advanced(by: after - 1)
+        return index(at: after - 1)
     }
 
     /// A sequence in front of which everything was recorded before `time`, close to the first that was not.
@@ -101,7 +111,7 @@ package struct SegmentCatalogue: Equatable, Sendable {
     package func firstSequence(since time: Timestamp) -> Sequence {
         let later = timestamps.firstPosition { $0 >= time.microseconds }
         guard later > 0 else { return header.firstSequence }
-        // The events of an entry are a microsecond apart.
+        // The events of an entry are a microsecond apart. Those of a pruned one are gone anyway.
         let ahead = time.microseconds - timestamps[later - 1]
         let next = later < count ? sequence(later) : nextSequence
         return min(next, sequence(later - 1).advanced(by: Int(ahead)))
@@ -115,7 +125,12 @@ package struct SegmentCatalogue: Equatable, Sendable {
         precondition(
             index >= firstIndex && index <= lastIndex,
             "entry \(index) is not in \(firstIndex)...\(lastIndex)")
+        guard indexes.isEmpty else { return indexes.firstPosition { $0 >= index.value } }
         return Int(index.value - firstIndex.value)
+    }
+
+    private func index(at position: Int) -> LogIndex {
+        indexes.isEmpty ? firstIndex.advanced(by: position) : LogIndex(indexes[position])
     }
 }
 
@@ -132,6 +147,7 @@ extension SegmentCatalogue {
         for checksum in checksums { bytes.append(littleEndian: checksum) }
         for timestamp in timestamps { bytes.append(littleEndian: timestamp) }
         bytes.append(contentsOf: kinds)
+        for index in indexes { bytes.append(littleEndian: index) }
     }
 
     /// Reads what `append(to:)` writes; `header` is the segment's.
@@ -150,6 +166,7 @@ extension SegmentCatalogue {
         checksums = try cursor.integers(count, bytes)
         timestamps = try cursor.integers(count, bytes)
         kinds = try cursor.integers(count, bytes)
+        if header.hasExpiry { indexes = try cursor.integers(count, bytes) }
     }
 
     /// Whether these are well-formed entries that fill exactly the archived `segment`. Look-ups rely
@@ -157,7 +174,8 @@ extension SegmentCatalogue {
     func describes(_ segment: SegmentDescriptor) -> Bool {
         guard isSealed, lastIndex == segment.lastIndex, end == segment.byteCount,
             nextSequence == segment.nextSequence, nextSequence >= header.firstSequence,
-            offsets[0] == header.byteCount, sequences[0] == 0
+            offsets[0] == header.byteCount, sequences[0] == 0, index(at: 0) >= firstIndex,
+            zip(indexes, indexes.dropFirst()).allSatisfy({ $0 < $1 })
         else { return false }
         var nextOffset = end
         var nextRelative = nextSequence.value - header.firstSequence.value

@@ -36,6 +36,9 @@ package struct SegmentDescriptor: Equatable, Sendable {
     package var lastIndex: LogIndex { seal.index }
     package var nextSequence: Sequence { seal.nextSequence }
     package var generation: UInt32 { compaction?.generation ?? 0 }
+    package var hasExpiry: Bool { compaction?.hasExpiry ?? false }
+    /// How many segments it stands for, as they were sealed.
+    package var sealCount: UInt64 { UInt64(compaction?.sealCount ?? 1) }
     package var file: String { FileName.segment(firstIndex, generation: generation) }
     package var places: String { FileName.places(firstIndex, generation: generation) }
 
@@ -52,7 +55,7 @@ package struct SegmentDescriptor: Equatable, Sendable {
                 && last.nextSequence == nextSequence && last.timestamp == seal.timestamp
     }
 
-    init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
+    init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>, countsSeals: Bool) throws(ByteDefect) {
         let place = cursor.offset
         clusterID = Identifier(bytes, at: try cursor.take(Identifier.encodedSize).lowerBound)
         firstIndex = LogIndex(try cursor.integer(bytes))
@@ -72,13 +75,13 @@ package struct SegmentDescriptor: Equatable, Sendable {
             kind: .seal, byteCount: sealBytes, bodyByteCount: bodyBytes, term: term, index: index,
             firstSequence: next, recordCount: 0, timestamp: time,
             previousChecksum: previousChecksum, checksum: checksum)
-        compaction = try CompactedHeader(&cursor, bytes)
+        compaction = try CompactedHeader(&cursor, bytes, countsSeals: countsSeals)
         guard seal.isCountable, index >= firstIndex, next >= firstSequence else {
             throw ByteDefect(offset: place)
         }
     }
 
-    func append(to bytes: inout [UInt8]) {
+    func append(countsSeals: Bool, to bytes: inout [UInt8]) {
         clusterID.append(to: &bytes)
         bytes.append(littleEndian: firstIndex.value)
         bytes.append(littleEndian: firstSequence.value)
@@ -93,6 +96,6 @@ package struct SegmentDescriptor: Equatable, Sendable {
         bytes.append(littleEndian: UInt32(seal.bodyByteCount))
         bytes.append(littleEndian: seal.previousChecksum)
         bytes.append(littleEndian: seal.checksum)
-        CompactedHeader.append(compaction, to: &bytes)
+        CompactedHeader.append(compaction, countsSeals: countsSeals, to: &bytes)
     }
 }

@@ -21,6 +21,8 @@ package struct SegmentHeader: Equatable, Sendable {
     package static let compactedSize = 128
     package static let format: UInt32 = 1
     package static let compactedFormat: UInt32 = 2
+    /// A compacted segment that may hold what an expiry leaves.
+    package static let expiredFormat: UInt32 = 3
     /// "DAYBKSEG"
     static let magic: UInt64 = 0x4745_534b_4259_4144
 
@@ -36,6 +38,9 @@ package struct SegmentHeader: Equatable, Sendable {
 
     /// Bytes of the encoded header, where the first entry begins.
     package var byteCount: Int { compaction == nil ? Self.encodedSize : Self.compactedSize }
+
+    /// Whether it may hold pruned entries and runs, and expired stubs.
+    package var hasExpiry: Bool { compaction?.hasExpiry ?? false }
 
     /// The header of the segment that follows `previous` (nil: the log's first).
     package init(
@@ -56,17 +61,17 @@ package struct SegmentHeader: Equatable, Sendable {
             throw isZero(bytes.extracting(0..<Self.encodedSize)) ? .zeroed : .magic
         }
         let format: UInt32 = bytes.littleEndian(at: 8)
-        let size = format == Self.compactedFormat ? Self.compactedSize : Self.encodedSize
+        let isCompacted: Bool = format == Self.compactedFormat || format == Self.expiredFormat
+        let size = isCompacted ? Self.compactedSize : Self.encodedSize
         guard bytes.count >= size else { throw .truncated(have: bytes.count) }
         let found: UInt32 = bytes.littleEndian(at: size - 4)
         let expected = CRC32C.checksum(bytes.extracting(0..<(size - 4)))
         guard found == expected else { throw .checksum(found: found, expected: expected) }
-        guard format == Self.format || format == Self.compactedFormat else {
-            throw .format(format)
-        }
+        guard format == Self.format || isCompacted else { throw .format(format) }
         var cursor = ByteCursor(56..<size)
         compaction =
-            format == Self.compactedFormat ? try? CompactedHeader(&cursor, bytes) : nil
+            isCompacted
+            ? try? CompactedHeader(&cursor, bytes, countsSeals: format == Self.expiredFormat) : nil
         previousChecksum = bytes.littleEndian(at: 12)
         clusterID = Identifier(bytes, at: 16)
         firstIndex = LogIndex(bytes.littleEndian(at: 32))
@@ -78,13 +83,14 @@ package struct SegmentHeader: Equatable, Sendable {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(Self.encodedSize)
         bytes.append(littleEndian: Self.magic)
-        bytes.append(littleEndian: compaction == nil ? Self.format : Self.compactedFormat)
+        let compacted: UInt32 = hasExpiry ? Self.expiredFormat : Self.compactedFormat
+        bytes.append(littleEndian: compaction == nil ? Self.format : compacted)
         bytes.append(littleEndian: previousChecksum)
         clusterID.append(to: &bytes)
         bytes.append(littleEndian: firstIndex.value)
         bytes.append(littleEndian: previousTerm.value)
         bytes.append(littleEndian: firstSequence.value)
-        if let compaction { CompactedHeader.append(compaction, to: &bytes) }
+        if let compaction { CompactedHeader.append(compaction, countsSeals: true, to: &bytes) }
         while bytes.count < byteCount - 4 { bytes.append(0) }
         bytes.append(littleEndian: CRC32C.checksum(bytes.span))
         return bytes
@@ -101,10 +107,19 @@ package struct CompactedHeader: Equatable, Sendable {
     package let compaction: LogIndex
     /// The checksum of the SEAL before any compaction, which the next segment refers to.
     package let sealChecksum: UInt32
+    /// 0 until an expiry has changed the segment; then the sealed segments that it was made of.
+    private let mergedCount: UInt32
 
+    package var hasExpiry: Bool { mergedCount > 0 }
+    /// How many segments it stands for, as they were sealed.
+    package var sealCount: UInt32 { max(mergedCount, 1) }
+
+    /// `sealCount` is given for a segment that an expiry has changed.
     package init(
-        generation: UInt32, cut: Sequence, compaction: LogIndex, sealChecksum: UInt32
+        generation: UInt32, cut: Sequence, compaction: LogIndex, sealChecksum: UInt32,
+        sealCount: UInt32? = nil
     ) {
+        mergedCount = sealCount ?? 0
         precondition(generation > 0, "generation 0 was not compacted")
         self.generation = generation
         self.cut = cut
@@ -113,22 +128,24 @@ package struct CompactedHeader: Equatable, Sendable {
     }
 
     /// Reads what `append` writes: nil for generation 0.
-    init?(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
+    init?(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>, countsSeals: Bool) throws(ByteDefect) {
         generation = try cursor.integer(bytes)
         sealChecksum = try cursor.integer(bytes)
         cut = Sequence(try cursor.integer(bytes))
         compaction = LogIndex(try cursor.integer(bytes))
+        mergedCount = countsSeals ? try cursor.integer(bytes) : 0
         guard generation > 0 else { return nil }
         guard generation < .max, max(cut.value, compaction.value) < LogIndex.limit else {
             throw ByteDefect(offset: cursor.offset)
         }
     }
 
-    static func append(_ header: CompactedHeader?, to bytes: inout [UInt8]) {
+    static func append(_ header: CompactedHeader?, countsSeals: Bool, to bytes: inout [UInt8]) {
         bytes.append(littleEndian: header?.generation ?? 0)
         bytes.append(littleEndian: header?.sealChecksum ?? 0)
         bytes.append(littleEndian: header?.cut.value ?? 0)
         bytes.append(littleEndian: header?.compaction.value ?? 0)
+        if countsSeals { bytes.append(littleEndian: header?.mergedCount ?? 0) }
     }
 }
 

@@ -96,6 +96,8 @@ package struct SegmentWalk<D: Disk> {
     }
 
     private func follows(_ entry: EntryHeader) -> Bool {
+        guard entry.kind != .pruned || header.hasExpiry else { return false }
+        let entry: EntryHeader = entry.asFirst(from: previous?.index.next ?? header.firstIndex)
         if let previous { return entry.follows(previous) }
         return entry.index == header.firstIndex && entry.term >= header.previousTerm
             && entry.firstSequence == header.firstSequence

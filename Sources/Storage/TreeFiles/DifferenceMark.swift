@@ -7,7 +7,8 @@ package import Transparency
 package enum DifferenceMark {
     /// Durable on return.
     package static func store(_ root: TreeRoot, on disk: some Disk) throws(DiskError) {
-        try disk.replace(FileName.difference, with: TreeHead(lastIndex: .zero, root: root).encoded)
+        try disk.replace(
+            FileName.difference, with: TreeHead(lastIndex: .zero, root: root, layout: nil).encoded)
     }
 
     /// nil without a mark, and where it is damaged: the running node then compares again.

@@ -6,36 +6,55 @@ package import SegmentLog
 package import Transparency
 
 // Invariants:
-// - the tree is a function of the log: hashes that are in a file never change
+// - the tree is a function of the log: a hash that is in a file never changes, but may be pruned
 // - its head names nothing that is not durable; what lies behind that is written again
+// - after a write the head has the layout of level 0, because readers take it from there
 
 /// The Merkle tree over all events of the log, in files beside it: made from committed entries, and made
 /// again from them when it is missing or damaged.
 package struct EventTree {
     /// The last entry whose events are leaves.
-    package private(set) var lastIndex: LogIndex
-    /// Leaves: the sequence of the next event.
-    package private(set) var size: UInt64
-    /// Of each level the hashes that do not fill a tile yet.
-    private var edge: [[Digest]] = []
-    /// Of each level the hashes that are not in its file yet.
+    package private(set) var lastIndex: LogIndex = .zero
+    /// Level 0 of a pruned tree is in pieces of 2^`pieceHeight` leaves, 32 MiB each. A tree keeps the
+    /// value with which it was first pruned.
+    var pieceHeight: Int = 20
+    private var edge: TreeEdge = TreeEdge()
+    /// The nodes of level 0 that are not in a file yet.
+    private var unwrittenNodes: [TreeNode] = []
+    /// The same for the hashes of the levels from 1 up.
     private var unwritten: [[UInt8]] = []
-    private var leaf: Leaf
+    private var leaves: LeafWriter = LeafWriter(layout: nil)
+    /// The layout in the head on the disk, once `knowsHead`.
+    private var storedLayout: LeafLayout?
+    private var knowsHead: Bool = false
+    private var entryNodes: EntryNodes
     private var hash: TreeHash
     /// nil unless it is rebuilt in place of a tree whose root is known.
     private var overwritten: OverwrittenHashes?
 
+    /// Leaves: the sequence of the next event.
+    package var size: UInt64 { edge.size }
+    var layout: LeafLayout? { leaves.layout }
+
+    /// It has not reached the size of the tree that it replaces.
+    package var isRebuilding: Bool { size < overwritten?.root.size ?? 0 }
+
+    /// From memory.
+    package var newestRoot: TreeRoot {
+        var hash: TreeHash = hash
+        return edge.root(&hash)
+    }
+
     /// A tree without leaves; what is in the files is written again.
     package init(_ hash: SHA256) {
-        (lastIndex, size) = (.zero, 0)
-        leaf = Leaf(hash: hash)
+        entryNodes = EntryNodes(hash: hash)
         self.hash = TreeHash(hash: hash)
     }
 
     /// Gives up all leaves, so that they are taken from the log again.
-    package mutating func beginRebuild(on disk: some Disk) throws(ReadFailure) {
-        let newest: TreeRoot = try root(size: size, on: disk)
-        let former: OverwrittenHashes = overwritten ?? OverwrittenHashes(root: newest)
+    package mutating func beginRebuild() {
+        let former: OverwrittenHashes =
+            overwritten ?? OverwrittenHashes(root: newestRoot, layout: layout)
         self = EventTree(SHA256())
         overwritten = former
     }
@@ -45,7 +64,8 @@ package struct EventTree {
     package mutating func takeRepairs(on disk: some Disk) throws(ReadFailure) -> Alterations {
         guard let former = overwritten, size >= former.root.size else { return Alterations() }
         overwritten = nil
-        guard !former.wrong.isEmpty, try root(size: former.root.size, on: disk) == former.root
+        guard !former.wrong.isEmpty,
+            try rootUnlessPruned(size: former.root.size, on: disk) == former.root
         else { return Alterations() }
         return former.wrong
     }
@@ -54,34 +74,28 @@ package struct EventTree {
     /// says.
     package init(on disk: some Disk, _ hash: SHA256) throws(DiskError) {
         self.init(hash)
-        let stored = StoredHashes(disk)
+        guard let head = try TreeHead.load(from: disk) else { return }
+        overwritten = OverwrittenHashes(root: head.root, layout: head.layout)
         do throws(ReadFailure) {
-            let bytes: [UInt8]?
-            do { bytes = try disk.smallFile(FileName.treeHead) } catch { throw .disk(error) }
-            guard let head = bytes.flatMap({ TreeHead($0.span) }) else { return }
-            overwritten = OverwrittenHashes(root: head.root)
-            var edge: [[Digest]] = []
-            var count = head.root.size
-            while count > 0 {
-                let begin = count / UInt64(TreeHash.tileWidth) * UInt64(TreeHash.tileWidth)
-                edge.append(try stored.hashes(level: edge.count, begin..<count))
-                count /= UInt64(TreeHash.tileWidth)
+            let edge: TreeEdge = try TreeEdge(size: head.root.size, StoredHashes(disk))
+            guard edge.root(&self.hash) == head.root || PlantedBug.treeHeadAhead.isPlanted else {
+                return
             }
-            guard
-                try stored.root(size: head.root.size, &self.hash) == head.root.hash
-                    || PlantedBug.treeHeadAhead.isPlanted
-            else { return }
-            (lastIndex, size, self.edge) = (head.lastIndex, head.root.size, edge)
-            unwritten = edge.map { _ in [] }
-            overwritten = nil
+            (lastIndex, self.edge, overwritten) = (head.lastIndex, edge, nil)
+            (leaves, storedLayout, knowsHead) = (LeafWriter(layout: head.layout), head.layout, true)
         } catch {
             if case .disk(let error) = error, !error.isUnreadable { throw error }
         }
     }
 
-    /// Whether the entry is the next one of the log that this tree was made from.
+    /// Whether the entry is the next one of the log that this tree was made from. The tree may end
+    /// among the entries that a pruned one stands for.
     private func isContinued(by header: EntryHeader) -> Bool {
-        header.index == lastIndex.next && header.firstSequence.value == size
+        guard header.kind == .pruned else {
+            return header.index == lastIndex.next && header.firstSequence.value == size
+        }
+        return header.index > lastIndex && header.firstSequence.value <= size
+            && size <= header.nextSequence.value
     }
 
     /// Takes the events of the committed entry behind the last one, which stands at `start` of `bytes`.
@@ -89,18 +103,9 @@ package struct EventTree {
         _ header: EntryHeader, in bytes: Span<UInt8>, at start: Int
     ) throws(EntryDefect) {
         precondition(isContinued(by: header), "entry \(header.index) behind \(lastIndex)")
-        var records = StoredRecords(header, at: start)
-        while let stored = try records.next(bytes) {
-            switch stored {
-            case .record(let record):
-                append(
-                    leaf.hash(
-                        of: record, in: bytes, sequence: records.sequence,
-                        recordedAt: records.recordedAt))
-            case .stub where PlantedBug.treeForgetsStubs.isPlanted: append(hash.empty)
-            case .stub(let stub): append(leaf.hash(entry: stub.leafEntry))
-            }
-        }
+        var nodes: [TreeNode] = []
+        try entryNodes.append(header, in: bytes, at: start, to: &nodes)
+        for node in nodes where node.end > size { append(node) }
         lastIndex = header.index
     }
 
@@ -131,89 +136,109 @@ package struct EventTree {
         return true
     }
 
-    private mutating func append(_ leaf: Digest) {
-        size += 1
-        var next: Digest? = leaf
-        var level = 0
-        while let node = next {
-            if level == edge.count {
-                edge.append([])
-                unwritten.append([])
-            }
-            edge[level].append(node)
-            node.append(to: &unwritten[level])
-            next = nil
-            if edge[level].count == TreeHash.tileWidth {
-                next = hash.root(over: edge[level])
-                if PlantedBug.treeTileMisfolded.isPlanted { next = node }
-                edge[level].removeAll(keepingCapacity: true)
-            }
-            level += 1
+    /// A node that begins before the end replaces the nodes under it.
+    mutating func append(_ node: TreeNode) {
+        while let last = unwrittenNodes.last, last.first >= node.first {
+            unwrittenNodes.removeLast()
+        }
+        unwrittenNodes.append(node)
+        edge.append(node, &hash) { level, completed in
+            if level > unwritten.count { unwritten.append([]) }
+            completed.append(to: &unwritten[level - 1])
         }
     }
 
-    /// Writes what is new, for readers; not durable yet.
-    package mutating func write(to disk: some Disk) throws(DiskError) {
-        for level in unwritten.indices where !unwritten[level].isEmpty {
+    /// Writes what is new, for readers. It is durable only if level 0 has got another layout.
+    package mutating func write(to disk: some Disk) throws(ReadFailure) {
+        try writeFiles(to: disk)
+        if layout != storedLayout { try store(on: disk) }
+    }
+
+    private mutating func writeFiles(to disk: some Disk) throws(ReadFailure) {
+        do throws(DiskError) {
+            if !knowsHead {
+                (storedLayout, knowsHead) = (try TreeHead.load(from: disk)?.layout, true)
+                leaves = LeafWriter(layout: storedLayout?.emptied)
+            }
+            try writeUpperLevels(to: disk)
+        } catch { throw .disk(error) }
+        let prunedCount: Int = unwrittenNodes.lastIndex { $0.height > 0 }.map { $0 + 1 } ?? 0
+        if prunedCount > 0 {
+            try leaves.moveBound(
+                to: unwrittenNodes[0].first, pieceHeight: pieceHeight, &overwritten, on: disk)
+        }
+        do throws(DiskError) {
+            try leaves.write(nodes: unwrittenNodes[..<prunedCount], &overwritten, to: disk)
+            try leaves.write(leaves: unwrittenNodes[prunedCount...], &overwritten, to: disk)
+        } catch { throw .disk(error) }
+        unwrittenNodes = []
+    }
+
+    private mutating func writeUpperLevels(to disk: some Disk) throws(DiskError) {
+        for (level, new) in zip(1..., unwritten) where !new.isEmpty {
             let file = FileName.tree(level: level)
-            let end = Int(size >> (8 * UInt64(level))) * Digest.byteCount
+            let offset: Int = Int(size >> (8 * UInt64(level))) * Digest.byteCount - new.count
             if try disk.byteCount(of: file) == nil { try disk.createUnsynced(file) }
-            let new: [UInt8] = unwritten[level]
-            try overwritten?.compare(new, level: level, at: end - new.count, on: disk)
-            try disk.writeUnsynced(
-                [unwritten[level]], to: file, at: end - unwritten[level].count)
-            unwritten[level].removeAll(keepingCapacity: true)
+            try overwritten?.compare(new, level: level, at: offset, on: disk)
+            try disk.writeUnsynced([new], to: file, at: offset)
+            unwritten[level - 1] = []
         }
     }
 
     /// The root that the tree had with its first `size` leaves. All of it is written.
     ///
     /// An earlier root comes from the files and is held against the newest, which is in memory: damage there
-    /// throws, and does not pass for other events.
+    /// throws, and does not pass for other events. Throws `prunedHash` for a size inside an expired subtree.
     package mutating func root(
         size: UInt64, on disk: some Disk
     ) throws(ReadFailure) -> TreeRoot {
         precondition(size <= self.size, "a root of \(size) leaves, with \(self.size)")
-        let hashes = KnownHashes(edge: edge, size: self.size, stored: StoredHashes(disk))
-        let newest = try hashes.root(size: self.size, &hash)
-        guard size < self.size else { return TreeRoot(size: size, hash: newest) }
+        let newest: TreeRoot = newestRoot
+        guard size < self.size else { return newest }
+        let hashes = KnownHashes(edge: edge, stored: StoredHashes(disk))
         let root = try hashes.root(size: size, &hash)
         let path = try hashes.consistency(from: size, to: self.size, &hash)
-        guard TreeProof.isConsistent((size, root), with: (self.size, newest), path: path, &hash)
+        guard
+            TreeProof.isConsistent((size, root), with: (self.size, newest.hash), path: path, &hash)
         else { throw .corrupt(file: FileName.tree(level: 0), offset: 0, defect: .digest) }
         return TreeRoot(size: size, hash: root)
     }
 
+    /// The same, but nil for a size inside an expired subtree.
+    package mutating func rootUnlessPruned(
+        size: UInt64, on disk: some Disk
+    ) throws(ReadFailure) -> TreeRoot? {
+        do throws(ReadFailure) {
+            return try root(size: size, on: disk)
+        } catch {
+            guard error == .prunedHash else { throw error }
+            return nil
+        }
+    }
+
     /// Makes all of it durable: a start goes on from here.
     package mutating func store(on disk: some Disk) throws(ReadFailure) {
-        do {
-            try write(to: disk)
-            if !PlantedBug.treeHeadAhead.isPlanted {
-                try disk.sync(edge.indices.map { FileName.tree(level: $0) })
+        try writeFiles(to: disk)
+        let head: TreeHead = TreeHead(lastIndex: lastIndex, root: newestRoot, layout: layout)
+        let upper: [String] = edge.levels.indices.dropFirst().map { FileName.tree(level: $0) }
+        let files: [String] = leaves.takeUnsynced() + upper
+        do throws(DiskError) {
+            if !PlantedBug.treeHeadAhead.isPlanted { try disk.sync(files) }
+            try disk.replace(FileName.treeHead, with: head.encoded)
+            if layout != storedLayout {
+                try disk.removeLeafFiles(unusedBy: layout, keepsLater: true)
             }
         } catch { throw .disk(error) }
-        let head = TreeHead(lastIndex: lastIndex, root: try root(size: size, on: disk))
-        do { try disk.replace(FileName.treeHead, with: head.encoded) } catch { throw .disk(error) }
+        storedLayout = layout
     }
-}
 
-/// Those of the right edge from memory, so that the newest root does not rest on what a disk gives back.
-struct KnownHashes: TreeHashes {
-    let edge: [[Digest]]
-    let size: UInt64
-    let stored: StoredHashes
-
-    func hashes(level: Int, _ range: Range<UInt64>) throws(ReadFailure) -> [Digest] {
-        let begin = level < edge.count ? size >> (8 * UInt64(level)) - UInt64(edge[level].count) : 0
-        guard level < edge.count, range.lowerBound >= begin else {
-            return try stored.hashes(level: level, range)
-        }
-        return Array(edge[level][Int(range.lowerBound - begin)..<Int(range.upperBound - begin)])
+    /// Switches to level 0 as `pruned` has written it. Durable on return; unchanged after an error.
+    mutating func adopt(_ pruned: LeafWriter, on disk: some Disk) throws(ReadFailure) {
+        var next: EventTree = self
+        // Pieces that stay may not be synced yet.
+        try next.store(on: disk)
+        next.leaves = pruned
+        try next.store(on: disk)
+        self = next
     }
-}
-
-extension ReadFailure {
-    /// The tree's files are intact, but were made from another log.
-    package static let foreignTree = ReadFailure.corrupt(
-        file: FileName.treeHead, offset: 0, defect: .otherEntries)
 }

@@ -2,20 +2,23 @@ package import Bytes
 import Crypto
 package import Records
 package import SegmentLog
+package import Transparency
 
 /// The hashes of the events in one segment file, as far as its checksums are valid.
 package struct SegmentEvents {
+    /// An event, or a subtree of a pruned run.
     package struct Event {
-        package let leaf: Digest
+        package let node: TreeNode
         package let resource: Resource
-        /// SHA-256 of its stored bytes; zeros unless it was asked for.
+        /// SHA-256 of its stored bytes; zeros unless it was asked for, and for a run.
         package let stored: Digest
 
-        package var isStub: Bool { resource == .stub || resource == .erased }
+        package var isStub: Bool { resource != .auditEvent && resource != .administration }
     }
 
-    package private(set) var firstSequence = Sequence.zero
     package private(set) var events: [Event] = []
+    /// The same, as the tree has them.
+    package private(set) var nodes: [TreeNode] = []
     package private(set) var removals: [RecordedRemoval] = []
     /// Of the file; nil unless all of it was read, up to its SEAL.
     package private(set) var digest: Digest?
@@ -31,27 +34,45 @@ package struct SegmentEvents {
         }
     }
 
+    /// What stands for the event with this sequence.
     package subscript(sequence: Sequence) -> Event? {
-        guard sequence >= firstSequence else { return nil }
-        let offset: UInt64 = sequence.value - firstSequence.value
-        return offset < UInt64(events.count) ? events[Int(offset)] : nil
+        let index: Int = nodes.index(endingAfter: sequence.value)
+        return index < events.count && nodes[index].first <= sequence.value ? events[index] : nil
+    }
+
+    /// Compares what it has of `segment` with the first `size` leaves of a tree. An event that it
+    /// lacks differs with a hash of zeros, and stands for those that are missing after it.
+    package func compare(
+        as segment: SegmentDescriptor, with tree: VerifiedHashes, size: UInt64
+    ) throws(ReadFailure) -> (differences: [NodeComparison.Difference], isTreeCoarser: Bool) {
+        let first: UInt64 = min(segment.firstSequence.value, size)
+        let end: UInt64 = min(segment.nextSequence.value, size)
+        let found: [TreeNode] = nodes.overlapping(first..<end)
+        let comparison: NodeComparison = try tree.comparison(with: found, size: size)
+        var differences: [NodeComparison.Difference] = comparison.differences
+        let missing: UInt64 = found.first?.first == first ? found[found.count - 1].end : first
+        if missing < end, let known = try tree.nodes(in: missing..<(missing + 1)).first {
+            differences.append(
+                NodeComparison.Difference(
+                    leaves: missing..<(missing + 1), found: .zero, expected: known.hash))
+        }
+        return (differences, comparison.isKnownCoarser)
     }
 
     private mutating func read(
         _ file: String, _ byteCount: Int, _ disk: some Disk, _ hashesStoredBytes: Bool
     ) throws(ReadFailure) {
         let hash = SHA256()
-        var leaf = Leaf(hash: hash)
+        var entryNodes: EntryNodes = EntryNodes(hash: hash)
         var walk = try SegmentWalk(
             disk, file: file, byteCount: byteCount, expected: nil, hashing: true)
-        firstSequence = walk.header.firstSequence
         while let step = try walk.next() {
             let window: [UInt8] = walk.window
             var records = StoredRecords(step.header, at: step.range.lowerBound)
             do throws(EntryDefect) {
                 while let stored = try records.next(window.span) {
-                    events.append(
-                        Self.event(stored, window, records, &leaf, hashesStoredBytes ? hash : nil))
+                    entryNodes.append(stored, records, window.span, to: &nodes)
+                    addEvents(of: stored, window, hashesStoredBytes ? hash : nil)
                 }
                 if step.header.kind == .compactDone {
                     let entry = try Entry(verifying: Array(window[step.range]))
@@ -62,25 +83,27 @@ package struct SegmentEvents {
         digest = walk.digests().root(hash)
     }
 
-    private static func event(
-        _ stored: StoredRecords.Stored, _ window: [UInt8], _ records: StoredRecords,
-        _ leaf: inout Leaf, _ hash: SHA256?
-    ) -> Event {
+    /// Adds one for each of the nodes that `stored` has just added.
+    private mutating func addEvents(
+        of stored: StoredRecords.Stored, _ window: [UInt8], _ hash: SHA256?
+    ) {
+        var resource: Resource = .pruned
+        var digest: Digest = .zero
         switch stored {
         case .record(let record):
-            return Event(
-                leaf: leaf.hash(
-                    of: record, in: window.span, sequence: records.sequence,
-                    recordedAt: records.recordedAt),
-                resource: record.resource,
-                stored: hash.map { Digest($0.hash(Array(window[record.range]))) } ?? .zero)
+            resource = record.resource
+            if let hash { digest = Digest(hash.hash(Array(window[record.range]))) }
         case .stub(let stub):
-            var bytes: [UInt8] = []
-            if hash != nil { stub.append(to: &bytes) }
-            let resource: Resource = if case .erased = stub { .erased } else { .stub }
-            return Event(
-                leaf: leaf.hash(entry: stub.leafEntry), resource: resource,
-                stored: hash.map { Digest($0.hash(bytes)) } ?? .zero)
+            resource = stub.resource
+            if let hash {
+                var bytes: [UInt8] = []
+                stub.append(to: &bytes)
+                digest = Digest(hash.hash(bytes))
+            }
+        case .pruned: break
+        }
+        while events.count < nodes.count {
+            events.append(Event(node: nodes[events.count], resource: resource, stored: digest))
         }
     }
 }

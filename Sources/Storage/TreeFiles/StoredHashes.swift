@@ -1,43 +1,54 @@
 package import Bytes
 package import SegmentLog
-import Transparency
+package import Transparency
 
-/// The hashes of a tree from its files, which have those of one level one behind the other.
-package struct StoredHashes: TreeHashes {
-    private let read: (_ file: String, _ range: Range<Int>) throws(ReadFailure) -> [UInt8]?
+/// The hashes of a tree from its files, while another thread or process may prune them.
+package final class StoredHashes: PrunableHashes {
+    private var files: LeafFiles
+    private var hasLayout: Bool = false
 
     /// `read`: bytes of a file; fewer at its end, nil when there is no such file.
     package init(
         _ read: @escaping (_ file: String, _ range: Range<Int>) throws(ReadFailure) -> [UInt8]?
     ) {
-        self.read = read
+        files = LeafFiles(layout: nil, read: read)
     }
 
-    package init(_ disk: some Disk) {
-        read = { file, range throws(ReadFailure) in
-            do throws(DiskError) {
-                return try disk.read(file, at: range.lowerBound, count: range.count)
+    package init(_ disk: some Disk) { files = LeafFiles(layout: nil, disk) }
+
+    /// From this leaf on all leaves are there.
+    package func prunedBound() throws(ReadFailure) -> UInt64 {
+        try loadLayout()
+        return files.layout?.bound ?? 0
+    }
+
+    package func upperHashes(level: Int, _ range: Range<UInt64>) throws(ReadFailure) -> [Digest] {
+        try files.hashes(in: FileName.tree(level: level), range)
+    }
+
+    package func nodes(in range: Range<UInt64>) throws(ReadFailure) -> [TreeNode] {
+        if !hasLayout { try loadLayout() }
+        while true {
+            let used: LeafLayout? = files.layout
+            do throws(ReadFailure) {
+                return try files.nodes(in: range)
             } catch {
-                throw .disk(error)
+                try loadLayout()
+                guard files.layout != used else { throw error }
             }
         }
     }
 
-    package func hashes(
-        level: Int, _ range: Range<UInt64>
-    ) throws(ReadFailure) -> [Digest] {
-        let file = FileName.tree(level: level)
-        // A checkpoint can name more hashes than any file has room for.
-        guard range.upperBound <= UInt64(Int.max / Digest.byteCount) else {
-            throw .corrupt(file: file, offset: 0, defect: .missing)
+    private func loadLayout() throws(ReadFailure) {
+        var bytes: [UInt8]?
+        do throws(ReadFailure) {
+            bytes = try files.read(FileName.treeHead, 0..<(TreeHead.prunedSize + 1))
+        } catch {
+            // A tree that was never pruned has no head before its first segment is archived.
+            guard case .disk(let cause) = error, cause.isUnreadable
+            else { throw error }
         }
-        let bytes =
-            Int(range.lowerBound) * Digest.byteCount..<Int(range.upperBound) * Digest.byteCount
-        guard let found = try read(file, bytes), found.count == bytes.count else {
-            throw .corrupt(file: file, offset: bytes.lowerBound, defect: .missing)
-        }
-        return stride(from: 0, to: found.count, by: Digest.byteCount).map {
-            Digest(found.span, at: $0)
-        }
+        files.layout = bytes.flatMap { TreeHead($0.span) }?.layout
+        hasLayout = true
     }
 }

@@ -7,6 +7,7 @@ import Transparency
 /// Finds the events of a log that are not those of which a tree was made.
 ///
 /// Checksums and digests are not looked at: whoever changes an event can make them right again.
+/// Where the log or the tree is pruned, all events of a subtree that differs count as changed.
 package struct TreeComparison {
     /// Events that were changed, left out or put in between; they rise, and neighbours are joined.
     package private(set) var changed: [Range<UInt64>] = []
@@ -14,9 +15,11 @@ package struct TreeComparison {
     private var next: UInt64 = 0
     private let size: UInt64
     private let hashes: StoredHashes
-    /// Leaves from `known.first` on.
-    private var known: (first: UInt64, hashes: [Digest]) = (0, [])
-    private var leaf = Leaf(hash: SHA256())
+    /// Nodes that wait for the rest of their tile, since the tree may have only a node above them.
+    private var waiting: [TreeNode] = []
+    /// Events among them that did not come.
+    private var missing: [Range<UInt64>] = []
+    private var entryNodes: EntryNodes = EntryNodes()
 
     /// Of the first `size` events; `hashes` are those of a tree with as many.
     package init(size: UInt64, hashes: StoredHashes) {
@@ -30,52 +33,38 @@ package struct TreeComparison {
     ) throws(ReadFailure) {
         var offset = start
         while next < size, let header = try? EntryHeader(decoding: bytes, at: offset) {
-            try compare(header, at: offset, in: bytes)
+            var nodes: [TreeNode] = []
+            // The records before a broken one still count.
+            try? entryNodes.append(header, in: bytes, at: offset, to: &nodes)
+            for node in nodes where node.first >= next && node.first < size {
+                if node.first > next { missing.append(next..<node.first) }
+                waiting.append(node)
+                next = node.end
+            }
             offset += header.byteCount
         }
-    }
-
-    private mutating func compare(
-        _ header: EntryHeader, at offset: Int, in bytes: Span<UInt8>
-    ) throws(ReadFailure) {
-        var walk = StoredRecords(header, at: offset)
-        for ordinal in 0..<header.recordCount where next < size {
-            guard let stored = try? walk.next(bytes) else { return }
-            let sequence = header.firstSequence.advanced(by: ordinal)
-            guard sequence.value >= next, sequence.value < size else { continue }
-            note(through: sequence.value)
-            let found =
-                switch stored {
-                case .record(let record):
-                    leaf.hash(
-                        of: record, in: bytes, sequence: sequence,
-                        recordedAt: header.timestamp.advanced(byMicroseconds: ordinal))
-                case .stub(let stub): leaf.hash(entry: stub.leafEntry)
-                }
-            if found == (try expected()) { next += 1 } else { note(through: next + 1) }
-        }
+        // The last tile is compared again with the next segment.
+        let differences: [NodeComparison.Difference] =
+            try hashes.comparison(with: waiting, size: size).differences
+        waiting.removeFirst(waiting.index(endingAfter: (next >> 8) << 8))
+        note(missing + differences.map(\.leaves))
+        missing = []
     }
 
     /// No more segments follow.
-    package mutating func finish() { note(through: size) }
+    package mutating func finish() { if next < size { note([next..<size]) } }
 
-    /// Events before `end` that did not come, or are others.
-    private mutating func note(through end: UInt64) {
-        guard next < end else { return }
-        if let last = changed.last, last.upperBound == next {
-            changed[changed.count - 1] = last.lowerBound..<end
-        } else {
-            changed.append(next..<end)
+    private mutating func note(_ ranges: [Range<UInt64>]) {
+        guard !ranges.isEmpty else { return }
+        let all: [Range<UInt64>] = (changed + ranges).sorted { $0.lowerBound < $1.lowerBound }
+        changed = []
+        for range in all {
+            if let last = changed.last, last.upperBound >= range.lowerBound {
+                changed[changed.count - 1] =
+                    last.lowerBound..<max(last.upperBound, range.upperBound)
+            } else {
+                changed.append(range)
+            }
         }
-        next = end
-    }
-
-    /// The leaf hash of the next event.
-    private mutating func expected() throws(ReadFailure) -> Digest {
-        if next < known.first || next >= known.first + UInt64(known.hashes.count) {
-            let end = min(size, next + 4_096)
-            known = (next, try hashes.hashes(level: 0, next..<end))
-        }
-        return known.hashes[Int(next - known.first)]
     }
 }

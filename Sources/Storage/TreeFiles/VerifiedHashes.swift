@@ -6,7 +6,7 @@ package import Transparency
 ///
 /// The unfinished tiles of all levels make the root, and a full tile makes one hash of the level
 /// above. Tiles are cached, so an instance serves one proof or one segment.
-package final class VerifiedHashes: TreeHashes {
+package final class VerifiedHashes: PrunableHashes {
     private struct Tile: Hashable {
         let level: Int
         let number: UInt64
@@ -17,8 +17,12 @@ package final class VerifiedHashes: TreeHashes {
     private let stored: StoredHashes
     private let root: TreeRoot
     private var hash = TreeHash()
+    /// Of the levels from 1 up.
     private var tiles: [Tile: [Digest]] = [:]
-    private var hasEdge = false
+    /// The unfinished tile of level 0; nil until the edge is checked.
+    private var lastNodes: [TreeNode]?
+    /// The full tiles of level 0 that were read last.
+    private var recent: (leaves: Range<UInt64>, nodes: [TreeNode]) = (0..<0, [])
 
     package init(_ stored: StoredHashes, root: TreeRoot) {
         self.stored = stored
@@ -26,9 +30,9 @@ package final class VerifiedHashes: TreeHashes {
     }
 
     /// Throws `corrupt` for hashes that do not lead to the root, or that its tree does not have.
-    package func hashes(level: Int, _ range: Range<UInt64>) throws(ReadFailure) -> [Digest] {
+    package func upperHashes(level: Int, _ range: Range<UInt64>) throws(ReadFailure) -> [Digest] {
         guard range.upperBound <= count(at: level) else { throw Self.damage(level, .missing) }
-        if !hasEdge { try loadEdge() }
+        _ = try loadEdge()
         var found: [Digest] = []
         var next = range.lowerBound
         while next < range.upperBound {
@@ -41,22 +45,36 @@ package final class VerifiedHashes: TreeHashes {
         return found
     }
 
+    package func nodes(in range: Range<UInt64>) throws(ReadFailure) -> [TreeNode] {
+        guard range.upperBound <= root.size else { throw Self.damage(0, .missing) }
+        let last: [TreeNode] = try loadEdge().overlapping(range)
+        let start: UInt64 = range.lowerBound / Self.width
+        let end: UInt64 = min((range.upperBound + Self.width - 1) / Self.width, count(at: 1))
+        guard start < end else { return last }
+        let leaves: Range<UInt64> = (start * Self.width)..<(end * Self.width)
+        if recent.leaves != leaves {
+            let found: [TreeNode] = try stored.nodes(in: leaves)
+            for tile in try tileNodes(in: leaves)
+            where hash.root(of: tile.first, height: tile.height, in: found) != tile.hash {
+                throw Self.damage(0, .digest)
+            }
+            recent = (leaves, found)
+        }
+        return recent.nodes.overlapping(range) + last
+    }
+
     private func count(at level: Int) -> UInt64 { root.size >> (8 * level) }
 
-    private func loadEdge() throws(ReadFailure) {
-        var edge: [[Digest]] = []
-        while case let count = count(at: edge.count), count > 0 {
-            let start = count / Self.width * Self.width
-            edge.append(start < count ? try stored.hashes(level: edge.count, start..<count) : [])
+    /// Returns the unfinished tile of level 0.
+    private func loadEdge() throws(ReadFailure) -> [TreeNode] {
+        if let lastNodes { return lastNodes }
+        let edge: TreeEdge = try TreeEdge(size: root.size, stored)
+        guard edge.root(&hash) == root else { throw Self.damage(0, .digest) }
+        for (level, nodes) in edge.levels.enumerated().dropFirst() {
+            tiles[Tile(level: level, number: count(at: level) / Self.width)] = nodes.map(\.hash)
         }
-        let known = KnownHashes(edge: edge, size: root.size, stored: stored)
-        guard try known.root(size: root.size, &hash) == root.hash else {
-            throw Self.damage(0, .digest)
-        }
-        for (level, hashes) in edge.enumerated() {
-            tiles[Tile(level: level, number: count(at: level) / Self.width)] = hashes
-        }
-        hasEdge = true
+        lastNodes = edge.levels.first ?? []
+        return edge.levels.first ?? []
     }
 
     private func tile(_ tile: Tile) throws(ReadFailure) -> [Digest] {

@@ -1,4 +1,5 @@
 import Bytes
+import Delivery
 import EventFiles
 import Gateway
 import JSON
@@ -48,6 +49,10 @@ enum AlertCommand {
     static func check(_ arguments: Arguments) throws -> ExitCode {
         let path = arguments.positional[0]
         let rules = try read(path)
+        if let address = MailAddress.invalid(in: rules).first {
+            throw CommandFailure(
+                .local, "\(path): \(Printable.text(address)): \(MailAddress.requirement)")
+        }
         if let events = arguments.value("events") {
             var reader: EventReader = try EventReader(
                 events, try AppendCommand.options(arguments), from: nil)

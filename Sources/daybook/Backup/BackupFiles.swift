@@ -1,5 +1,6 @@
 import Linux
 import SegmentLog
+import TreeFiles
 
 /// Tells a backup's own files from those that other programs put beside them. Only its own files
 /// are ever copied, verified or removed.
@@ -23,9 +24,7 @@ enum BackupFiles {
             || FileName.archivedSegment(named: base) != nil
     }
 
-    static func isTree(_ name: String) -> Bool {
-        name == FileName.treeHead || (0..<8).contains { name == FileName.tree(level: $0) }
-    }
+    static func isTree(_ name: String) -> Bool { FileName.isTree(name) }
 
     /// Whether file systems, file servers or desktops make this name: `@eaDir`, `#recycle`,
     /// `.DS_Store`. A directory with nothing else counts as empty.

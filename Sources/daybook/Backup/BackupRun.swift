@@ -4,6 +4,7 @@ import Linux
 import Records
 import SegmentInspection
 import SegmentLog
+import Transparency
 
 /// One run of `daybook backup`.
 struct BackupRun {
@@ -67,9 +68,16 @@ struct BackupRun {
         var target = try BackupTarget(path, named: name, replacing: damaged)
         // In front of the SEAL: the backup has all of its events.
         let checkpoint = try source.checkpoint()
+        let previous: SignedNote? = target.storedCheckpoint
+        if previous?.checkpoint?.origin == checkpoint?.checkpoint?.origin,
+            previous?.checkpoint?.root != checkpoint?.checkpoint?.root
+        {
+            source.anchor(previous, as: .previous)
+        }
+        source.anchor(checkpoint, as: .checkpoint)
         let sealed = try source.seal()
         try target.take(from: source, through: sealed, checkpoint: checkpoint)
-        let marker = try target.finish(checkpoint)
+        let marker = try target.finish()
         if checkpoint == nil {
             StandardStream.error.write(
                 "daybook: warning: the cluster returned no signed checkpoint, so the backup has an "

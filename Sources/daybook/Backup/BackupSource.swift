@@ -4,6 +4,7 @@ import JSON
 import Linux
 import Records
 import SegmentLog
+import Transparency
 
 /// The files of a cluster's nodes, asked for through a gateway.
 struct BackupSource {
@@ -22,6 +23,16 @@ struct BackupSource {
         let archivedThrough: UInt64
     }
 
+    /// The names under which the cluster keeps checkpoints of backups provable through expiries.
+    enum Anchor: String {
+        /// The one that this run stores.
+        case checkpoint = "backup-checkpoint"
+        /// The one that the backup keeps if this run fails.
+        case previous = "backup-previous"
+    }
+
+    /// The default time between two checkpoints.
+    private static let checkpointSeconds: UInt64 = 60
     /// Bytes of the longest piece that is taken: a state table grows with what was erased.
     static let pieceLimit = 1 << 30
 
@@ -48,6 +59,40 @@ struct BackupSource {
             let key = try signerResponse(to: "/tlog/vkey")
         else { return nil }
         return SignedNote(note: note, key: key)
+    }
+
+    /// Waits for a checkpoint that covers the removal record with this sequence.
+    func checkpoint(covering record: UInt64) throws -> SignedNote {
+        let seconds: UInt64 = patienceSeconds + Self.checkpointSeconds
+        let deadline: UInt64 = Clock.monotonicNanoseconds() + seconds * 1_000_000_000
+        while true {
+            if let note = try checkpoint(), note.checkpoint?.root.size ?? 0 > record { return note }
+            guard Clock.monotonicNanoseconds() < deadline else {
+                throw CommandFailure(
+                    .notReady,
+                    "timed out waiting for a checkpoint that covers the record of an expiry (event "
+                        + "\(record)). The backup was not changed: run `daybook doctor`, or raise --wait"
+                )
+            }
+            client.pause(nanoseconds: 500_000_000)
+        }
+    }
+
+    /// Asks the cluster to keep the checkpoint provable. Call it before `seal`: its entry would
+    /// otherwise make the next run copy a segment without events. A failure is only a warning.
+    func anchor(_ note: SignedNote?, as name: Anchor) {
+        guard let size = note?.checkpoint?.root.size, size > 0 else { return }
+        let target: String = "/v1/cluster/anchor?name=\(name.rawValue)&size=\(size)"
+        do {
+            _ = try repeating { try send(HTTPRequest(method: "POST", target: target)) }
+        } catch let refusal as Refused where refusal.status == 404 {
+            // An older gateway or older rules: nothing expires there.
+        } catch {
+            StandardStream.error.write(
+                "daybook: warning: the backup's checkpoint of \(size) events was not anchored, so it "
+                    + "may not be checkable after an expiry: \((error as? Refused)?.failure ?? error)\n"
+            )
+        }
     }
 
     private func signerResponse(to target: String) throws -> [UInt8]? {
@@ -89,6 +134,19 @@ struct BackupSource {
             }
             client.pause(nanoseconds: 50_000_000)
         }
+    }
+
+    func waitForArchive(of node: Node, through index: UInt64) throws {
+        let start: UInt64 = Clock.monotonicNanoseconds()
+        while let found = try nodes().first(where: { $0.id == node.id }) {
+            if found.archivedThrough >= index { return }
+            guard Clock.monotonicNanoseconds() - start < patienceSeconds * 1_000_000_000 else {
+                break
+            }
+            client.pause(nanoseconds: 50_000_000)
+        }
+        throw Failure.lost(
+            CommandFailure(.notReady, "node \(node.id) did not archive through entry \(index)"))
     }
 
     private func nodes() throws -> [Node] {

@@ -2,6 +2,7 @@ import Bytes
 import Crypto
 import Linux
 import Records
+import Replica
 import SegmentLog
 import TreeFiles
 
@@ -33,6 +34,8 @@ struct BackupTarget {
     /// Segments that are copied again, although they seem to be there.
     private var damaged: Set<String>
     private(set) var copied = Copied()
+    /// The cluster's checkpoint with which the copied events were validated.
+    private var checkpoint: SignedNote?
 
     init(_ path: String, named name: String, replacing damaged: [String]) throws(CommandFailure) {
         self.path = path
@@ -58,6 +61,9 @@ struct BackupTarget {
             lock = try DirectoryLock(path)
         } catch { throw .local(error) }
     }
+
+    /// The checkpoint of an earlier run.
+    var storedCheckpoint: SignedNote? { try? SignedNote.load(from: disk) }
 
     /// Copies what is not there yet, from a node whose events agree with the backup and `checkpoint`.
     mutating func take(
@@ -125,36 +131,46 @@ struct BackupTarget {
         let missing = try missing(of: next)
         copied.kept = next.segments.count - missing.count
         if try choice.findsQuicker(than: node, for: missing) { return false }
+        let state = try source.state(of: last, on: node, hash)
+        let compresses: Bool = StateTable.allowsCompression(state)
         do {
-            var copy: SegmentCopy = try SegmentCopy(from: source, node, to: disk)
+            var copy: SegmentCopy = try SegmentCopy(
+                from: source, node, to: disk, compresses: compresses)
             defer { if copy.hasAdvanced { choice.advanced() } }
             try copy.copy(missing)
         }
-        copied.segments = missing.count
-        copied.bytes = missing.reduce(0) { $0 + $1.byteCount }
-        let state = try source.state(of: last, on: node, hash)
-        do {
-            try validation.validateEvents(next, fetched: missing)
-            try validation.validateRemovals(next, state: state, fetched: missing)
-        } catch let error as FetchValidation.BadNode {
-            try disk.remove(missing.map(FetchedFiles.name(of:)))
-            throw error
+        var fetched: FetchedArchive = FetchedArchive(
+            next, state: state, copied: missing, checkpoint: checkpoint, from: source, node,
+            on: disk)
+        try fetched.validate(replacing: manifest, in: name)
+        try adopt(fetched)
+        // Those of earlier runs. One that is damaged, or finds no room, stays as it is.
+        for segment in fetched.manifest.segments where compresses {
+            _ = try SegmentCompression(of: segment, on: disk).run(isNode: false)
         }
-        try FetchedFiles.verify(missing, on: disk)
-        try state.store(on: disk)
-        try next.store(on: disk, hash)
-        try FetchedFiles.adopt(next.segments, on: disk)
-        manifest = next
         return true
+    }
+
+    private mutating func adopt(_ fetched: FetchedArchive) throws {
+        try FetchedFiles.verify(fetched.segments, on: disk)
+        try fetched.state.store(on: disk)
+        try fetched.manifest.store(on: disk, hash)
+        try FetchedFiles.adopt(fetched.manifest.segments, on: disk)
+        manifest = fetched.manifest
+        checkpoint = fetched.checkpoint
+        copied.segments = fetched.segments.count
+        copied.bytes = fetched.segments.reduce(0) { $0 + $1.byteCount }
+        guard let uncompared = fetched.uncompared else { return }
+        StandardStream.error.write(
+            "daybook: warning: \(name) ended among events that have expired since, so its events "
+                + "\(SequenceList([uncompared]).text) could not be compared with the cluster's\n")
     }
 
     /// The segments that are not there in this generation and with this digest.
     private func missing(of next: Manifest) throws(DiskError) -> [SegmentDescriptor] {
-        let known = manifest?.segments ?? []
         var missing: [SegmentDescriptor] = []
-        for (place, segment) in next.segments.enumerated() {
-            if place < known.count, known[place].digest == segment.digest,
-                known[place].file == segment.file, !damaged.contains(segment.file),
+        for segment in next.segments {
+            if manifest?.names(segment) == true, !damaged.contains(segment.file),
                 try disk.byteCount(of: segment.file) == segment.byteCount
             {
                 continue
@@ -165,9 +181,8 @@ struct BackupTarget {
     }
 
     /// Says through which entry the backup goes, and removes what is no longer part of it.
-    ///
-    /// `checkpoint`: for later checks of the events (`TreeCheck`), with the tree over them.
-    mutating func finish(_ checkpoint: SignedNote?) throws(CommandFailure) -> BackupMarker {
+    /// Checkpoint and tree are stored for later checks of the events (`TreeCheck`).
+    mutating func finish() throws(CommandFailure) -> BackupMarker {
         guard let manifest else { preconditionFailure("a backup without its manifest") }
         try makeTree(of: manifest)
         let marker = BackupMarker(of: manifest, createdAt: Founding.now)
@@ -193,15 +208,17 @@ struct BackupTarget {
         return marker
     }
 
-    /// Takes what was copied into the tree over all events.
+    /// Takes what was copied into the tree over all events, and drops the leaves of pruned events.
     private func makeTree(of manifest: Manifest) throws(CommandFailure) {
         do throws(ReadFailure) {
             var tree: EventTree
             do { tree = try EventTree(on: disk, hash) } catch { throw .disk(error) }
+            try tree.prune(to: manifest, on: disk)
             while try tree.appendNext(of: manifest, on: disk) {}
             guard tree.lastIndex == manifest.lastIndex, tree.size == manifest.nextSequence.value
             else { throw .foreignTree }
             try tree.store(on: disk)
+            try tree.prune(to: manifest, on: disk)
         } catch .disk(let error) {
             throw Self.failure(error, path)
         } catch ReadFailure.foreignTree {

@@ -89,7 +89,7 @@ struct EventValidation {
         }
         var contradicted: [TreeRoot] = []
         do throws(EventHashes.Unreadable) {
-            contradicted = try hashes.contradicted([signed, tree].compactMap { $0 })
+            contradicted = try hashes.compare(with: [signed, tree].compactMap { $0 }).contradicted
             if contradicted.isEmpty { return }
         } catch { unreadable = error }
         if let tree, Self.isSigned(tree, by: signed, on: disk) {

@@ -73,6 +73,11 @@ struct OpenedBackup {
                     + "one of them is damaged. Use another backup, or move `checkpoint` away to "
                     + "restore without verifying the events against it")
         }
+        if let root = validation.ownRoot, validation.audit.isUnchecked(root) {
+            StandardStream.error.write(
+                "warning: \(path(of: TreeCheck.checkpointName)) ends among expired events, so no "
+                    + "event was compared with it\n")
+        }
         if let until, until <= validation.intactEnd { return }
         if let finding = validation.audit.findings.first, validation.audit.contradicted.isEmpty,
             validation.unreadable == nil

@@ -46,6 +46,11 @@ struct RestoreChecklist {
                     + "--until left out the later revisions. Posting the same content again does "
                     + "not bring it back. Restore a backup from before that compaction.")
         }
+        if case let expired = Int(clamping: restored.losses.expiredEvents), expired > 0 {
+            items.append(
+                "\(Counted.text(expired, "event")) that had expired. Only backups from before the "
+                    + "expiry have them. If clients post them again, they are recorded as new.")
+        }
         items.append(
             "Erasures after \(end): those events are readable again. Erase them again. Also repeat "
                 + "later legal holds, token revocations, and changes or deletions of users.")
@@ -99,6 +104,12 @@ struct RestoreChecklist {
                 ? "TLS certificates: the authority is new. Give clients the new ca.pem, and install "
                     + "certificates of other authorities again."
                 : "TLS certificates and their authority: reuse the old files, or make new ones.")
+        if let policy = restored.losses.suspendedPolicy {
+            items.append(
+                "Scheduled compactions: the retention setting (\(policy)) is suspended. Add missing "
+                    + "legal holds, preview it with `daybook retention set`, and resume it with "
+                    + "--confirm.")
+        }
         items.append(
             "Settings in .conf files and flags: retention (--compact-every, --compact-policy), mail "
                 + "logins, witnesses and limits. Until you set them again, the defaults apply.")

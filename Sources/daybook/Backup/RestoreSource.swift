@@ -32,6 +32,11 @@ final class RestoreSource {
         let lock: FileLock? = if node == nil { nil } else { try Self.lock(backup.directory) }
         byteCount = try Self.totalBytes(backup.directory, until: node == nil ? until : nil, path)
         try backup.validate(until: until)
+        if let until {
+            do throws(RestorationFailure) {
+                try RestorePoint.validate(Sequence(until), on: backup.directory.disk)
+            } catch { throw Self.failure(error, path, "", output: "") }
+        }
         isOpen = true
         self.path = path
         self.output = output
@@ -184,6 +189,12 @@ final class RestoreSource {
         case .beyondEnd(let end):
             CommandFailure(
                 .refused, "the backup ends before sequence \(end): --until may be \(end) at most")
+        case .expired(let events):
+            CommandFailure(
+                .refused,
+                "--until lies among events \(events.lowerBound) to \(events.upperBound.value - 1), "
+                    + "which have expired in \(backup). Restore a backup from before that expiry, "
+                    + "or give a later sequence")
         case .sameCluster:
             CommandFailure(
                 .refused,

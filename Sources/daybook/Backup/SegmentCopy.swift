@@ -21,6 +21,8 @@ struct SegmentCopy {
 
     private let node: BackupSource.Node
     private let disk: DirectoryDisk
+    /// Whether each file is compressed as soon as it is whole.
+    private let compresses: Bool
     private let hash: SHA256 = SHA256()
     private let queue: PieceQueue
     private var expected: ArraySlice<Expected> = []
@@ -30,7 +32,11 @@ struct SegmentCopy {
     /// Whether a valid chunk has come.
     private(set) var hasAdvanced: Bool = false
 
-    init(from source: BackupSource, _ node: BackupSource.Node, to disk: DirectoryDisk) throws {
+    init(
+        from source: BackupSource, _ node: BackupSource.Node, to disk: DirectoryDisk,
+        compresses: Bool
+    ) throws {
+        self.compresses = compresses
         self.node = node
         self.disk = disk
         queue = try PieceQueue(source)
@@ -89,6 +95,10 @@ struct SegmentCopy {
             unwritten.chunks.append(bytes)
             let isLast: Bool = number == digests.chunks.count - 1
             if isLast || unwritten.chunks.count == Self.writtenChunks { try write() }
+            if isLast, compresses {
+                _ = try SegmentCompression(of: segment, in: unwritten.file, on: disk)
+                    .run(isNode: false)
+            }
             return bytes.count
         }
     }

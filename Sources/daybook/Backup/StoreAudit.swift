@@ -35,6 +35,8 @@ struct StoreAudit {
     private var hasBaseline: Bool
     /// The newest compaction whose end is in this copy of the log.
     private var lastCompaction: LogIndex = .zero
+    /// Of the last event whose time is signed.
+    private var lastRecordedAt: Timestamp?
     private var builder: RootBuilder
     private var leaf: Leaf = Leaf(hash: SHA256())
     private let times: StoredTimeCheck = StoredTimeCheck()
@@ -76,6 +78,9 @@ struct StoreAudit {
     /// The roots that the events do not lead to.
     var contradicted: [TreeRoot] { builder.contradicted }
 
+    /// Whether the root's size lies among pruned events, so that it could not be compared.
+    func isUnchecked(_ root: TreeRoot) -> Bool { builder.isUnchecked(root) }
+
     /// In log order. Stubs are judged only if all records after them were read.
     var findings: [Finding] {
         let removals: [Finding] = unreadable == nil ? stubs.segments.compactMap(tampering) : []
@@ -92,17 +97,29 @@ struct StoreAudit {
         guard mustBeRecorded(segment) else { return nil }
         let erased: SequenceList = SequenceList(
             stubs.erased(in: segment, with: .missing).map { $0..<($0 + 1) })
-        if segment.compacted.count > 0, segment.compacted.evidence == .missing {
+        if let reason = unexplainedRemoval(in: segment) {
             return Finding(
                 file: segment.file.name, firstSequence: segment.span.lowerBound,
-                reason: "events were removed without a record: no compaction left these stubs "
-                    + "among \(SequenceList([segment.span]).text)")
+                reason: "\(reason) among \(SequenceList([segment.span]).text)")
         }
         return erased.first.map { first in
             Finding(
                 file: segment.file.name, firstSequence: first,
                 reason: "events were removed without a record: no erasure names \(erased.text)")
         }
+    }
+
+    private func unexplainedRemoval(in segment: StubAccount.Segment) -> String? {
+        if segment.expired.count > 0, segment.expired.evidence == .missing {
+            return "events were removed without a record: no expiry left these gaps"
+        }
+        if stubs.hasExpiredEarly(segment) {
+            return "events were removed too early: no expiry has a time bound after those"
+        }
+        guard segment.compacted.count > 0, segment.compacted.evidence == .missing else {
+            return nil
+        }
+        return "events were removed without a record: no compaction left these stubs"
     }
 
     // MARK: Segments
@@ -140,9 +157,11 @@ struct StoreAudit {
         var walk: SegmentWalk<DirectoryDisk> = try SegmentWalk(
             disk, file: name, byteCount: descriptor.byteCount,
             expected: descriptor.header(after: file.previous))
-        // Bitmaps get a bit for each event that the manifest claims.
+        // Bitmaps get a bit for each event that the manifest claims. A byte of a pruned run stands
+        // for fewer than eight.
         let byteCount: Int = (try? disk.byteCount(of: name)) ?? 0
-        guard descriptor.nextSequence.value - descriptor.firstSequence.value <= UInt64(byteCount)
+        let limit: UInt64 = UInt64(byteCount) * (descriptor.hasExpiry ? 8 : 1)
+        guard descriptor.nextSequence.value - descriptor.firstSequence.value <= limit
         else { throw walk.corrupt(.otherEntries) }
         while let step = try walk.next() {
             let window: [UInt8] = walk.window
@@ -184,7 +203,7 @@ struct StoreAudit {
             let (sequence, recordedAt) = (records.sequence, records.recordedAt)
             switch stored {
             case .record(let record):
-                add(record, in: bytes, at: sequence)
+                add(record, in: bytes, at: sequence, recordedAt: recordedAt)
                 guard !builder.isDone else { break }
                 builder.append(
                     leaf.hash(of: record, in: bytes, sequence: sequence, recordedAt: recordedAt))
@@ -195,15 +214,27 @@ struct StoreAudit {
                 }
                 stubs.add(stub, at: sequence, in: file)
                 if !builder.isDone { builder.append(leaf.hash(entry: stub.leafEntry)) }
+            case .pruned(let run):
+                stubs.add(run, after: lastRecordedAt, in: file)
+                for subtree in run.subtrees where !builder.isDone {
+                    builder.append(subtree.hash, height: subtree.height)
+                }
+                nextSequence += UInt64(run.count)
+                continue
             }
+            lastRecordedAt = recordedAt
             nextSequence += 1
         }
         guard entry.kind == .compactDone || entry.kind == .compactAbandoned else { return }
         try addCompaction(entry, at: offset, in: bytes)
     }
 
-    private mutating func add(_ record: RecordView, in bytes: Span<UInt8>, at sequence: Sequence) {
-        if record.resource == .administration { stubs.add(record, in: bytes, at: sequence) }
+    private mutating func add(
+        _ record: RecordView, in bytes: Span<UInt8>, at sequence: Sequence, recordedAt: Timestamp
+    ) {
+        if record.resource == .administration {
+            stubs.add(record, in: bytes, at: sequence, recordedAt: recordedAt)
+        }
         if !digests.matches(record, in: bytes) { wrongDigestsHere.append(sequence.value) }
         switch times.check(record, in: bytes) {
         case .exact: break
@@ -219,8 +250,11 @@ struct StoreAudit {
     ) throws(EntryDefect) {
         var start: Int = offset + entry.bodyRange.lowerBound
         let end: Int = offset + entry.bodyRange.upperBound
-        for _ in 0..<entry.recordCount {
-            start = try StoredHead(decoding: bytes, at: start, end: end).range.upperBound
+        var remaining: Int = entry.recordCount
+        while remaining > 0 {
+            let head: StoredHead = try StoredHead(decoding: bytes, at: start, end: end)
+            start = head.range.upperBound
+            remaining -= head.sequenceCount
         }
         var cursor: ByteCursor = ByteCursor(start..<end)
         switch try? ControlPayload(entry.kind, &cursor, bytes) {

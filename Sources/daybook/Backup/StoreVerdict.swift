@@ -9,6 +9,8 @@ struct StoreVerdict {
         /// The backup's checkpoint, checked with the backup's own copy of the key.
         case ownKey(size: UInt64)
         case trusted(size: UInt64)
+        /// The checkpoint's size lies inside a pruned subtree.
+        case expired(size: UInt64)
     }
 
     /// Events may be hidden or changed in these parts. `--strict` fails on them.
@@ -16,9 +18,11 @@ struct StoreVerdict {
     /// Parts that no signature ever covers.
     private var unsigned: [String] = []
     private var removals: String?
+    private let expiredCount: UInt64
 
     /// `foreignCount`: the members of a tar that were not read.
     init(_ audit: StoreAudit, _ signature: Signature, otherSignatureCount: Int, foreignCount: Int) {
+        expiredCount = audit.stubs.expiredCount
         addEvents(audit, signature)
         addStubs(audit)
         if foreignCount > 0 {
@@ -38,6 +42,9 @@ struct StoreVerdict {
             unsigned.append(
                 "the ids, revisions and writers that removed events are said to have had")
         }
+        if audit.stubs.segments.contains(where: { $0.lastPrunedAt != nil }) {
+            unsigned.append("when expired events were recorded")
+        }
         if otherSignatureCount > 0 {
             unsigned.append(
                 Counted.text(otherSignatureCount, "other signature") + " of the checkpoint")
@@ -50,8 +57,10 @@ struct StoreVerdict {
     var text: String {
         let end: [String] =
             gaps.isEmpty ? ["All of it is as it was written, as far as the log signs it."] : []
-        let lines: [String] =
-            (removals.map { [$0] } ?? []) + (gaps + unsigned).map { "not proven: " + $0 } + end
+        let expired: String? =
+            expiredCount > 0 ? "marked as expired: \(Self.events(expiredCount))" : nil
+        let counts: [String] = [expired, removals].compactMap { $0 }
+        let lines: [String] = counts + (gaps + unsigned).map { "not proven: " + $0 } + end
         return lines.map { $0 + "\n" }.joined()
     }
 
@@ -62,6 +71,10 @@ struct StoreVerdict {
             return gaps.append(
                 "any event: no signature was checked. Give --key, with --tree or --checkpoint if "
                     + "the directory has no checkpoint")
+        case .expired(let signed):
+            return gaps.append(
+                "any event: the checkpoint of \(Self.events(signed)) ends among expired events, and "
+                    + "cannot be checked. Give a later one with --checkpoint")
         case .ownKey(let signed):
             gaps.append("any event: the checkpoint fits only the backup's own key. Give --key")
             size = signed
@@ -78,6 +91,7 @@ struct StoreVerdict {
             (.unsigned, "no checked checkpoint covers its record"),
         ]
         for (evidence, reason) in reasons {
+            addExpired(audit.stubs.segments.filter { $0.expired.evidence == evidence }, reason)
             var count: UInt64 = 0
             var among: SequenceList = SequenceList()
             for segment in audit.stubs.segments {
@@ -97,6 +111,13 @@ struct StoreVerdict {
         guard !hidden.isEmpty else { return }
         gaps.append(
             "the erasure of \(Self.events(hidden.count)) that readers do not see: \(hidden.text)")
+    }
+
+    private mutating func addExpired(_ segments: [StubAccount.Segment], _ reason: String) {
+        let count: UInt64 = segments.reduce(0) { $0 + $1.expired.count }
+        guard count > 0 else { return }
+        let among: SequenceList = SequenceList(segments.filter { $0.expired.count > 0 }.map(\.span))
+        gaps.append("the expiry of \(Self.events(count)), as \(reason): among \(among.text)")
     }
 
     private mutating func addRemovals(_ counts: [String: UInt64]) {

@@ -5,6 +5,8 @@ import SegmentLog
 
 // Invariants:
 // - a stub is proven only by a record that the checkpoint covers and that comes later in the log
+// - expired events are proven like stubs, and must be older than the bound of some expiry. That need
+//   not be the record with their digest: digests are cumulative, and periods can grow
 // - any record with the segment's digest counts, not only the newest: a copy may be older than the
 //   last compaction, and compactions can be undone
 // - memory grows with segments and erased events, as a node's does, and not with other events
@@ -18,6 +20,8 @@ struct StubAccount {
     struct Group {
         var count: UInt64 = 0
         var evidence: Evidence = .missing
+        /// The sequence of that record.
+        var record: UInt64?
         /// The cause of the first signed record, if that only found the stubs already there.
         var baselineCause: String?
         /// The cause of an earlier record that found some of them already there. Records have only
@@ -40,6 +44,11 @@ struct StubAccount {
         var compacted: Group = Group()
         var erased: Group = Group()
         var erasedSequences: [UInt64] = []
+        /// Expired stubs and the events of pruned runs.
+        var expired: Group = Group()
+        /// The newest times of both kinds.
+        var lastExpiredStubAt: Timestamp?
+        var lastPrunedAt: Timestamp?
     }
 
     /// In log order; only those with stubs.
@@ -50,6 +59,9 @@ struct StubAccount {
     private var hidden: Set<UInt64>
     private var bitmaps: RemovalBitmaps?
     private let signedSize: UInt64
+    /// The latest bounds of all expiries so far: of the cluster, and of it or any application.
+    private var clusterBound: Timestamp = Timestamp(microseconds: .min)
+    private var applicationBound: Timestamp = Timestamp(microseconds: .min)
 
     /// The checkpoint covers the first `signedSize` events.
     init(signedSize: UInt64, hidden: [Sequence]) {
@@ -62,13 +74,8 @@ struct StubAccount {
 
     mutating func add(_ stub: RecordStub, at sequence: Sequence, in file: SegmentFile) {
         let number: UInt64 = sequence.value
-        if segments.last?.file.firstIndex != file.firstIndex {
-            segments.append(Segment(file: file, span: number..<number))
-            bitmaps = file.descriptor.map { RemovalBitmaps($0.firstSequence..<$0.nextSequence) }
-        }
-        let last: Int = segments.count - 1
+        let last: Int = extend(file, by: number..<(number + 1))
         bitmaps?.insert(stub, at: sequence)
-        segments[last].span = segments[last].span.lowerBound..<(number + 1)
         switch stub {
         case .compacted: segments[last].compacted.count += 1
         case .erased:
@@ -76,7 +83,31 @@ struct StubAccount {
             segments[last].erasedSequences.append(number)
             erasures[number] = Evidence.missing
             hidden.remove(number)
+        case .expired:
+            segments[last].expired.count += 1
+            segments[last].lastExpiredStubAt = stub.recordedAt
         }
+    }
+
+    /// `previousTime` is the signed time of the last event before the run. The run's own is not signed.
+    mutating func add(_ run: PrunedRun, after previousTime: Timestamp?, in file: SegmentFile) {
+        let sequences: Range<Sequence> = run.sequences
+        let last: Int = extend(file, by: sequences.lowerBound.value..<sequences.upperBound.value)
+        bitmaps?.insert(expired: sequences)
+        segments[last].expired.count += UInt64(run.count)
+        let times: [Timestamp?] = [segments[last].lastPrunedAt, previousTime, run.lastRecordedAt]
+        segments[last].lastPrunedAt = times.compactMap { $0 }.max()
+    }
+
+    /// Returns the segment's index in `segments`.
+    private mutating func extend(_ file: SegmentFile, by removed: Range<UInt64>) -> Int {
+        if segments.last?.file.firstIndex != file.firstIndex {
+            segments.append(Segment(file: file, span: removed))
+            bitmaps = file.descriptor.map { RemovalBitmaps($0.firstSequence..<$0.nextSequence) }
+        }
+        let last: Int = segments.count - 1
+        segments[last].span = segments[last].span.lowerBound..<removed.upperBound
+        return last
     }
 
     mutating func endSegment() {
@@ -85,7 +116,9 @@ struct StubAccount {
     }
 
     /// Takes an administrative event, which may be the record of a removal or an erasure.
-    mutating func add(_ record: RecordView, in bytes: Span<UInt8>, at sequence: Sequence) {
+    mutating func add(
+        _ record: RecordView, in bytes: Span<UInt8>, at sequence: Sequence, recordedAt: Timestamp
+    ) {
         let evidence: Evidence = sequence.value < signedSize ? .signed : .unsigned
         let named: [Sequence]? = RemovalRecord.erasedSequences(
             of: record, in: bytes, sequence: sequence)
@@ -93,10 +126,12 @@ struct StubAccount {
             erasures[erased.value] = erasures[erased.value].map { max($0, evidence) }
         }
         guard let removal = RemovalRecord(record, in: bytes, sequence: sequence) else { return }
+        raiseBounds(by: removal, recordedAt: recordedAt)
         func take(_ digest: Digest, own: Digest, empty: Digest?, _ group: inout Group) {
             guard evidence > group.evidence else { return }
             if digest == own {
                 group.evidence = evidence
+                group.record = sequence.value
                 group.baselineCause = removal.isBaseline ? removal.cause : nil
             } else if removal.isBaseline, digest != empty, digest != group.previousDigest {
                 group.earlierBaselineCause = group.earlierBaselineCause ?? removal.cause
@@ -112,7 +147,20 @@ struct StubAccount {
                 removal.isBaseline ? RemovalBitmaps(own.sequences).range.erased : nil
             take(range.compacted, own: own.compacted, empty: empty, &segments[index].compacted)
             take(range.erased, own: own.erased, empty: empty, &segments[index].erased)
+            guard let expired = range.expired, let ownExpired = own.expired else { continue }
+            take(expired, own: ownExpired, empty: nil, &segments[index].expired)
         }
+    }
+
+    /// A baseline has no bound. It vouches for what had expired by its own time.
+    private mutating func raiseBounds(by removal: RemovalRecord, recordedAt: Timestamp) {
+        if removal.isBaseline, removal.ranges.contains(where: { $0.expired != nil }) {
+            clusterBound = max(clusterBound, recordedAt)
+        } else if removal.cause == CompactionPolicy.expire.slug, let bound = removal.timeBound {
+            clusterBound = max(clusterBound, bound)
+        }
+        applicationBound = max(
+            applicationBound, clusterBound, removal.applicationBound ?? clusterBound)
     }
 
     // MARK: Results
@@ -122,6 +170,14 @@ struct StubAccount {
         segment.erasedSequences.filter {
             max(erasures[$0] ?? .missing, segment.erased.evidence) == evidence
         }
+    }
+
+    var expiredCount: UInt64 { segments.reduce(0) { $0 + $1.expired.count } }
+
+    /// Whether one of the segment's expired events is newer than every recorded expiry allows.
+    func hasExpiredEarly(_ segment: Segment) -> Bool {
+        segment.lastPrunedAt ?? clusterBound > clusterBound
+            || segment.lastExpiredStubAt ?? applicationBound > applicationBound
     }
 
     /// Events that readers do not see although no signed erasure names them.
@@ -135,6 +191,9 @@ struct StubAccount {
         for segment in segments {
             if segment.compacted.evidence == .signed {
                 counts[segment.compacted.cause("compacted"), default: 0] += segment.compacted.count
+            }
+            if segment.expired.evidence == .signed {
+                counts[segment.expired.cause("expired"), default: 0] += segment.expired.count
             }
             for sequence in erased(in: segment, with: .signed) {
                 let cause: String =

@@ -89,7 +89,11 @@ enum VerifyCommand {
     ) -> ExitCode {
         var signature: StoreVerdict.Signature =
             validation.ownRoot.map { .ownKey(size: $0.size) } ?? .missing
-        if let verified {
+        if let root = verified?.checkpoint.root ?? validation.ownRoot,
+            validation.audit.isUnchecked(root)
+        {
+            signature = .expired(size: root.size)
+        } else if let verified {
             let size = verified.checkpoint.root.size
             signature = .trusted(size: size)
             StandardStream.output.write(

@@ -11,7 +11,9 @@ enum CommandTable {
         group(
             "Alerts and sinks", AlertCommand.commands, NotificationCommand.commands,
             SinkCommand.commands, SinkRepairCommand.commands, SubscriptionCommand.commands),
-        group("Retention", CompactCommand.commands, HoldCommand.commands, EraseCommand.commands),
+        group(
+            "Retention", RetentionCommand.commands, CompactCommand.commands, HoldCommand.commands,
+            EraseCommand.commands),
         group(
             "Backups, files and proofs", BackupCommand.commands, RestoreCommand.commands,
             VerifyCommand.commands, SegmentListCommand.commands, SegmentInspectCommand.commands,

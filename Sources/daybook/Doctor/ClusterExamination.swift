@@ -58,6 +58,7 @@ struct ClusterExamination {
         lookAtClocks()
         lookAtCertificates()
         lookAtCompaction()
+        lookAtRetention()
         lookAtDeliveries()
         lookAtReleases()
         lookAtSettings()

@@ -1,4 +1,5 @@
 import Bytes
+import JSON
 import Records
 
 // What goes wrong slowly: disks, clocks, files, deliveries, releases.
@@ -188,7 +189,8 @@ extension ClusterExamination {
         guard state == "no-majority" || state == "stopped" else { return }
         let (done, all) = (answer.text("done_segments", run), answer.text("segments", run))
         // The status does not say how many days.
-        let policy = answer.text("policy", run) == "latest" ? "latest" : "newer-than:DAYS"
+        let kind: String = answer.text("policy", run)
+        let policy: String = kind == "latest" ? kind : "\(kind):DAYS"
         findings.append(
             Finding(
                 name: "compaction-failed",
@@ -199,6 +201,24 @@ extension ClusterExamination {
                     "No event is lost, but the unfinished segments freed no disk space. Run it "
                     + "again to see which nodes do not take part, and why.",
                 command: daybook("compact --policy \(policy) --wait")))
+    }
+
+    mutating func lookAtRetention() {
+        guard let retention = answer.member("retention", answer.document.root),
+            case let cause = answer.text("suspended_by", retention), cause != "-"
+        else { return }
+        let isRestored: Bool = cause == "restore"
+        findings.append(
+            Finding(
+                name: "retention-suspended",
+                problem: isRestored
+                    ? "The retention setting is suspended since the restore."
+                    : "The policy \(answer.text("policy", retention)) waits for the end of the upgrade.",
+                meaning: "No scheduled run removes old events."
+                    + (isRestored
+                        ? " Add missing legal holds, preview the setting, and repeat with --confirm."
+                        : ""),
+                command: daybook(isRestored ? "retention set" : "upgrade finish")))
     }
 
     /// `last`: when something was erased last.

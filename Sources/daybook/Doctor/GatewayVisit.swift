@@ -68,6 +68,12 @@ struct GatewayVisit {
         diagnosis.findings += states.filter { $0.1 == .ready && $0.0.url != first.url }
             .flatMap { findings(ofFurther: $0.0, view) }
         diagnosis.warnings += SigningFindings(examination).warnings
+        diagnosis.warnings += RetentionLines.warnings(answer).map { "\($0)." }
+        if let retention = answer.member("retention", answer.document.root),
+            answer.text("policy", retention) != "-"
+        {
+            diagnosis.lookedAt.append("retention: \(RetentionLines.summary(retention, answer))")
+        }
         if let unknown = LinkText.unknownLinks(view) { diagnosis.unseen.append(unknown) }
         diagnosis.lookedAt.insert("\(first.url): \(examination.seen)", at: 0)
         return diagnosis

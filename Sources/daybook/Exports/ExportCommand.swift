@@ -13,7 +13,7 @@ enum ExportCommand {
 
                 --revisions all exports every matching revision. newest and history select events
                 by their newest revision, as search does; history adds their earlier revisions.
-                The last line says INCOMPLETE if compacted or erased revisions have no row.
+                The last line says INCOMPLETE if compacted, erased or expired revisions have no row.
 
                 A tar proves that its events are unchanged. With --complete it also proves that
                 none is missing, and --wait defaults to 300.
@@ -31,7 +31,7 @@ enum ExportCommand {
                 .value("attribute", "NAME", "apply --search to this attribute only"),
                 .value("revisions", "WHICH", "all (default), newest or history"),
                 .toggle(
-                    "include-removed", "add rows for compacted and erased revisions that may match"),
+                    "include-removed", "add rows for removed revisions that may match"),
                 .value("resource", "NAME", "audit_events_fmp (default), administration or all"),
                 .value(
                     "format", "FORM",

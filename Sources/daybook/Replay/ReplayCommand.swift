@@ -2,6 +2,7 @@ import Gateway
 import HTTPWire
 import JSON
 import Linux
+import PeerWire
 
 /// `daybook replay`: the log's events as rows, each printed once and whole.
 enum ReplayCommand {
@@ -231,6 +232,13 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
                 output.expect(until: until)
             }
             warnIfBeyondEnd(head)
+            if !query.isExport,
+                let horizon = ExpiryHorizon(
+                    before: head.value("daybook-expired-before") ?? "",
+                    recordedThrough: head.value("daybook-expired-through") ?? "")
+            {
+                warnings.printOnce(horizon.warning)
+            }
             if let log = client.log, LogName(head) == nil {
                 warnings.printOnce(
                     "the gateway names no log (release 0.2 or older), so these events may not be "
@@ -306,7 +314,14 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
             let erased = UInt64(end.text("erased", counts))
         else { return (nil, true) }
         let countsErasures: Bool = end.member("erasures_counted", totals) == nil
-        return (LeftOut(compacted: compacted, erased: erased), countsErasures)
+        var leftOut: LeftOut = LeftOut(
+            compacted: compacted, erased: erased, expired: UInt64(end.text("expired", counts)) ?? 0)
+        if let expired = end.member("expired", totals) {
+            leftOut.horizon = ExpiryHorizon(
+                before: end.text("before_sequence", expired),
+                recordedThrough: end.text("recorded_through", expired))
+        }
+        return (leftOut, countsErasures)
     }
 
     private mutating func warnIfBeyondEnd(_ head: HTTPResponseHead) {

@@ -11,11 +11,12 @@ enum CompactCommand {
             summary: "remove the revisions that a retention policy does not keep",
             details: """
                 Compacts everything recorded so far, on all nodes. A removed revision leaves a
-                stub, so a repeated post is still recognized as a duplicate. Requires an
-                administrator token.
+                stub, so a repeated post is still recognized as a duplicate. expire:DAYS removes
+                the stubs too and frees their space; a repeated post is then recorded as new.
+                Requires an administrator token.
                 """,
             flags: Flag.connection + [
-                .value("policy", "POLICY", "latest (default) or newer-than:DAYS"),
+                .value("policy", "POLICY", "latest (default), newer-than:DAYS or expire:DAYS"),
                 .toggle("dry-run", "show what would be removed, and change nothing"), .waitForNodes,
                 .json,
             ],
@@ -27,12 +28,19 @@ enum CompactCommand {
 
     static func run(_ arguments: Arguments) throws -> ExitCode {
         let policy = arguments.value("policy") ?? "latest"
-        guard CompactionOrder(policy, sealsFirst: true) != nil else {
-            throw UsageError("--policy must be latest or newer-than:DAYS, not \"\(policy)\"")
-        }
+        let kind: CompactionPolicy = try parse(policy: policy)
         let client = try HTTPClient(arguments)
-        if arguments.isSet("dry-run") { return try estimate(policy, client, arguments) }
-        LaggingReaders.warn(client)
+        if arguments.isSet("dry-run") {
+            let total: EstimateSum = try CompactionPreview.fetch("/v1/compactions", client) {
+                object, body in
+                object.member("policy", policy, to: &body)
+                object.member("dry_run", true, to: &body)
+            }
+            StandardStream.output.write(arguments.isSet("json") ? total.json(policy) : total.text)
+            CompactionPreview.warn(kind, client)
+            return .done
+        }
+        LaggingReaders.warn(kind, client)
         let answer = try JSONAnswer(
             try client.answer(to: IdempotentRequest.post("/v1/compactions", [("policy", policy)])))
         let run = answer.text("run", answer.document.root)
@@ -49,91 +57,12 @@ enum CompactCommand {
         return summary.state == "completed" ? .done : .refused
     }
 
-    /// Asks for one page after the other.
-    private static func estimate(
-        _ policy: String, _ client: HTTPClient, _ arguments: Arguments
-    ) throws -> ExitCode {
-        var total = EstimateSum()
-        var next: String? = "0"
-        var pages = PageWatch()
-        while let place = next {
-            var body: [UInt8] = []
-            var object = JSONObjectWriter(to: &body)
-            object.member("policy", policy, to: &body)
-            object.member("dry_run", true, to: &body)
-            object.member("from", UInt64(place) ?? 0, to: &body)
-            object.close(to: &body)
-            let answer = try JSONAnswer(
-                try client.answer(to: IdempotentRequest.post("/v1/compactions", body)))
-            total.add(answer)
-            let following = answer.text("next", answer.document.root)
-            next = following == "-" ? nil : following
-            try pages.advance(to: next)
+    /// Validates the value of `--policy`.
+    static func parse(policy: String) throws(UsageError) -> CompactionPolicy {
+        guard let order = CompactionOrder(policy, sealsFirst: true) else {
+            throw UsageError("--policy must be \(CompactionOrder.policySyntax), not \"\(policy)\"")
         }
-        StandardStream.output.write(
-            arguments.isSet("json") ? total.json(policy) : total.text)
-        warnOfObstacles(policy, client)
-        LaggingReaders.warn(client)
-        return .done
-    }
-
-    private static func warnOfObstacles(_ policy: String, _ client: HTTPClient) {
-        guard let body = try? client.answer(to: HTTPRequest(target: "/v1/cluster")),
-            let status = try? JSONAnswer(body)
-        else { return }
-        let isByAge: Bool = CompactionOrder(policy, sealsFirst: true)?.policy == .newerThan
-        for warning in CompactionObstacles(status: status).dryRunWarnings(isByAge: isByAge) {
-            StandardStream.error.write("warning: \(warning)\n")
-        }
-    }
-}
-
-/// What all pages of an estimate come to.
-struct EstimateSum {
-    private var rows: [String] = []
-    private(set) var kept: UInt64 = 0
-    private(set) var gone: UInt64 = 0
-    private(set) var before: UInt64 = 0
-    private(set) var after: UInt64 = 0
-    private var table = Table([
-        ("SEGMENT", .right), ("GENERATION", .right), ("STAY", .right), ("GO", .right),
-        ("BYTES", .right), ("BYTES AFTER", .right),
-    ])
-
-    init() {}
-
-    mutating func add(_ answer: JSONAnswer) {
-        for segment in answer.elements("segments", answer.document.root) {
-            func number(_ name: StaticString) -> UInt64 {
-                UInt64(answer.text(name, segment)) ?? 0
-            }
-            rows.append(answer.raw(segment))
-            let goes = number("events_compacted").saturatingAdd(number("events_erased"))
-            kept = kept.saturatingAdd(number("events_kept"))
-            gone = gone.saturatingAdd(goes)
-            before = before.saturatingAdd(number("bytes_before"))
-            after = after.saturatingAdd(number("bytes_after"))
-            table.append([
-                answer.text("first_index", segment), answer.text("generation", segment),
-                answer.text("events_kept", segment), "\(goes)",
-                answer.text("bytes_before", segment), answer.text("bytes_after", segment),
-            ])
-        }
-    }
-
-    var text: String {
-        table.text()
-            + "\(Counted.text(rows.count, "segment")): "
-            + "\(Counted.text(gone, "event")) would go, "
-            + "\(Counted.text(kept, "stays", "stay")), "
-            + "\(before - min(after, before)) of \(before) bytes come back; "
-            + "nothing was changed\n"
-    }
-
-    func json(_ policy: String) -> String {
-        "{\"dry_run\":true,\"policy\":\"\(policy)\",\"segments\":[\(rows.joined(separator: ","))],"
-            + "\"events_kept\":\(kept),\"events_gone\":\(gone),\"bytes_before\":\(before),"
-            + "\"bytes_after\":\(after)}\n"
+        return order.policy
     }
 }
 
@@ -145,6 +74,7 @@ struct RunSummary {
     private let segments: String
     private var compacted: UInt64 = 0
     private var erased: UInt64 = 0
+    private var expired: UInt64 = 0
     private var before: UInt64 = 0
     private var after: UInt64 = 0
     /// A sentence for each node that took no part because of its clock.
@@ -169,16 +99,22 @@ struct RunSummary {
             guard number("bytes_before") >= before else { continue }
             compacted = number("events_compacted")
             erased = number("events_erased")
+            expired = number("events_expired")
             before = number("bytes_before")
             after = number("bytes_after")
         }
     }
 
+    private var removed: String {
+        policy == "expire"
+            ? "\(Counted.text(expired, "event")) expired, \(compacted) compacted away"
+            : "\(Counted.text(compacted, "event")) compacted away"
+    }
+
     var text: String {
         Printable.text(
             "run \(run) (\(policy)) \(state): \(Counted.text(segments, "segment")), "
-                + "\(Counted.text(compacted, "event")) compacted away, \(erased) erased, "
-                + "\(before) bytes became \(after)") + "\n"
+                + "\(removed), \(erased) erased, \(before) bytes became \(after)") + "\n"
             + files.warnings(mayHave: "its old files")
             + withheld.map { Printable.text($0) + "\n" }.joined()
     }
@@ -194,6 +130,7 @@ struct RunSummary {
         object.member("events_erased", erased, to: &line)
         object.member("bytes_before", before, to: &line)
         object.member("bytes_after", after, to: &line)
+        object.member("events_expired", expired, to: &line)
         files.append(&object, to: &line)
         if !withheld.isEmpty {
             object.member("because", withheld.joined(separator: "; "), to: &line)

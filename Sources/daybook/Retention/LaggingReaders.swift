@@ -1,6 +1,7 @@
 import Bytes
 import JSON
 import Linux
+import Records
 
 /// The warnings of `daybook compact` about sinks and subscriptions, which it does not wait for.
 enum LaggingReaders {
@@ -9,13 +10,14 @@ enum LaggingReaders {
     private static let consequence: String =
         "it will miss the unread events that this compaction removes"
 
-    static func warn(_ client: HTTPClient) {
+    static func warn(_ policy: CompactionPolicy, _ client: HTTPClient) {
         let sinks: Listing? = Listing("sinks", at: "/v1/sinks", client)
         let subscriptions: Listing? = Listing(
             "subscriptions", at: "/v1/cluster/subscriptions", client)
         let first: UInt64? = [sinks, subscriptions].compactMap { $0?.firstUnread }.min()
         let end: UInt64 = first.flatMap { endOfAuditEvents(from: $0, client) } ?? .max
-        let sinkLines: [String] = sinks.map { warnings(sinks: $0, end: end) } ?? [unlisted("sinks")]
+        let sinkLines: [String] =
+            sinks.map { warnings(sinks: $0, end: end, policy) } ?? [unlisted("sinks")]
         let subscriptionLines: [String] =
             subscriptions.map { warnings(subscriptions: $0, end: end) }
             ?? [unlisted("subscriptions")]
@@ -49,7 +51,7 @@ enum LaggingReaders {
     }
 
     /// The sequence after the newest audit event, or `first` if there is none from there on. Only
-    /// administrative events follow, which no compaction removes. nil if the caller cannot see all events.
+    /// administrative events follow, which only an expiry removes. nil if the caller cannot see all events.
     private static func endOfAuditEvents(from first: UInt64, _ client: HTTPClient) -> UInt64? {
         let target: String = "/v1/events?from=\(first)&newest=1"
         guard replaysAllEvents(client),
@@ -80,9 +82,15 @@ enum LaggingReaders {
             + "compaction removes"
     }
 
-    private static func warnings(sinks: Listing, end: UInt64) -> [String] {
-        sinks.rows.filter { sinks.lags($0, end: end) || SinkCommand.hasSkipped(sinks.response, $0) }
-            .map { "\(SinkCommand.line(sinks.response, $0)): \(consequence)" }
+    private static func warnings(
+        sinks: Listing, end: UInt64, _ policy: CompactionPolicy
+    ) -> [String] {
+        sinks.rows.filter { row in
+            let losesLogins: Bool =
+                policy == .expire && sinks.response.isTrue("administration", row)
+            return sinks.lags(row, end: losesLogins ? .max : end)
+                || SinkCommand.hasSkipped(sinks.response, row)
+        }.map { "\(SinkCommand.line(sinks.response, $0)): \(consequence)" }
     }
 
     private static func warnings(subscriptions: Listing, end: UInt64) -> [String] {

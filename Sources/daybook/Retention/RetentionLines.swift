@@ -2,35 +2,83 @@ import Bytes
 import JSON
 import Records
 
-/// What `daybook status` says of retention.
+/// What `daybook status`, `doctor` and `retention` say of retention.
 enum RetentionLines {
+    static let confirmCommand: String = "retention set --confirm"
+
     /// Empty without a leader, and for servers of older releases.
     static func text(_ status: JSONAnswer) -> String {
         let root: Int = status.document.root
         guard let retention = status.member("retention", root) else { return "" }
-        let inForce: String = schedule(retention, status)
-        let next: String = status.text("next_run_at", retention)
-        var lines: [String] = ["retention: \(inForce)" + (next == "-" ? "" : "; next run \(next)")]
-        let policy: String = status.text("policy", retention)
-        let isPaused: Bool =
-            policy.hasPrefix("newer-than") && CompactionObstacles(status: status).isLogAhead
-        if status.isTrue("held_back", retention) {
-            let advice: String =
-                "; if the clock is right, catch up: daybook compact --policy \(policy)"
-            lines.append(
-                "retention is held back at \(status.text("time_bound", retention)), as after a "
-                    + "clock jump or a downtime" + (isPaused ? "" : advice))
-        }
-        if isPaused { lines.append("retention is paused: \(CompactionObstacles.logAheadText)") }
+        var lines: [String] = [headline(retention, status)] + warnings(status)
+        if let suspension = suspension(retention, status) { lines.append(suspension) }
         for node in status.elements("nodes", root) {
-            guard let own = status.member("retention", node), schedule(own, status) != inForce
-            else { continue }
-            lines.append(
-                "retention differs on node \(status.text("id", node)), and applies when it leads: "
-                    + schedule(own, status))
+            guard let own = status.member("retention", node) else { continue }
+            let id: String = status.text("id", node)
+            if let flags = status.member("ignored_flags", own) {
+                lines.append("the setting overrides node \(id)'s flags: \(schedule(flags, status))")
+            }
+            // A node that lags has an earlier setting, but never leads with it.
+            if status.text("source", retention) != "setting",
+                schedule(own, status) != schedule(retention, status)
+            {
+                lines.append(
+                    "retention differs on node \(id), and applies when it leads: "
+                        + schedule(own, status))
+            }
         }
         lines.append("oldest event: \(oldestEvent(retention, status))")
         return lines.map { Printable.text($0) + "\n" }.joined() + baseline(status)
+    }
+
+    /// The response of `GET /v1/retention`.
+    static func setting(_ response: JSONAnswer) -> String {
+        let root: Int = response.document.root
+        let notes: [String?] = [
+            heldBack(root, response, advises: true), suspension(root, response),
+        ]
+        let lines: [String] = [headline(root, response)] + notes.compactMap { $0 }
+        return lines.map { Printable.text($0) + "\n" }.joined()
+    }
+
+    /// Why events stay longer than the schedule says, as far as clocks are the cause.
+    static func warnings(_ status: JSONAnswer) -> [String] {
+        guard let retention = status.member("retention", status.document.root) else { return [] }
+        let order: CompactionOrder? = CompactionOrder(
+            status.text("policy", retention), sealsFirst: false)
+        let isPaused: Bool =
+            order?.policy.isByAge == true && CompactionObstacles(status: status).isLogAhead
+        let paused: String? =
+            isPaused ? "retention is paused: \(CompactionObstacles.logAheadText)" : nil
+        return [heldBack(retention, status, advises: !isPaused), paused].compactMap { $0 }
+    }
+
+    /// The schedule in force, and where it comes from.
+    static func summary(_ retention: Int, _ response: JSONAnswer) -> String {
+        var text: String = schedule(retention, response) + list(periods(retention, response))
+        if let count = UInt64(response.text("period_count", retention)), count > 0 {
+            text += ", with \(Counted.text(count, "shorter period")) (`daybook retention show`)"
+        }
+        return switch response.text("source", retention) {
+        case "setting": "\(text), the cluster's setting"
+        case "flags": "\(text), from the leader's flags"
+        default: text
+        }
+    }
+
+    /// For each node whose flags have a schedule, or may have one, which it is.
+    static func flagsAfterClearing(_ status: JSONAnswer) -> [String] {
+        status.elements("nodes", status.document.root).compactMap { node in
+            let name: String = "node \(status.text("id", node))"
+            guard status.isTrue("reachable", node), let own = status.member("retention", node)
+            else {
+                return "\(name): not known"
+            }
+            // A node that lags has not applied the setting yet.
+            let flags: Int = status.member("ignored_flags", own) ?? own
+            guard flags != own || status.text("source", own) == "flags" else { return nil }
+            return "\(name): \(schedule(flags, status))"
+        }
     }
 
     /// Empty unless earlier removals are being recorded.
@@ -42,19 +90,53 @@ enum RetentionLines {
             + "until then they cannot be proven\n"
     }
 
-    private static func schedule(_ retention: Int, _ status: JSONAnswer) -> String {
-        guard let seconds = UInt64(status.text("every_seconds", retention)) else {
-            return "no schedule, events are kept"
-        }
-        let policy: String = status.text("policy", retention)
-        return "\(policy) every \(interval(seconds))"
+    static func schedule(_ policy: String, seconds: UInt64) -> String {
+        "\(policy) every \(ScheduleInterval.text(seconds: seconds))"
             + (policy == "latest" ? " (removes earlier revisions, not old events)" : "")
     }
 
-    /// In the units of `--compact-every`.
-    private static func interval(_ seconds: UInt64) -> String {
-        if seconds > 86_400, seconds.isMultiple(of: 86_400) { return "\(seconds / 86_400)d" }
-        return seconds.isMultiple(of: 3_600) ? "\(seconds / 3_600)h" : "\(seconds / 60)m"
+    static func periods(_ retention: Int, _ response: JSONAnswer) -> [String] {
+        response.elements("periods", retention).compactMap {
+            response.document.string($0, from: response.bytes.span)
+        }
+    }
+
+    static func list(_ periods: [String]) -> String {
+        periods.isEmpty ? "" : " (periods: \(periods.joined(separator: ", ")))"
+    }
+
+    private static func headline(_ retention: Int, _ response: JSONAnswer) -> String {
+        let next: String = response.text("next_run_at", retention)
+        return "retention: \(summary(retention, response))"
+            + (next == "-" ? "" : "; next run \(next)")
+    }
+
+    private static func schedule(_ retention: Int, _ response: JSONAnswer) -> String {
+        guard let seconds = UInt64(response.text("every_seconds", retention)) else {
+            return "no schedule, events are kept"
+        }
+        return schedule(response.text("policy", retention), seconds: seconds)
+    }
+
+    private static func heldBack(_ retention: Int, _ response: JSONAnswer, advises: Bool) -> String?
+    {
+        guard response.isTrue("held_back", retention) else { return nil }
+        let command: String =
+            response.text("source", retention) == "setting"
+            ? confirmCommand : "compact --policy \(response.text("policy", retention))"
+        return "retention is held back at \(response.text("time_bound", retention)), as after a "
+            + "clock jump or a downtime"
+            + (advises ? "; if the clock is right, catch up: daybook \(command)" : "")
+    }
+
+    private static func suspension(_ retention: Int, _ response: JSONAnswer) -> String? {
+        switch response.text("suspended_by", retention) {
+        case "restore":
+            "retention is suspended since the restore; preview it with `daybook retention set`, "
+                + "and resume it with --confirm"
+        case "upgrade": "retention is suspended: expire needs `daybook upgrade finish`"
+        default: nil
+        }
     }
 
     private static func oldestEvent(_ retention: Int, _ status: JSONAnswer) -> String {

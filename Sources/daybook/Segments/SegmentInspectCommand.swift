@@ -145,6 +145,8 @@ struct SegmentView {
                     (
                         "compacted",
                         "by entry \(compaction.compaction), cut before sequence \(compaction.cut)"
+                            + (compaction.sealCount > 1
+                                ? ", merged from \(compaction.sealCount) segments" : "")
                     ))
             }
         }
@@ -164,6 +166,7 @@ struct SegmentView {
                     "events",
                     "\(usage.records) whole, \(usage.stubs) compacted, "
                         + "\(usage.erasedStubs) erased"
+                        + (usage.expiredEvents > 0 ? ", \(usage.expiredEvents) expired" : "")
                 ))
         }
         lines.append(("sha256", "\(sha256)"))
@@ -206,6 +209,9 @@ struct SegmentView {
                 object.member("cut", compaction.cut.value, to: &output)
                 object.member("compaction", compaction.compaction.value, to: &output)
                 object.member("seal_checksum", HexText.text(compaction.sealChecksum), to: &output)
+                if compaction.hasExpiry {
+                    object.member("merged_segments", UInt64(compaction.sealCount), to: &output)
+                }
             }
         }
         if let last = entries.last?.header {
@@ -221,6 +227,9 @@ struct SegmentView {
             object.member("records", UInt64(usage.records), to: &output)
             object.member("stubs", UInt64(usage.stubs), to: &output)
             object.member("erased_stubs", UInt64(usage.erasedStubs), to: &output)
+            if usage.expiredEvents > 0 {
+                object.member("expired_events", UInt64(usage.expiredEvents), to: &output)
+            }
         }
         object.member("sha256", "\(sha256)", to: &output)
         object.member("digest", "\(root)", to: &output)
@@ -302,6 +311,7 @@ extension EntryKind {
         case .erase: "ERASE"
         case .checkpoint: "CHECKPOINT"
         case .upgrade: "UPGRADE"
+        case .pruned: "pruned"
         }
     }
 }

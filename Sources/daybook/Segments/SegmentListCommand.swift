@@ -81,6 +81,9 @@ enum SegmentListCommand {
         object.member("live_bytes", UInt64(row.usage.liveBytes), to: &output)
         object.member("superseded_bytes", UInt64(row.usage.supersededBytes), to: &output)
         object.member("erased_bytes", UInt64(row.usage.erasedBytes), to: &output)
+        if row.usage.expiredEvents > 0 {
+            object.member("expired_events", UInt64(row.usage.expiredEvents), to: &output)
+        }
         object.member("sha256", "\(row.sha256)", to: &output)
         object.close(to: &output)
     }
@@ -127,6 +130,23 @@ enum SegmentListCommand {
         return "\(row.firstSequence)-\(row.nextSequence.value - 1)"
     }
 
+    /// Empty if no segment is compressed.
+    private static func compression(
+        of files: SegmentFiles, on disk: DirectoryDisk
+    ) throws(DiskError) -> String {
+        var total: (count: Int, bytes: Int, storedBytes: Int) = (0, 0, 0)
+        for file in files.segments {
+            guard let bytes = file.descriptor?.byteCount,
+                let stored = try disk.storedByteCount(of: file.name), stored < bytes,
+                try disk.byteCount(of: file.name) == bytes
+            else { continue }
+            total = (total.count + 1, total.bytes + bytes, total.storedBytes + stored)
+        }
+        guard total.count > 0 else { return "" }
+        return "\(total.count) compressed from \(ByteText.text(total.bytes)) to "
+            + "\(ByteText.text(total.storedBytes)) on the disk\n"
+    }
+
     private static func totals(
         _ listing: SegmentListing, _ directory: InspectedDirectory
     ) throws(CommandFailure) -> String {
@@ -148,7 +168,10 @@ enum SegmentListCommand {
                 part("live", live), part("superseded", superseded), part("erased", erased),
                 part("other", bytes - live - superseded - erased),
             ].joined(separator: ", ") + "\n"
+        let expired: Int = rows.reduce(0) { $0 + $1.usage.expiredEvents }
+        if expired > 0 { text += "\(Counted.text(expired, "event")) expired\n" }
         do throws(DiskError) {
+            text += try compression(of: listing.files, on: directory.disk)
             var besides = 0
             for name in listing.files.others {
                 besides += try directory.disk.byteCount(of: name) ?? 0

@@ -8,7 +8,7 @@ enum ServerCommandTable {
                 .value("data", "DIR", "data directory", isRequired: true), config, listen,
                 requestDeadline, clientRegistration, consoleURL, consoleApplication,
                 electionTimeout, compactEvery, compactPolicy,
-                segmentBytes, scrubPeriod, fetchRate, checkpointPeriod,
+                segmentBytes, scrubPeriod, uncompressedSegments, fetchRate, checkpointPeriod,
             ] + AbuseFlags.all + TLSFlags.web + MailFlags.all + SinkFlags.all + WitnessFlags.all
                 + OutboundFlags.all,
             examples: [
@@ -35,6 +35,7 @@ enum ServerCommandTable {
                         + "deleted"),
                 .value("genesis", "FILE", "the cluster's genesis file, for --founding"),
                 electionTimeout, compactEvery, compactPolicy, segmentBytes, scrubPeriod,
+                uncompressedSegments,
                 fetchRate, checkpointPeriod,
             ] + TLSFlags.peers + TLSFlags.monitor,
             examples: [
@@ -116,13 +117,16 @@ enum ServerCommandTable {
         "compact-every", "TIME",
         "interval of scheduled compactions, such as 24h or 7d (default: never)")
     private static let compactPolicy = Flag.value(
-        "compact-policy", "POLICY", "latest or newer-than:DAYS", standard: "latest")
+        "compact-policy", "POLICY", "latest, newer-than:DAYS or expire:DAYS", standard: "latest")
     private static let segmentBytes = Flag.value(
         "segment-bytes", "N", "segment size; lower it for tests and small disks",
         standard: "16777216")
     private static let scrubPeriod = Flag.value(
         "scrub-period-s", "N", "interval at which the whole archive is verified",
         standard: "604800")
+    private static let uncompressedSegments: Flag = .value(
+        "uncompressed-segments", "N", "newest archived segments that stay uncompressed, or `all`",
+        standard: "2")
     private static let fetchRate = Flag.value(
         "fetch-mib-per-s", "N", "rate at which a lagging node fetches segments",
         standard: "64")

@@ -95,6 +95,9 @@ enum ServerCommands {
         settings.statusNanoseconds = min(timeout / 5, settings.statusNanoseconds)
         settings.compactionSchedule = try schedule(arguments)
         settings.findsOldestEvent = true
+        settings.uncompressedSegments =
+            arguments.value("uncompressed-segments") == "all"
+            ? Int.max : Int(try arguments.number("uncompressed-segments", in: 0...1_000_000) ?? 2)
         settings.erasurePauseNanoseconds = 1_000_000_000
         if let bytes = try arguments.number("segment-bytes", in: 65_536...1 << 30) {
             settings.segmentBytes = Int(bytes)
@@ -118,18 +121,11 @@ enum ServerCommands {
         let policy = arguments.value("compact-policy") ?? "latest"
         guard let order = CompactionOrder(policy, sealsFirst: false) else {
             throw UsageError(
-                "--compact-policy takes latest or newer-than:DAYS, not \"\(policy)\"")
+                "--compact-policy takes \(CompactionOrder.policySyntax), not \"\(policy)\"")
         }
         guard let text = arguments.value("compact-every") else { return nil }
-        let units: [Character: UInt64] = ["m": 60, "h": 3_600, "d": 86_400]
-        guard let unit = text.last.flatMap({ units[$0] }), let count = UInt64(text.dropLast()),
-            (1...100_000).contains(count)
-        else {
-            throw UsageError(
-                "--compact-every takes minutes, hours or days, such as 30m, 24h or 7d, not "
-                    + "\"\(text)\"")
-        }
-        return CompactionSchedule(periodMicroseconds: count * unit * 1_000_000, order: order)
+        let seconds: UInt64 = try ScheduleInterval.seconds(text, flag: "compact-every")
+        return CompactionSchedule(periodMicroseconds: seconds * 1_000_000, order: order)
     }
 
     private static func milliseconds(

@@ -19,7 +19,7 @@ enum RestoredArchive {
     /// Moves the files of `directory/restored` into the archive beside it. Durable on return.
     static func pack(in directory: String) throws {
         let path: String = "\(directory)/\(folder)"
-        let disk: DirectoryDisk = try DirectoryDisk(path: path)
+        let disk: DirectoryFiles = try DirectoryFiles(path: path)
         let tar: TarWriter = TarWriter(
             modifiedSeconds: Clock.wallMicroseconds() / 1_000_000, owner: HostFiles.user)
         var output: OutputFile = try OutputFile(finishing: "\(directory)/\(fileName)")

@@ -296,6 +296,10 @@ enum AccessCases {
             route: "POST /v1/compactions", meaning: "say what would go", body: "{\"dry_run\":true}"),
         AccessCase(
             route: "POST /v1/compactions", meaning: "begin a run", body: "{\"policy\":\"latest\"}"),
+        AccessCase(route: "GET /v1/retention"),
+        AccessCase(
+            route: "POST /v1/retention", body: "{\"policy\":\"latest\",\"every_seconds\":60}"),
+        AccessCase(route: "DELETE /v1/retention"),
         AccessCase(route: "GET /v1/holds"),
         AccessCase(
             route: "POST /v1/holds",
@@ -310,6 +314,8 @@ enum AccessCases {
         AccessCase(route: "GET /tlog/checkpoint"),
         AccessCase(route: "GET /tlog/vkey"),
         AccessCase(route: "GET /tlog/proof", path: "?sequence=1"),
+        AccessCase(route: "GET /tlog/consistency", path: "?old=1"),
+        AccessCase(route: "POST /v1/cluster/anchor", path: "?name=backup-checkpoint&size=1"),
         AccessCase(route: "GET /tlog/tile/", path: "0/000"),
         AccessCase(route: "GET /health/live"), AccessCase(route: "GET /health/ready"),
         AccessCase(route: "GET /metrics"), AccessCase(route: "GET /openapi.json"),

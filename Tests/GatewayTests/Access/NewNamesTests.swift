@@ -37,6 +37,7 @@ struct NewNamesTests {
     @Test(arguments: [
         "x>y<z@example.com", "a,b@example.com", "a;b@example.com", "a(b)@example.com",
         "a@example.com>", "a\u{9B}@example.com", "a\u{202E}@example.com", "a@\u{301}b@example.com",
+        "=?utf-8?Q?a?=@example.com", "a\u{200F}@example.com",
     ])
     func `an address that mail would read as something else is refused`(address: String) throws {
         var gateway: TestGateway = TestGateway()
@@ -47,8 +48,26 @@ struct NewNamesTests {
     @Test(arguments: ["نامه\u{200C}ای", "👩\u{200D}💻", "שם\u{200F}", "O'Brien+é"])
     func `joiners, marks and letters of any script are allowed`(text: String) throws {
         var gateway: TestGateway = TestGateway()
+        // Mail takes no directional mark in an address.
+        let local: String = text.replacing("\u{200F}", with: "")
         let request: TestRequest = .post(
-            "users/create", ["email": "\"\(text)@example.com\"", "first_name": "\"\(text)\""])
+            "users/create", ["email": "\"\(local)@example.com\"", "first_name": "\"\(text)\""])
+        #expect(try errors(request, &gateway).isEmpty)
+    }
+
+    @Test(
+        arguments: [
+            ("from = a@b.c\nalert = longer than 1 s -> a@b.c, a\u{202E}b@b.c", false),
+            ("from = =?utf-8?Q?a?=@b.c\nwelcome = on", false),
+            ("from = =?utf-8?Q?a?=@b.c", true),
+            ("from = a@b\nalert = longer than 1 s -> a..b@b.c, \u{FC}@b.c", true),
+        ] as [(String, Bool)])
+    func `rules get no new address that mail gives up on`(source: String, isValid: Bool) throws {
+        var gateway: TestGateway = TestGateway()
+        let json: String = "\"\(source.replacing("\n", with: "\\n"))\\n# edited\""
+        let request: TestRequest = .post("alerts/update", ["rules": json])
+        #expect(try errors(request, &gateway) == (isValid ? [] : ["rules not allowed"]))
+        gateway.make(.mail(.rules(source)), at: TestGateway.start)
         #expect(try errors(request, &gateway).isEmpty)
     }
 

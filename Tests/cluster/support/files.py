@@ -6,9 +6,9 @@ import re
 import signal
 import subprocess
 import tempfile
-from pathlib import Path
 
 from support.harness import is_running, until
+from support.stored_files import flip_stored, holding, is_compressed, plain_bytes, write_plain
 from support.wire import ask, bearer, event, holds, json_lines
 
 DISK_BYTES = 40 * 1024 * 1024
@@ -24,7 +24,7 @@ def until_same_segments(directories):
     """Waits until running nodes have the same segments, but for the zeros behind the last entry; returns
     how many. One look is not enough: a leader appends checkpoints while nobody posts."""
     def contents(directory):
-        return {os.path.basename(path): Path(path).read_bytes().rstrip(b"\0") for path in segments(directory)}
+        return {os.path.basename(path): plain_bytes(path).rstrip(b"\0") for path in segments(directory)}
 
     differing = []
 
@@ -58,20 +58,14 @@ def fill(cluster, megabytes, name="fill"):
 
 def holds_text(directory: str, text: str) -> bool:
     """Whether a file of the directory has the text. A running node may remove files meanwhile."""
-    for path in Path(directory).iterdir():
-        with contextlib.suppress(FileNotFoundError, IsADirectoryError):
-            if text.encode() in path.read_bytes():
-                return True
-    return False
+    return bool(holding(directory, text.encode()))
 
 
 def flip(path, offset):
-    """Turns one bit of the byte at the offset."""
-    with open(path, "r+b") as file:
-        file.seek(offset)
-        byte = file.read(1)[0]
-        file.seek(offset)
-        file.write(bytes([byte ^ 0x10]))
+    """Turns one bit of the byte at the offset. A compressed segment is decompressed first."""
+    if is_compressed(path):
+        write_plain(path, plain_bytes(path))
+    flip_stored(path, offset)
 
 
 def node_arguments(cluster, node, data=None):

@@ -11,6 +11,7 @@ from pathlib import Path
 
 from support import mutations
 from support.mutations import DESCRIPTOR, DESCRIPTORS, ENTRY_HEADER
+from support.stored_files import plain_bytes
 
 AUDIT, ADMINISTRATION, COMPACTED, ERASED = 1, 2, 3, 4
 START_TIME, SALT, CANONICAL = 8, 56, 72
@@ -83,7 +84,7 @@ class Event:
 
 
 def read_segment(path: Path) -> Segment:
-    data = path.read_bytes()
+    data = plain_bytes(path)
     entries = []
     for start in mutations.entry_offsets(data):
         offset, records = start + ENTRY_HEADER, []

@@ -170,7 +170,7 @@ class Forger:
 
     def edit_label(self, export: Export) -> None:
         index = self._index(export.lines, b'{"left_out"')
-        label = self.source.choice((*LABELS, "expired", FAKE_VERDICT))
+        label = self.source.choice((*LABELS, "expired", "vanished", FAKE_VERDICT))
         export.lines[index] = self._hidden(export.lines[index], label)
 
     def edit_members(self, export: Export) -> None:

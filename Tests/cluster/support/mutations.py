@@ -6,6 +6,8 @@ import struct
 from collections.abc import Callable
 from pathlib import Path
 
+from support.stored_files import plain_bytes
+
 EDGES = (0, 1, 2**31, 2**32 - 1, 2**32, 2**40, 2**62 - 1, 2**62, 2**63 - 1, 2**63, 2**64 - 1, 2**64 - 2**57)
 PAGE = 4096
 ENTRY_HEADER = 56
@@ -50,7 +52,7 @@ def mutate(data: bytes, source: random.Random) -> bytes:
 
 def entry_offsets(segment: bytes) -> list[int]:
     offsets = []
-    offset = 128 if segment[8] == 2 else 64
+    offset = 128 if segment[8] in (2, 3) else 64
     while offset < len(segment) and segment[offset]:
         offsets.append(offset)
         offset += struct.unpack_from("<I", segment, offset + 4)[0]
@@ -59,7 +61,7 @@ def entry_offsets(segment: bytes) -> list[int]:
 
 def field_offset(path: Path, source: random.Random) -> int:
     """An offset that holds content, and not padding."""
-    data = path.read_bytes()
+    data = plain_bytes(path)
     if path.suffix == ".segment":
         entry = source.choice([0, *entry_offsets(data)])
         return entry + 4 * source.randrange(source.choice((14, 14, 50)))
@@ -72,8 +74,8 @@ def field_offset(path: Path, source: random.Random) -> int:
 
 
 def set_field(path: Path, offset: int, value: bytes) -> None:
-    """Overwrites bytes of a stored file, and recomputes every checksum that covers them."""
-    original = path.read_bytes()
+    """Overwrites bytes of a stored file, and recomputes their checksums. A segment ends up uncompressed."""
+    original = plain_bytes(path)
     data = bytearray(original)
     data[offset : offset + len(value)] = value
     del data[len(original) :]
@@ -98,7 +100,7 @@ def set_field(path: Path, offset: int, value: bytes) -> None:
 
 def append_entries(path: Path, count: int, records: int) -> None:
     """Continues an open segment with entries that each claim `records` events, and have no body."""
-    data = path.read_bytes()
+    data = plain_bytes(path)
     last = entry_offsets(data)[-1]
     size, term, index, sequence, held, _, time = struct.unpack_from("<IQQQIIq", data, last + 4)
     parts, checksum = [data[: last + size]], data[last + 52 : last + ENTRY_HEADER]
@@ -151,7 +153,8 @@ def _set_descriptor(directory: Path, key_offset: int, key: int, fields: dict[int
     """Changes the manifest's descriptor that has the index `key` at `key_offset`, if there is one."""
     data = bytearray((directory / "manifest.0").read_bytes())
     for number in range(struct.unpack_from("<I", data, DESCRIPTORS - 4)[0]):
-        start = DESCRIPTORS + number * DESCRIPTOR
+        # After an expiry each descriptor ends with its number of SEALs.
+        start = DESCRIPTORS + number * (DESCRIPTOR + 4 * (data[8] == 2))
         if struct.unpack_from("<Q", data, start + key_offset)[0] == key:
             for offset, value in fields.items():
                 data[start + offset : start + offset + len(value)] = value
@@ -177,7 +180,7 @@ def edit_record(directory: Path, sequence: int, edit: Callable[[bytes, int], byt
     Checksums and the manifest agree with the result.
     """
     for path in sorted(directory.glob("0*.*.segment"), key=lambda path: -int(path.name.split(".")[1])):
-        data = path.read_bytes()
+        data = plain_bytes(path)
         offsets = entry_offsets(data)
         entries = [data[start:end] for start, end in zip(offsets, [*offsets[1:], len(data)], strict=True)]
         edited = [_edited_entry(entry, sequence, edit) for entry in entries]
@@ -200,7 +203,10 @@ def _edited_entry(entry: bytes, sequence: int, edit: Callable[[bytes, int], byte
     if not first <= sequence < first + count:
         return entry
     body, start = entry[ENTRY_HEADER : ENTRY_HEADER + length], 0
-    for _ in range(sequence - first):
+    current = first
+    while current < sequence:
+        is_run = body[start + 4] == 6
+        current += struct.unpack_from("<I", body, start + 16)[0] if is_run else 1
         start += struct.unpack_from("<I", body, start)[0]
     end = start + struct.unpack_from("<I", body, start)[0]
     body = body[:start] + edit(body[start:end], time + sequence - first) + body[end:]

@@ -20,6 +20,7 @@ from support.harness import until
 from support.mandrill import Mandrill
 from support.nodes import Nodes
 from support.ports import allocate
+from support.stored_files import is_compressed
 from support.wire import Connection, ask, bearer, equal, event, json_lines, post, sensitive
 
 BASE = allocate(40)
@@ -128,7 +129,7 @@ def keep_files(nodes, node, folder):
 def trim(folder):
     """Zeros behind the last entry say nothing."""
     for name in os.listdir(folder):
-        if name.endswith(".segment"):
+        if name.endswith(".segment") and not is_compressed(os.path.join(folder, name)):
             with open(os.path.join(folder, name), "r+b") as file:
                 content = file.read().rstrip(b"\0")
                 file.truncate((len(content) + 7) // 8 * 8)

@@ -47,31 +47,32 @@ class Log:
 
     def verify(self, old: Path | None = None) -> int:
         """Every leaf and an earlier checkpoint by the packages of others; the size of the log."""
-        program = self.folder / "verify"
-        if not program.exists():
-            source = os.path.join(ROOT, "Tests", "cluster", "support", "verify.go")
-            subprocess.run(
-                ["go", "build", "-o", str(program), source],
-                env={**os.environ, **GO, "GOCACHE": str(self.folder / "cache")},
-                check=True,
-                timeout=300,
-            )
-        done = subprocess.run(
-            [
-                str(program),
-                f"http://127.0.0.1:{self.cluster.base}",
-                self.key,
-                self.cluster.token,
-                *([str(old)] if old else []),
-            ],
-            input="".join(f"{sequence} {leaf}\n" for sequence, leaf in self.leaves.items()),
-            capture_output=True,
-            text=True,
-            timeout=120,
-            check=False,
+        return verify_with_go(self.folder, self.cluster.base, self.key, self.cluster.token, self.leaves, old)
+
+
+def verify_with_go(
+    folder: Path, port: int, key: str, token: str, leaves: dict[int, str], old: Path | None
+) -> int:
+    """Runs `verify.go`, which is built in `folder`, and returns the size of the log."""
+    program = folder / "verify"
+    if not program.exists():
+        source = os.path.join(ROOT, "Tests", "cluster", "support", "verify.go")
+        subprocess.run(
+            ["go", "build", "-o", str(program), source],
+            env={**os.environ, **GO, "GOCACHE": str(folder / "cache")},
+            check=True,
+            timeout=300,
         )
-        equal(done.returncode, 0, f"the exit code of the verifier ({done.stdout}{done.stderr})")
-        return int(done.stdout.split()[-1])
+    done = subprocess.run(
+        [str(program), f"http://127.0.0.1:{port}", key, token, *([str(old)] if old else [])],
+        input="".join(f"{sequence} {leaf}\n" for sequence, leaf in leaves.items()),
+        capture_output=True,
+        text=True,
+        timeout=120,
+        check=False,
+    )
+    equal(done.returncode, 0, f"the exit code of the verifier ({done.stdout}{done.stderr})")
+    return int(done.stdout.split()[-1])
 
 
 def remove_some(cluster: Cluster) -> None:

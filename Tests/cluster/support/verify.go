@@ -1,13 +1,14 @@
 // Checks a log with the packages that check Go's own: verify URL VKEY TOKEN [OLD_CHECKPOINT] < leaves
 //
 // Each line of the input is a sequence and its leaf hash in hexadecimal. The last line of the output is
-// the checkpoint's size.
+// the checkpoint's size. Proofs are made from tiles; only where a tile has expired is the log asked for one.
 package main
 
 import (
 	"bufio"
 	"encoding/base64"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"io"
 	"log"
@@ -19,6 +20,8 @@ import (
 	"golang.org/x/mod/sumdb/note"
 	"golang.org/x/mod/sumdb/tlog"
 )
+
+var errExpired = errors.New("expired")
 
 type server struct{ url, token string }
 
@@ -34,7 +37,9 @@ func (s server) get(path string) ([]byte, error) {
 	}
 	defer answer.Body.Close()
 	body, err := io.ReadAll(answer.Body)
-	if err == nil && answer.StatusCode != 200 {
+	if err == nil && answer.StatusCode == 404 && strings.Contains(string(body), "expired") {
+		err = fmt.Errorf("%s: %w", path, errExpired)
+	} else if err == nil && answer.StatusCode != 200 {
 		err = fmt.Errorf("%s: %s: %s", path, answer.Status, body)
 	}
 	return body, err
@@ -70,6 +75,20 @@ func open(text []byte, verifier note.Verifier) tlog.Tree {
 	return tree
 }
 
+// proof fetches hashes, which follow `skipped` lines, and the checkpoint that they lead to.
+func (s server) proof(path string, skipped int, verifier note.Verifier) ([]tlog.Hash, tlog.Tree) {
+	text, err := s.get(path)
+	check(err)
+	head, signed, _ := strings.Cut("\n"+string(text), "\n\n")
+	var hashes []tlog.Hash
+	for _, line := range strings.Split(head, "\n")[1+skipped:] {
+		hash, err := tlog.ParseHash(line)
+		check(err)
+		hashes = append(hashes, hash)
+	}
+	return hashes, open([]byte(signed), verifier)
+}
+
 func check(err error) {
 	if err != nil {
 		log.Fatal(err)
@@ -91,8 +110,12 @@ func main() {
 		check(err)
 		old := open(text, verifier)
 		proof, err := tlog.ProveTree(tree.N, old.N, hashes)
-		check(err)
-		check(tlog.CheckTree(proof, tree.N, tree.Hash, old.N, old.Hash))
+		if !errors.Is(err, errExpired) {
+			check(err)
+			check(tlog.CheckTree(proof, tree.N, tree.Hash, old.N, old.Hash))
+		}
+		proof, newest := reader.proof(fmt.Sprint("consistency?old=", old.N), 0, verifier)
+		check(tlog.CheckTree(proof, newest.N, newest.Hash, old.N, old.Hash))
 	}
 	input := bufio.NewScanner(os.Stdin)
 	for input.Scan() {
@@ -105,8 +128,13 @@ func main() {
 		var hash tlog.Hash
 		copy(hash[:], leaf)
 		proof, err := tlog.ProveRecord(tree.N, sequence, hashes)
-		check(err)
-		check(tlog.CheckRecord(proof, tree.N, tree.Hash, sequence, hash))
+		signed := tree
+		if errors.Is(err, errExpired) {
+			proof, signed = reader.proof(fmt.Sprint("proof?sequence=", sequence), 3, verifier)
+		} else {
+			check(err)
+		}
+		check(tlog.CheckRecord(proof, signed.N, signed.Hash, sequence, hash))
 	}
 	check(input.Err())
 	fmt.Println(tree.N)

@@ -12,7 +12,8 @@ extension Directory {
             case .createToken(let row): create(row, at: time)
             case .revokeToken(let id): revoke(id, at: time)
             case .directory(let change): apply(change, at: time)
-            case .compact, .addHold, .removeHold, .erase, .eraseRecords, .eraseBatch, .look:
+            case .compact, .addHold, .removeHold, .erase, .eraseRecords, .eraseBatch, .look,
+                .setRetention:
                 preconditionFailure("no change of the directory: \(change)")
             }
         if fits { version += 1 }

@@ -77,7 +77,8 @@ extension Directory {
             let there = self.authority(of: author, application: row.application)
             guard there?.permits("tokens", "revoke") ?? false else { throw .beyondAuthor }
         case .look: guard knowsOwners else { throw .permission }
-        case .compact, .addHold, .removeHold, .erase, .eraseRecords, .eraseBatch: break
+        case .compact, .addHold, .removeHold, .erase, .eraseRecords, .eraseBatch, .setRetention:
+            break
         }
     }
 
@@ -236,7 +237,7 @@ extension DirectoryCommand.Change {
         switch self {
         case .createToken: ("tokens", "create")
         case .revokeToken: ("tokens", "revoke")
-        case .compact: ("compactions", "create")
+        case .compact, .setRetention: ("compactions", "create")
         case .addHold: ("holds", "create")
         case .removeHold: ("holds", "delete")
         case .erase, .eraseRecords, .eraseBatch: ("audit_events_fmp", "erase")

@@ -89,10 +89,9 @@ struct Alerts: Equatable, Sendable {
         let texts: [String] = after.alerts.map(\.text)
         if before.alerts.contains(where: { $0.delay != nil && !texts.contains($0.text) }) {
             let transfer: WatchTransfer = WatchTransfer(
-                watches.sorted(), from: before, to: after,
+                &watches, from: before, to: after,
                 limit: MailLimits.watchLimit(countsRuns: countsRuns), reportsLimit: countsRuns)
             changes += transfer.losses
-            watches = WatchTable(transfer.watches)
         }
         uses.removeAll { !texts.contains($0.rule) }
         quotas.removeAll { !texts.contains($0.rule) }

@@ -1,9 +1,10 @@
 import Records
 
 // Invariants:
-// - `heap` is a binary heap by deadline; watches with the same deadline keep their order of insertion
-// - `offsets` and `runs` have exactly the watches of `heap`
-// - serial numbers are local to this value: they reach neither the state table nor an outcome
+// - `runs` is a binary heap by each run's first watch, and no run in it is without watches
+// - watches with the same deadline keep their order of insertion
+// - `offsets` and `keys` have exactly the runs of the heap
+// - serial numbers and keys are local to this value: they reach neither the state table nor an outcome
 
 /// A run that has no stop_time yet, and one rule that waits for it.
 struct AlertWatch: Equatable, Sendable {
@@ -16,23 +17,18 @@ struct AlertWatch: Equatable, Sendable {
 
 /// Watches, indexed by deadline and by unique_id.
 struct WatchTable: Equatable, Sendable {
-    private struct Row: Sendable {
-        let serial: UInt64
-        let watch: AlertWatch
-
-        var priority: (Timestamp, UInt64) { (watch.endsAt, serial) }
-    }
-
-    private var heap: [Row] = []
-    /// Offsets in `heap` by serial number.
+    /// One for each unique_id, compared as bytes.
+    private(set) var runs: [WatchedRun] = []
+    /// What watches refer to. An edit removes the rules that are gone.
+    private(set) var rules: [WatchingRule] = []
+    /// Offsets in `runs` by key.
     private var offsets: [UInt64: Int] = [:]
-    /// Serial numbers by unique_id: first as a string, which equals all its Unicode spellings, then
-    /// as bytes. Rules before `LogRules.v4` compare ids in the first way.
-    private var runs: [String: [[UInt8]: [UInt64]]] = [:]
-    private var nextSerial: UInt64 = 0
-    /// Watched unique_ids, compared as bytes.
-    private(set) var runCount: Int = 0
-    /// Rows that were compared or moved; tests bound it.
+    /// Keys by unique_id: first as a string, which equals all its Unicode spellings, then as bytes.
+    /// Rules before `LogRules.v4` compare ids in the first way.
+    private var keys: [String: [[UInt8]: UInt64]] = [:]
+    private(set) var nextSerial: UInt64 = 0
+    private(set) var count: Int = 0
+    /// Runs that were looked up, compared or moved; tests bound it.
     private(set) var visitCount: Int = 0
 
     init(_ watches: [AlertWatch] = []) {
@@ -41,99 +37,138 @@ struct WatchTable: Equatable, Sendable {
 
     static func == (left: WatchTable, right: WatchTable) -> Bool { left.sorted() == right.sorted() }
 
-    var count: Int { heap.count }
-    var isEmpty: Bool { heap.isEmpty }
-    var nextDeadline: Timestamp? { heap.first?.watch.endsAt }
+    var runCount: Int { runs.count }
+    var isEmpty: Bool { runs.isEmpty }
+    var nextDeadline: Timestamp? { runs.first?.watches[0].endsAt }
 
-    /// All watches in the order in which they end. Only for state tables and edits of the rules.
+    /// All watches in the order in which they end. Too slow to be called for each event.
     func sorted() -> [AlertWatch] {
-        heap.indices.sorted { heap[$0].priority < heap[$1].priority }.map { heap[$0].watch }
+        var all: [(watch: WatchedRun.Watch, run: Int)] = []
+        all.reserveCapacity(count)
+        for offset in runs.indices {
+            for watch in runs[offset].watches { all.append((watch, offset)) }
+        }
+        all.sort { $0.watch.precedes($1.watch) }
+        return all.map { runs[$0.run].expanded($0.watch, rules: rules) }
     }
 
     /// The texts of the rules that watch this run.
     mutating func rules(watching uniqueID: String, _ version: LogRules) -> [String] {
-        let found: [UInt64] = serials(of: uniqueID, version)
-        visitCount += found.count
-        return found.compactMap { offsets[$0] }.map { heap[$0].watch.rule }
+        var texts: [String] = []
+        for key in keys(of: uniqueID, version) {
+            guard let offset = offsets[key] else { continue }
+            visitCount += 1
+            for watch in runs[offset].watches { texts.append(rules[watch.rule].text) }
+        }
+        return texts
     }
 
     mutating func insert(_ watch: AlertWatch) {
-        let id: String = watch.event.uniqueID
-        let bytes: [UInt8] = Array(id.utf8)
-        if runs[id]?[bytes] == nil { runCount += 1 }
-        runs[id, default: [:]][bytes, default: []].append(nextSerial)
-        offsets[nextSerial] = heap.count
-        heap.append(Row(serial: nextSerial, watch: watch))
+        let rule: Int = rules.firstIndex { $0.isRule(of: watch) } ?? rules.count
+        if rule == rules.count { rules.append(WatchingRule(of: watch)) }
+        let offset: Int = findOrAppendRun(watch.event.uniqueID)
+        let event: Int = runs[offset].store(watch.event)
+        runs[offset].insert(
+            WatchedRun.Watch(endsAt: watch.endsAt, serial: nextSerial, event: event, rule: rule))
         nextSerial += 1
-        siftUp(from: heap.count - 1)
+        count += 1
+        siftUp(from: offset)
     }
 
     /// Removes the watch that ends first, if it has ended by `time`.
     mutating func popFirst(endedBy time: Timestamp) -> AlertWatch? {
         guard let deadline = nextDeadline, deadline <= time else { return nil }
-        return remove(at: 0)
+        let first: WatchedRun.Watch = runs[0].removeFirst()
+        let watch: AlertWatch = runs[0].expanded(first, rules: rules)
+        count -= 1
+        if runs[0].watches.isEmpty { removeRun(at: 0) } else { siftDown(from: 0) }
+        return watch
     }
 
     mutating func removeAll(of uniqueID: String, _ version: LogRules) {
-        for serial in serials(of: uniqueID, version) {
-            if let offset = offsets[serial] { remove(at: offset) }
+        for key in keys(of: uniqueID, version) {
+            if let offset = offsets[key] { removeRun(at: offset) }
         }
     }
 
-    private func serials(of uniqueID: String, _ version: LogRules) -> [UInt64] {
-        guard let spellings = runs[uniqueID] else { return [] }
-        if version >= .v4 { return spellings[Array(uniqueID.utf8)] ?? [] }
-        return spellings.values.joined().sorted()
+    /// Takes the table's own runs back with other watches, whose serial numbers are below `nextSerial`.
+    mutating func replace(runs edited: [WatchedRun], rules: [WatchingRule], nextSerial: UInt64) {
+        self.rules = rules
+        self.nextSerial = nextSerial
+        runs = []
+        count = 0
+        for run in edited {
+            guard !run.watches.isEmpty else {
+                unindex(run)
+                continue
+            }
+            offsets[run.key] = runs.count
+            runs.append(run)
+            count += run.watches.count
+        }
+        for offset in (0..<runs.count / 2).reversed() { siftDown(from: offset) }
     }
 
-    @discardableResult
-    private mutating func remove(at offset: Int) -> AlertWatch {
-        swapRows(offset, heap.count - 1)
-        let row: Row = heap.removeLast()
-        offsets[row.serial] = nil
-        if offset < heap.count {
-            siftDown(from: offset)
-            siftUp(from: offset)
-        }
-        let id: String = row.watch.event.uniqueID
-        let bytes: [UInt8] = Array(id.utf8)
-        runs[id]?[bytes]?.removeAll { $0 == row.serial }
-        if runs[id]?[bytes]?.isEmpty == true {
-            runs[id]?[bytes] = nil
-            runCount -= 1
-        }
-        if runs[id]?.isEmpty == true { runs[id] = nil }
-        return row.watch
+    private func keys(of uniqueID: String, _ version: LogRules) -> [UInt64] {
+        guard let spellings = keys[uniqueID] else { return [] }
+        if version >= .v4 { return spellings[Array(uniqueID.utf8)].map { [$0] } ?? [] }
+        return spellings.values.sorted()
+    }
+
+    /// Returns the run's offset. A new run must get a watch before the heap is used again.
+    private mutating func findOrAppendRun(_ uniqueID: String) -> Int {
+        let bytes: [UInt8] = Array(uniqueID.utf8)
+        if let key = keys[uniqueID]?[bytes], let offset = offsets[key] { return offset }
+        keys[uniqueID, default: [:]][bytes] = nextSerial
+        offsets[nextSerial] = runs.count
+        runs.append(WatchedRun(key: nextSerial, uniqueID: uniqueID))
+        return runs.count - 1
+    }
+
+    private mutating func removeRun(at offset: Int) {
+        swapRuns(offset, runs.count - 1)
+        let run: WatchedRun = runs.removeLast()
+        count -= run.watches.count
+        unindex(run)
+        guard offset < runs.count else { return }
+        siftDown(from: offset)
+        siftUp(from: offset)
+    }
+
+    private mutating func unindex(_ run: WatchedRun) {
+        offsets[run.key] = nil
+        keys[run.uniqueID]?[Array(run.uniqueID.utf8)] = nil
+        if keys[run.uniqueID]?.isEmpty == true { keys[run.uniqueID] = nil }
     }
 
     private mutating func siftUp(from start: Int) {
         var offset: Int = start
         while offset > 0, precedes(offset, (offset - 1) / 2) {
-            swapRows(offset, (offset - 1) / 2)
+            swapRuns(offset, (offset - 1) / 2)
             offset = (offset - 1) / 2
         }
     }
 
     private mutating func siftDown(from start: Int) {
         var offset: Int = start
-        while 2 * offset + 1 < heap.count {
+        while 2 * offset + 1 < runs.count {
             var child: Int = 2 * offset + 1
-            if child + 1 < heap.count, precedes(child + 1, child) { child += 1 }
+            if child + 1 < runs.count, precedes(child + 1, child) { child += 1 }
             guard precedes(child, offset) else { return }
-            swapRows(offset, child)
+            swapRuns(offset, child)
             offset = child
         }
     }
 
     private mutating func precedes(_ left: Int, _ right: Int) -> Bool {
         visitCount += 1
-        return heap[left].priority < heap[right].priority
+        return runs[left].watches[0].precedes(runs[right].watches[0])
     }
 
-    private mutating func swapRows(_ left: Int, _ right: Int) {
+    private mutating func swapRuns(_ left: Int, _ right: Int) {
         visitCount += 1
-        heap.swapAt(left, right)
-        offsets[heap[left].serial] = left
-        offsets[heap[right].serial] = right
+        runs.swapAt(left, right)
+        offsets[runs[left].key] = left
+        offsets[runs[right].key] = right
     }
 }

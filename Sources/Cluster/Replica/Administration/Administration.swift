@@ -215,6 +215,7 @@ struct Administration {
         case .estimate(let order, let place):
             return beginEstimate(order, from: place, &stage, log, &turn)
         case .holds(let uniqueID): return .holds(log.holds(after: uniqueID))
+        case .retention: return .retention(compactions.scheduled.status(log))
         case .raiseRules(let record):
             return raiseRules(record, &stage, olderClients: olderClients, &log, &turn)
         }

@@ -113,6 +113,8 @@ extension ReplicatedLog {
                     ? .objected(.malformed) : nil
             case .createSubscription(let row) where row.sink?.kind.hasSecretURL ?? false:
                 return ledger.rules.version < .v4 ? .refused : nil
+            case .deleteApplication(let slug) where ledger.hasRetentionPeriod(application: slug):
+                return .objected(.inUse)
             case .changeSink where ledger.rules.version < .v4: return .refused
             case .changeSink(_, .resume(let from)) where from > ledger.nextSequence: return .refused
             case .createSession(_, .some) where ledger.rules.version < .v4: return .refused
@@ -120,7 +122,14 @@ extension ReplicatedLog {
             }
         case .eraseRecords(let order):
             return RecordErasureEntry.isAllowed(order, request, ledger) ? nil : .refused
-        case .compact: return ledger.retention.run == nil ? nil : .running
+        case .compact(let order):
+            if order.policy == .expire, ledger.rules.version < .v4 { return .refused }
+            guard ledger.knowsApplications(of: order) else { return .objected(.unknownApplication) }
+            return ledger.retention.run == nil ? nil : .running
+        case .setRetention(let setting):
+            guard ledger.rules.version >= .v4 else { return .refused }
+            guard let order = setting?.order else { return nil }
+            return ledger.knowsApplications(of: order) ? nil : .objected(.unknownApplication)
         case .addHold(let id, _):
             if ledger.isClosed(id.uniqueID) { return .closed }
             let isKnown = ledger.retention.hold(of: id.uniqueID) != nil
@@ -146,6 +155,12 @@ extension ReplicatedLog {
                 guard mayErase else { return .refused }
             }
             if ledger.retention.hold(of: id) != nil { return .held }
+            // Each node continues a full list from its index, so they have to agree on its rows.
+            if listedEvents(of: id, &turn).count == Erasure.eventLimit,
+                !hasCompacted || ledger.retention.open?.compaction.expiry != nil
+            {
+                return CommandReply.Outcome.none
+            }
             // Damage of the index is met here, before a record names too few events.
             return events(of: id, &turn).isEmpty || turn.failure != nil ? .unknownID : nil
         } catch {
@@ -161,7 +176,8 @@ extension ReplicatedLog {
         var body = request.record
         var payload: [UInt8] = []
         switch command.change {
-        case .createToken, .revokeToken, .compact, .directory: command.append(to: &payload)
+        case .createToken, .revokeToken, .compact, .directory, .setRetention:
+            command.append(to: &payload)
         case .addHold(let id, let reason):
             let named = NamedID(mark: ledger.mark(of: id.uniqueID), uniqueID: id.uniqueID)
             body = Self.record(request.record, about: named.mark)
@@ -190,11 +206,11 @@ extension ReplicatedLog {
             kind = .erase
             let mark = ledger.mark(of: id)
             body = Self.record(request.record, about: mark, naming: events(of: id, &turn))
-            ControlPayload.erase(
-                Erasure(
-                    request: command.request, author: command.author, closedMark: mark,
-                    uniqueID: id, reason: reason)
-            ).append(to: &payload)
+            var erasure: Erasure = Erasure(
+                request: command.request, author: command.author, closedMark: mark, uniqueID: id,
+                reason: reason)
+            erasure.events = listedEvents(of: id, &turn)
+            ControlPayload.erase(erasure).append(to: &payload)
         }
         if let author = ledger.directory.authority(of: command.author, application: ""),
             author.kind == .session, author.administersCluster
@@ -227,14 +243,22 @@ extension ReplicatedLog {
         return ledger.application(of: owner)?.slug ?? ""
     }
 
+    /// `Erasure.events`.
+    private func listedEvents(of id: [UInt8], _ turn: inout Turn) -> [Sequence] {
+        guard ledger.expiryBound != nil else { return [] }
+        return Array(events(of: id, limit: .max, &turn).prefix(Erasure.eventLimit))
+    }
+
     /// The newest 1,000 events of a unique_id, in ascending order. The record of its erasure names them, and
     /// so is a receipt: outsiders cannot tell what a mark stands for.
-    private func events(of id: [UInt8], _ turn: inout Turn) -> [Sequence] {
+    private func events(
+        of id: [UInt8], limit: Int = CommandRequest.erasedSequenceLimit, _ turn: inout Turn
+    ) -> [Sequence] {
         var sequences: [Sequence] = []
         do {
             try ledger.index.visit(ledger.index.key(id.span, 0..<id.count), withOverlay: true) {
                 sequences.append($0.sequence)
-                return sequences.count < CommandRequest.erasedSequenceLimit
+                return sequences.count < limit
             }
         } catch {
             turn.failure = .index(error.reason)

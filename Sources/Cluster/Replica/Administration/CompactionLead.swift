@@ -164,33 +164,39 @@ struct CompactionLead {
         if run.needsSeal, log.ledger.retention.lastSeal < run.index {
             return sealOnce(behind: run.index, &log, &turn)
         }
-        let segments = log.catalogue.archive.segments
-        guard log.hasCompacted, UInt64(segments.count) > run.segmentCount else { return }
-        let first = Int(run.doneCount)
         // Outputs stand beside their inputs for a while.
         let count = log.lacksRoom(now: turn.now) ? 1 : log.settings.compactionSegments
-        let end = min(first + count, Int(run.segmentCount))
+        let mergedBytes: Int = log.settings.segmentBytes
+        guard log.hasCompacted,
+            let inputs = StepInputs(
+                of: run, limit: count, mergedByteLimit: mergedBytes, log.catalogue.archive)
+        else { return }
+        let expiry: ExpiryStep = ExpiryStep(
+            applications: run.applications, anchors: ExpiryAnchors.sizes(log),
+            mergedByteLimit: UInt32(clamping: mergedBytes))
         begin(
-            Array(segments[first..<end]), run.policy.rawValue, cut: run.cut,
-            timeBound: run.timeBound, &log, &turn)
+            inputs.segments, run.policy.rawValue, cut: run.cut, timeBound: run.timeBound,
+            sealCount: inputs.sealCount, expiry: expiry, &log, &turn)
     }
 
     private mutating func beginStep(
         of baseline: PendingBaseline, _ log: inout ReplicatedLog, _ turn: inout Turn
     ) {
-        let inputs: [SegmentDescriptor] = Array(
-            log.catalogue.archive.segments.prefix(Int(baseline.segmentCount))
-                .dropFirst(Int(baseline.doneCount)).prefix(log.settings.compactionSegments))
-        guard log.hasCompacted, let last = inputs.last else { return }
+        guard log.hasCompacted,
+            let inputs = StepInputs(
+                after: baseline.doneCount, of: baseline.segmentCount,
+                limit: log.settings.compactionSegments, log.catalogue.archive),
+            let last = inputs.segments.last
+        else { return }
         begin(
-            inputs, Records.Compaction.baselinePolicy, cut: last.nextSequence,
-            timeBound: Timestamp(microseconds: .max), &log, &turn)
+            inputs.segments, Records.Compaction.baselinePolicy, cut: last.nextSequence,
+            timeBound: Timestamp(microseconds: .max), sealCount: inputs.sealCount, &log, &turn)
     }
 
     private mutating func begin(
         _ inputs: [SegmentDescriptor], _ policy: UInt32, cut: Sequence,
-        timeBound: Timestamp, erasureBound: LogIndex? = nil, _ log: inout ReplicatedLog,
-        _ turn: inout Turn
+        timeBound: Timestamp, erasureBound: LogIndex? = nil, sealCount: UInt64? = nil,
+        expiry: ExpiryStep? = nil, _ log: inout ReplicatedLog, _ turn: inout Turn
     ) {
         let generation = inputs.reduce(0) { max($0, $1.generation) } + 1
         propose(
@@ -198,7 +204,8 @@ struct CompactionLead {
                 Records.Compaction(
                     inputs: inputs.map(\.digest), cut: cut, policy: policy,
                     policyVersion: log.ledger.retention.version, timeBound: timeBound,
-                    generation: generation, erasureBound: erasureBound)), &log, &turn)
+                    generation: generation, erasureBound: erasureBound, sealCount: sealCount,
+                    expiry: expiry)), &log, &turn)
     }
 
     /// Seals the open segment behind the entry, with an entry of no meaning in one that is empty.

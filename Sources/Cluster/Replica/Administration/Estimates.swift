@@ -29,12 +29,18 @@ extension Administration {
         _ order: CompactionOrder, from place: UInt64, _ stage: inout Request.Stage,
         _ log: ReplicatedLog, _ turn: inout Turn
     ) -> ClusterReply.Outcome? {
+        if order.policy == .expire, log.ledger.rules.version < .v4 {
+            return .refused(.olderRelease, detail: "Expiry needs `daybook upgrade finish` first.")
+        }
         guard estimate == nil else { return nil }
         let (run, step) = log.ledger.previewRun(order, at: log.nextTimestamp(turn))
         guard let rules = CompactionRules(step, log.ledger.retention) else {
             preconditionFailure("no rules for the policy \(order.policy)")
         }
-        let last = Int(run.segmentCount)
+        // The run counts segments as they were sealed, and an expiry has merged some since.
+        let archive: Manifest = log.catalogue.archive
+        let mergedCount: Int = Int(archive.sealCount) - archive.segments.count
+        let last: Int = max(Int(run.segmentCount) - mergedCount, 0)
         let first = min(Int(clamping: place), last)
         let running = RunningEstimate(
             rules: rules, tail: log.tailSegments(through: log.ledger.applied),

@@ -4,8 +4,8 @@ import Records
 import SegmentLog
 
 // Invariants:
-// - everything here follows from entries of the log, which compactions keep, so it survives
-//   restarts and elections under all rules
+// - everything here follows from entries of the log, so it survives restarts and elections under
+//   all rules; an expiry removes only commands that are older than its own
 // - a run counts as the schedule's if a schedule began it with the same kind of policy, or if an
 //   administrator ordered exactly the scheduled policy
 // - an abandoned run never moves the time bound; one by hand does not count at all
@@ -64,6 +64,8 @@ struct RunHistory {
     /// only by chance.
     static let requestPrefix: UInt64 = 0x7363_6865_6475_6c65
 
+    /// Runs before this entry belong to another schedule.
+    let since: LogIndex
     /// nil before the schedule's first run.
     private(set) var previous: PreviousRun?
     /// The newest run that `previous` or `search` takes into account.
@@ -71,12 +73,14 @@ struct RunHistory {
     private var search: Search?
     private var hasBegun: Bool = false
 
+    init(since: LogIndex = .zero) { self.since = since }
+
     /// Whether `previous` is up to date.
     var isKnown: Bool { hasBegun && search == nil }
 
     /// Catches up with the runs that have ended. Called in every turn of a leader that serves.
     mutating func advance(_ order: CompactionOrder, _ log: ReplicatedLog, _ turn: inout Turn) {
-        if let last = log.ledger.retention.lastResult, last != newest {
+        if let last = log.ledger.retention.lastResult, last != newest, last.run > since {
             if isKnown, let command = log.cache[last.run].flatMap(RunCommand.init) {
                 add(EndedRun(command: command, isAbandoned: last.outcome != .completed), order)
                 turn.hasNews = true
@@ -101,9 +105,9 @@ struct RunHistory {
         else { return }
         search.entries = (entries ?? []) + search.entries
         search.hasGaps = search.hasGaps || entries == nil
-        let runs: [EndedRun] = search.runs(through: newest)
+        let runs: [EndedRun] = search.runs(through: newest).filter { $0.command.index > since }
         let isFound: Bool = runs.contains { !$0.isAbandoned && $0.command.counts(for: order) }
-        if firstIndex > LogIndex(1), !isFound {
+        if firstIndex > max(since, LogIndex(1)), !isFound {
             (search.index, search.isWaiting) = (firstIndex.previous, false)
             self.search = search
             return
@@ -126,8 +130,14 @@ struct RunHistory {
             previous = PreviousRun(startedAt: command.time, timeBound: previous?.timeBound ?? bound)
         } else if command.counts(for: order) {
             previous = PreviousRun(startedAt: command.time, timeBound: bound)
-        } else if command.order.policy == .newerThan, let known = previous?.timeBound {
-            previous?.timeBound = max(known, bound)
+        } else if command.order.policy.isByAge, let known = previous?.timeBound {
+            // Applications' bounds move with the cluster's, and this run did not reach theirs.
+            let reached: Timestamp =
+                order.applications.isEmpty ? bound : min(bound, order.timeBound(at: command.time))
+            previous?.timeBound = max(known, reached)
+        } else if command.order.policy == .expire {
+            // It may have removed the schedule's previous command: the next run is not a first one.
+            previous = PreviousRun(startedAt: bound, timeBound: order.timeBound(at: command.time))
         }
     }
 }

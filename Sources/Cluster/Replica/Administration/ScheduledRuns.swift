@@ -7,7 +7,8 @@ import SegmentLog
 // Invariants:
 // - a run that does not seal spares the open and the newest sealed segment; it seals if these may
 //   hold something that its policy removes, and only then
-// - with one voter, the time bound is at most `catchUpPeriods` periods past that of the previous run
+// - with one voter, the time bound is at most `catchUpPeriods` periods past that of the previous run,
+//   or past the bound at the time when the setting was confirmed; applications' bounds lag as much
 
 /// The runs that a leader begins by itself.
 struct ScheduledRuns {
@@ -21,19 +22,23 @@ struct ScheduledRuns {
 
     /// Called in every turn of a leader that serves.
     mutating func follow(_ log: ReplicatedLog, _ turn: inout Turn) {
-        guard let schedule = log.settings.compactionSchedule else { return }
-        history.advance(schedule.order, log, &turn)
+        let schedule: ActiveSchedule? = log.activeSchedule
+        if history.since != schedule?.since ?? .zero {
+            history = RunHistory(since: schedule?.since ?? .zero)
+            check = nil
+        }
+        if let schedule { history.advance(schedule.order, log, &turn) }
     }
 
     mutating func receive(_ report: CompactionTaskReport, _ log: ReplicatedLog) {
-        guard let schedule = log.settings.compactionSchedule else { return }
+        guard let schedule = log.activeSchedule, schedule.since == history.since else { return }
         history.receive(report, schedule.order)
         check?.finder.receive(report)
     }
 
     /// Proposes a run if one is due, and returns its entry.
     mutating func beginRun(_ log: inout ReplicatedLog, _ turn: inout Turn) -> LogIndex? {
-        guard let schedule = log.settings.compactionSchedule, history.isKnown,
+        guard let schedule = log.activeSchedule, schedule.suspension == nil, history.isKnown,
             nextRun(schedule, log).map({ log.cappedTime(turn.wall, now: turn.now) >= $0 }) ?? true
         else {
             check = nil
@@ -60,7 +65,7 @@ struct ScheduledRuns {
 
     /// One period after the schedule's previous run began, and not before the last run of any kind
     /// has been over for as long as it took. nil: at once.
-    private func nextRun(_ schedule: CompactionSchedule, _ log: ReplicatedLog) -> Timestamp? {
+    private func nextRun(_ schedule: ActiveSchedule, _ log: ReplicatedLog) -> Timestamp? {
         guard let last = log.ledger.retention.lastResult else { return nil }
         // Each run writes entries, which the next one has to read.
         let rested: Timestamp = last.endedAt.advanced(
@@ -72,8 +77,14 @@ struct ScheduledRuns {
 
     /// nil while the maintainer searches.
     private mutating func needsSeal(
-        _ schedule: CompactionSchedule, _ log: ReplicatedLog, _ turn: inout Turn
+        _ schedule: ActiveSchedule, _ log: ReplicatedLog, _ turn: inout Turn
     ) -> Bool? {
+        let order: CompactionOrder = order(schedule, sealsFirst: true, log, turn)
+        let now: Timestamp = log.nextTimestamp(turn)
+        // Logins, and the entries of earlier runs, expire too.
+        if order.policy == .expire, let start = log.sparedSince, start < order.timeBound(at: now) {
+            return true
+        }
         let last: RunResult? = log.ledger.retention.lastResult
         if check == nil || check?.after != last {
             let finder: EventFinder = EventFinder(
@@ -84,8 +95,8 @@ struct ScheduledRuns {
         guard let (finder, end, _) = check else { return nil }
         switch finder.state {
         case .found(let recordedAt):
-            let order: CompactionOrder = order(schedule, sealsFirst: true, log, turn)
-            return recordedAt < order.timeBound(at: log.nextTimestamp(turn))
+            return recordedAt < order.timeBound(at: now)
+                || order.applications.contains { recordedAt < $0.bound(at: now).timeBound }
         case .unreadable: return true
         case .searching where finder.next >= end: return false
         case .searching, .waiting:
@@ -96,29 +107,39 @@ struct ScheduledRuns {
 
     /// The order for the log's next entry. To hold the bound back, it keeps more than the policy.
     private func order(
-        _ schedule: CompactionSchedule, sealsFirst: Bool, _ log: ReplicatedLog, _ turn: Turn
+        _ schedule: ActiveSchedule, sealsFirst: Bool, _ log: ReplicatedLog, _ turn: Turn
     ) -> CompactionOrder {
-        var kept: UInt64 = schedule.order.keptMicroseconds
-        if let previous = history.previous, log.limitsTimeBound(of: schedule) {
-            let limit: Timestamp = previous.timeBound.advanced(
+        let full: CompactionOrder = schedule.order
+        let trusted: Timestamp? =
+            history.previous?.timeBound ?? schedule.setAt.map { full.timeBound(at: $0) }
+        var lag: UInt64 = 0
+        if let trusted, log.limitsTimeBound(of: schedule) {
+            let limit: Timestamp = trusted.advanced(
                 byMicroseconds: Self.catchUpPeriods * Int(schedule.periodMicroseconds))
-            let age: Int64 = log.nextTimestamp(turn).microseconds - limit.microseconds
-            kept = max(kept, UInt64(clamping: age))
+            let wanted: Timestamp = full.timeBound(at: log.nextTimestamp(turn))
+            lag = UInt64(clamping: wanted.microseconds - limit.microseconds)
         }
         return CompactionOrder(
-            policy: schedule.order.policy, keptMicroseconds: kept, sealsFirst: sealsFirst)
+            policy: full.policy, keptMicroseconds: full.keptMicroseconds + lag,
+            sealsFirst: sealsFirst,
+            applications: full.applications.map {
+                ApplicationPeriod(
+                    slug: $0.slug, number: $0.number, microseconds: $0.microseconds + lag)
+            })
     }
 
     /// nil without a schedule. Only a leader knows more than its settings.
     func status(_ log: ReplicatedLog) -> RetentionStatus.Schedule? {
-        guard let schedule = log.settings.compactionSchedule else { return nil }
+        guard let schedule = log.activeSchedule else { return nil }
         var status: RetentionStatus.Schedule = RetentionStatus.Schedule(
             order: schedule.order, periodMicroseconds: schedule.periodMicroseconds)
-        guard history.isKnown else { return status }
-        status.nextRun = nextRun(schedule, log)
-        guard let previous = history.previous, schedule.order.policy == .newerThan else {
+        status.setAt = schedule.setAt
+        status.suspension = schedule.suspension
+        guard schedule.suspension == nil, history.since == schedule.since, history.isKnown else {
             return status
         }
+        status.nextRun = nextRun(schedule, log)
+        guard let previous = history.previous, schedule.order.policy.isByAge else { return status }
         status.timeBound = previous.timeBound
         status.isHeldBack =
             log.limitsTimeBound(of: schedule)
@@ -128,8 +149,15 @@ struct ScheduledRuns {
 }
 
 extension ReplicatedLog {
-    fileprivate func limitsTimeBound(of schedule: CompactionSchedule) -> Bool {
-        schedule.order.policy == .newerThan && voters.count == 1
+    fileprivate func limitsTimeBound(of schedule: ActiveSchedule) -> Bool {
+        schedule.order.policy.isByAge && voters.count == 1
+    }
+
+    /// When the newest sealed segment began, or else ended.
+    fileprivate var sparedSince: Timestamp? {
+        let start: LogIndex = max(ledger.retention.previousSeal, LogIndex(1))
+        let end: LogIndex = max(ledger.retention.lastSeal, LogIndex(1))
+        return (catalogue.header(at: start) ?? catalogue.header(at: end))?.timestamp
     }
 
     /// The first event of the newest sealed segment.

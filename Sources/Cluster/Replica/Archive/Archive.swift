@@ -37,16 +37,18 @@ struct Archive {
     /// Until then no archive is fetched: the last one contradicted the tree.
     var refusedUntil: Instant = .zero
     var scrub: Scrub
+    var compression: CompressionSchedule
     var compacting = Compacting()
-    /// The maintainer is at a merge of index tables, or will be.
-    private var isMergingIndex = false
+    /// The step of a merge or purge of index tables that the maintainer is at, or will be.
+    private var indexTask: MaintenanceTask?
 
-    init(_ settings: ReplicaSettings, after last: LogIndex, seed: UInt64, now: Instant) {
+    init(_ settings: ReplicaSettings, catalogue: Catalogue, seed: UInt64, now: Instant) {
+        compression = CompressionSchedule(archive: catalogue.archive)
         fetcher = Fetcher(
             bytesPerSecond: settings.fetchBytesPerSecond,
             answerNanoseconds: settings.consensus.electionTimeoutNanoseconds, seed: seed)
         scrub = Scrub(settings, seed: seed, now: now)
-        compacting.fetchedLeft = last
+        compacting.fetchedLeft = catalogue.lastIndex
     }
 
     /// Nothing is taken over.
@@ -63,7 +65,7 @@ struct Archive {
         if isFound { return .zero }
         var deadline = min(fetcher.deadline, compacting.deadline)
         for read in parkedReads { deadline = min(deadline, read.deadline) }
-        return isSettled ? min(deadline, scrub.deadline) : deadline
+        return isSettled ? min(deadline, scrub.deadline, compression.deadline) : deadline
     }
 
     // MARK: Segments that come
@@ -91,6 +93,8 @@ struct Archive {
         switch report {
         case .archived(let manifest, let table):
             if let table { _ = log.index.adopt(table) }
+            // One that found no room is tried again.
+            if !log.index.tables.expired.isEmpty { compacting.purgeIsDue = true }
             log.ledger.releaseIndex(through: manifest.nextSequence)
             mergeIndex(log, &turn)
             log.adopt(manifest)
@@ -110,14 +114,11 @@ struct Archive {
         case .installed: turn.wantsReopening = true
         case .refusedFetched: endRefusedTransfer(log, &turn)
         case .merging:
-            isMergingIndex = false
+            indexTask = nil
             mergeIndex(log, &turn)
-        case .merged(let table):
-            isMergingIndex = false
-            guard let table else { return }
-            turn.maintenance.append(.removeTables(log.index.adopt(table).map(\.file)))
-            mergeIndex(log, &turn)
+        case .merged(let table): merged(table, log, &turn)
         case .compaction(let report): compacted(report, &log, &turn)
+        case .compressed(let stored): compression.finish(stored, &log, now: turn.now)
         case .tree, .audited: preconditionFailure("\(report) is not of the archive")
         case .done: break
         }
@@ -126,9 +127,39 @@ struct Archive {
     /// Has index tables merged when that is due, one step at a time, so that other tasks are not
     /// kept waiting. Rows of erased events leave first; what a takeover replaces is left alone.
     mutating func mergeIndex(_ log: ReplicatedLog, _ turn: inout Turn) {
-        guard !isMergingIndex, compacting.forgetting == nil, !isSwapping, log.index.isMergeDue
+        if compacting.purgeIsDue { purgeIndex(log, &turn) }
+        if log.index.isMergeDue { begin(.mergeIndex, &turn) }
+    }
+
+    /// Has the rows of expired events taken out of the tables, one step at a time. That waits for the
+    /// end of a run, whose next step would make the same tables stale again.
+    mutating func purgeIndex(_ log: ReplicatedLog, _ turn: inout Turn) {
+        guard indexTask == nil, compacting.parts.isEmpty,
+            log.ledger.retention.run?.policy != .expire
         else { return }
-        isMergingIndex = true
-        turn.maintenance.append(.mergeIndex)
+        guard log.index.tables.nextPurge() != nil else {
+            compacting.purgeIsDue = false
+            turn.hasNews = true
+            return
+        }
+        begin(.purgeIndex, &turn)
+    }
+
+    private mutating func begin(_ task: MaintenanceTask, _ turn: inout Turn) {
+        guard indexTask == nil, compacting.forgetting == nil, !isSwapping else { return }
+        indexTask = task
+        turn.maintenance.append(task)
+    }
+
+    /// A merge or purge is finished; without a table, there was no room for it.
+    private mutating func merged(_ table: IndexTable?, _ log: ReplicatedLog, _ turn: inout Turn) {
+        if indexTask.take() == .purgeIndex {
+            if table == nil { compacting.purgeIsDue = false }
+            // The node is settled only after a sweep, which follows the removal of the old tables.
+            compacting.sweepIsDue = true
+        }
+        guard let table else { return }
+        turn.maintenance.append(.removeTables(log.index.adopt(table).map(\.file)))
+        mergeIndex(log, &turn)
     }
 }

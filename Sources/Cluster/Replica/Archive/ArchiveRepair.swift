@@ -54,6 +54,7 @@ extension Archive {
         reviewUnreadable(&log)
         for first in log.damaged where repair(of: first) == nil {
             guard let place = log.catalogue.archive.place(holding: first),
+                log.catalogue.archive.segments[place].firstIndex == first,
                 repair(log.catalogue.archive.segments[place], &log, &turn)
             else {
                 log.note(mended: first)
@@ -133,6 +134,7 @@ extension Archive {
             let previous = known > 0 ? archive.segments[known - 1] : nil
             turn.maintenance.append(.describe(fetch.segment, after: previous))
         }
+        compression.repaired(fetch.segment, &log)
         endRepair(of: first, &log, &turn)
         turn.wantsTurn = true
     }

@@ -28,11 +28,22 @@ struct ArchiveTransfer {
     var phase = Phase.manifest
     /// Events that the peer's archive has erased, and of which this node's index may have rows.
     var erased: [Sequence] = []
+    /// Those of the fetched state table; nil before it has come.
+    var rules: LogRules?
 
     /// The pause after fetched files were refused.
     static let refusalNanoseconds: UInt64 = 60_000_000_000
 
     var isSwapping: Bool { if case .swapping = phase { true } else { false } }
+
+    /// Whether the fetched file is compressed at once: the uncompressed archive may not fit the disk.
+    func compresses(_ segment: SegmentDescriptor, _ log: ReplicatedLog) -> Bool {
+        guard case .segments(let manifest, _) = phase, let rules, rules >= .v4,
+            let count = log.settings.uncompressedSegments,
+            let last = manifest.segments.dropLast(count).last
+        else { return false }
+        return segment.firstIndex <= last.firstIndex && log.hasRoomToCompress(segment.byteCount)
+    }
 }
 
 extension Archive {
@@ -178,6 +189,7 @@ extension Archive {
         self.transfer?.erased = ledger.retention.erased.filter {
             $0.removedBy.map { $0 > archive.compactedThrough } ?? true
         }.flatMap(\.sequences)
+        self.transfer?.rules = ledger.rules.version
         self.transfer?.phase = .segments(manifest, state)
         return true
     }
@@ -234,6 +246,9 @@ extension Archive {
         let fetch = fetches.remove(at: place)
         guard fetch.cause == .transfer else { return finishRepair(fetch, &log, &turn) }
         plan.finish(fetch.segment)
+        if transfer?.compresses(fetch.segment, log) == true {
+            turn.maintenance.append(.compression(.compressFetched(fetch.segment)))
+        }
         turn.notices.append(
             .fetched(file: fetch.file, byteCount: fetch.segment.byteCount, of: progress))
     }

@@ -33,6 +33,7 @@ struct Compacting {
 
         var open: OpenCompaction
         var phase = Phase.waiting
+        /// One for each input, so a merged one stands several times.
         var outputs: [SegmentDescriptor] = []
         var tally = SegmentTally()
         /// The outputs that need a removal record.
@@ -62,6 +63,8 @@ struct Compacting {
     var parts: [Part] = []
     /// Files may be there that no manifest names.
     var sweepIsDue = true
+    /// Index tables may have rows of expired events, and there may be room to rewrite them.
+    var purgeIsDue: Bool = true
     /// The maintainer removes files.
     var isSweeping = false
     /// Where the log ended at the start, or when the last takeover ended: files that were fetched
@@ -126,7 +129,7 @@ struct Compacting {
     }
 
     /// Nothing is left to do, and no file that a compaction replaced is left.
-    var isSettled: Bool { parts.isEmpty && !sweepIsDue && !isSweeping }
+    var isSettled: Bool { parts.isEmpty && !purgeIsDue && !sweepIsDue && !isSweeping }
 }
 
 extension CompactionRules {
@@ -150,6 +153,7 @@ extension Archive {
     mutating func compact(_ log: ReplicatedLog, _ turn: inout Turn) {
         compacting.follow(log.ledger.retention, archive: log.catalogue.archive)
         work(log, &turn)
+        if compacting.purgeIsDue { purgeIndex(log, &turn) }
         keepArchive(log, &turn)
         takeOverOutputs(log, now: turn.now)
         // All gateways hear of an erasure as soon as the one that asked for it.
@@ -216,7 +220,7 @@ extension Archive {
             part.open.compaction.cut <= log.catalogue.archive.nextSequence
         else { return }
         let difference = turn.wall.microseconds - part.open.startedAt.microseconds
-        if part.open.compaction.policy == CompactionPolicy.newerThan.rawValue,
+        if CompactionPolicy(rawValue: part.open.compaction.policy)?.isByAge == true,
             !part.open.isDone, difference.magnitude > log.settings.clockDifferenceMicroseconds
         {
             compacting.parts[0].phase = .withheld
@@ -254,7 +258,9 @@ extension Archive {
             return
         }
         let segments = log.catalogue.archive.segments
-        let next = inputs.dropFirst(part.outputs.count).prefix(log.settings.compactionSegments)
+        // Which inputs an expiry merges must not depend on this node's settings.
+        let count: Int = rules.policy == .expire ? inputs.count : log.settings.compactionSegments
+        let next = inputs.dropFirst(part.outputs.count).prefix(count)
         compacting.parts[0].phase = .making
         turn.maintenance.append(
             .compaction(
@@ -329,9 +335,12 @@ extension Archive {
                 part.phase == .making
             else { return }
             for output in made {
-                compacting.parts[0].outputs.append(output.descriptor)
+                compacting.parts[0].outputs += repeatElement(
+                    output.descriptor, count: output.inputCount)
                 compacting.parts[0].tally += output.tally
-                let hasNewStubs: Bool = output.tally.compacted + output.tally.erased > 0
+                // An expiry can change the range, and lets go of the records that it replaces.
+                let isExpired: Bool = part.open.compaction.expiry != nil && output.tally.changes
+                let hasNewStubs: Bool = output.tally.compacted + output.tally.erased > 0 || isExpired
                 if let range = output.removals, hasNewStubs || part.open.compaction.isBaseline {
                     compacting.parts[0].removals.append(range)
                 }
@@ -348,7 +357,9 @@ extension Archive {
             compacting.parts[0].lackedRoom = failure.isNoSpace
             turn.notices.append(.compactionFailed(index, "\(failure)"))
             repairInput(after: failure, &log, &turn)
-        case .swapped(let index, let manifest):
+        case .swapped(let index, let manifest, let expired):
+            log.index.adopt(expired)
+            compacting.purgeIsDue = true
             log.adopt(manifest)
             for place in compacting.parts.indices
             where compacting.parts[place].open.index <= index {
@@ -373,6 +384,7 @@ extension Archive {
             mergeIndex(log, &turn)
         case .lacksRoom(let index):
             if compacting.forgetting?.compaction == index { compacting.forgettingLacksRoom = true }
+        case .pruningTree: turn.maintenance.append(.compaction(.pruneTree))
         case .swept:
             compacting.isSweeping = false
             turn.hasNews = true

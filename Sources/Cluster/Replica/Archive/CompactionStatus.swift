@@ -9,6 +9,7 @@ extension CompactionFigures {
         self.init()
         compacted = UInt64(tally.compacted)
         erased = UInt64(tally.erased)
+        expired = UInt64(tally.expired)
         bytesBefore = UInt64(tally.inputBytes)
         bytesAfter = UInt64(tally.changes ? tally.outputBytes : tally.inputBytes)
     }
@@ -16,6 +17,7 @@ extension CompactionFigures {
     static func += (left: inout CompactionFigures, right: CompactionFigures) {
         left.compacted += right.compacted
         left.erased += right.erased
+        left.expired += right.expired
         left.bytesBefore += right.bytesBefore
         left.bytesAfter += right.bytesAfter
     }

@@ -75,7 +75,7 @@ package struct FetchJob: Sendable {
         if isTooLong { answer = Fetched(id: fetch.id, outcome: .absent) }
         Frame.append(.fetched, to: &output) { answer.append(to: &$0) }
         if isTooLong { return .tooLong(fetch.item, byteCount: byteCount) }
-        guard answer.outcome == .damaged else { return nil }
+        guard answer.outcome == .damaged, !answer.isExpired else { return nil }
         return switch fetch.item {
         case .chunkDigests(let name), .chunk(let name, _): .damaged(name)
         case .stateTable(let seal), .stateTablePart(let seal, _): .damagedState(seal)
@@ -85,6 +85,7 @@ package struct FetchJob: Sendable {
     }
 
     private func answer(_ source: any EntrySource) -> Fetched {
+        if case .tree(let item) = fetch.item, let log { return log.reply(fetch.id, item, source) }
         do {
             let bytes = try read(source)
             if fetch.item.isEntry {
@@ -155,7 +156,7 @@ package struct FetchJob: Sendable {
             return encoded(
                 FilePart(
                     digest: segment.stateTable, byteCount: UInt64(byteCount), bytes: bytes))
-        case .tree(let item): return try log?.read(item, source)
+        case .tree: return nil
         }
     }
 

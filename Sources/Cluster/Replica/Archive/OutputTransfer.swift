@@ -91,17 +91,17 @@ extension Archive {
         else { return nil }
         let archive = log.catalogue.archive
         var wanted: [SegmentDescriptor] = []
-        for segment in manifest.segments {
-            // This node may have outputs of a compaction that was undone.
-            let own: Int? = archive.place(holding: segment.firstIndex)
-            let isCompactedHere: Bool = own.map { archive.segments[$0].generation > 0 } ?? false
-            guard segment.generation > 0 || isCompactedHere else { continue }
-            guard let place = own,
-                case let known = archive.segments[place],
-                known.firstIndex == segment.firstIndex, known.lastIndex == segment.lastIndex
-            else { return nil }
-            if known.digest != segment.digest { wanted.append(segment) }
+        for segment in manifest.segments where !archive.names(segment) {
+            // Either side may have merged segments, and this node may have outputs of a compaction
+            // that was undone.
+            let own: ArraySlice<SegmentDescriptor> =
+                archive.segments[archive.places(overlapping: segment.firstIndex...segment.lastIndex)]
+            guard segment.generation > 0 || own.contains(where: { $0.generation > 0 }) else {
+                continue
+            }
+            wanted.append(segment)
         }
+        guard archive.canReplace(with: wanted) else { return nil }
         return wanted
     }
 
@@ -124,7 +124,9 @@ extension Archive {
         // The maintainer uses up or removes every fetched file.
         plan.forgetFiles()
         let archive: Manifest = log.catalogue.archive
-        for index in segments.compactMap({ archive.place(holding: $0.firstIndex) }) {
+        let replaced: Set<Int> = Set(
+            segments.flatMap { archive.places(overlapping: $0.firstIndex...$0.lastIndex) })
+        for index in replaced.sorted() {
             turn.maintenance.append(.findEdit(archive.segments[index]))
         }
         turn.maintenance.append(.compaction(.takeOver(segments, through: compaction)))

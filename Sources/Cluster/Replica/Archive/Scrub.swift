@@ -60,7 +60,14 @@ struct Scrub {
 
     private mutating func place(in archive: Manifest) -> Int? {
         guard !archive.segments.isEmpty else { return nil }
-        if let segment, let place = archive.place(holding: segment) { return place }
+        if let segment, let place = archive.place(holding: segment) {
+            // A compaction may have shortened the segment, or merged it into an earlier one.
+            let found: SegmentDescriptor = archive.segments[place]
+            if found.firstIndex != segment || chunk >= ChunkDigests.chunkCount(of: found.byteCount) {
+                (self.segment, chunk) = (found.firstIndex, 0)
+            }
+            return place
+        }
         // Where it goes on after a start, or after a takeover.
         let place = Int(seed % UInt64(archive.segments.count))
         segment = archive.segments[place].firstIndex

@@ -25,7 +25,7 @@ extension ReplicatedLog {
                 // it is there, and nothing else.
                 switch try claim(item.record, bytes, on: newest, &turn) {
                 case .revise(let whose, let foreign): (owner, foreignOwner) = (whose, foreign)
-                case .repeats(let first): return .duplicate(first)
+                case .repeats(let first): return duplicate(of: first, &turn)
                 case .nothing: return mayWrite ? .foreign : .tokenRefused
                 case nil: return turn.failure == nil ? .unread : nil
                 }
@@ -35,7 +35,7 @@ extension ReplicatedLog {
             {
             // Whatever the token: what is recorded is recorded, and a gateway may be asking again for
             // an event whose token was revoked since.
-            case .duplicate(let first): return .duplicate(first)
+            case .duplicate(let first): return duplicate(of: first, &turn)
             case .conflict(let current): return mayWrite ? .conflict(current) : .tokenRefused
             case .append(let revision):
                 guard mayWrite else { return .tokenRefused }
@@ -48,6 +48,20 @@ extension ReplicatedLog {
             turn.failure = .index(error.reason)
             return nil
         }
+    }
+
+    /// Where events expire, the receipt of an archived one is read at once: its record may be gone when
+    /// the answer is due. A leader that lacks a finished compaction does not know whether an old event
+    /// is still recorded, and has the post repeated.
+    private mutating func duplicate(of first: IndexedRevision, _ turn: inout Turn)
+        -> PendingSubmit.Decision?
+    {
+        guard let bound = ledger.expiryBound, first.place == nil else { return .duplicate(first) }
+        guard let found = receipt(.duplicate, of: first, &turn) else {
+            return turn.failure == nil ? .unread : nil
+        }
+        let mayBeGone: Bool = !hasCompacted && found.recordedAt < bound
+        return found.verdict == .unjudged || mayBeGone ? .unread : .repeated(found)
     }
 
     /// Copies the record into the open batch, fills in what the leader decides, and takes it into
@@ -100,6 +114,7 @@ extension ReplicatedLog {
         case .unread: return Receipt(verdict: .unjudged, revision: .zero)
         case .conflict(let current): return Receipt(verdict: .conflict, revision: current)
         case .duplicate(let first): return receipt(.duplicate, of: first, &turn)
+        case .repeated(let found): return found
         case .appended(let added): return receipt(.appended, of: added, &turn)
         }
     }

@@ -9,7 +9,8 @@ import Records
 //
 // Invariants:
 // - an event belongs to the writer of its first revision; where a compaction of an earlier release took
-//   that away, to the writer of the oldest one that can be read, and if that was somebody else to nobody
+//   that away, to the writer of the oldest one that can be read, and if that was somebody else to nobody.
+//   The same holds where the first revisions have expired
 // - what cannot be read now is never guessed: the event is not judged
 
 /// What somebody may do about an event that is there.
@@ -77,10 +78,26 @@ extension ReplicatedLog {
         -> NumberedWriter?
     {
         guard newest.owner == .unread else { return newest.owner }
-        let first = try oldest(of: newest.row.key, in: .zero..<newest.sequence) ?? newest
+        let first: IndexedRevision = try firstRevision(of: newest)
         guard let writer = writer(of: first, &turn) else { return nil }
-        if writer != .unread { return writer }
+        if writer != .unread { return first.row.isForeign ? .nobody : writer }
         return try oldestReadable(behind: first, upTo: newest, &turn)
+    }
+
+    /// The oldest revision that is left of the event. A node that lacks a finished expiry may have
+    /// older rows, of an event that had the same unique_id.
+    private func firstRevision(of newest: IndexedRevision) throws(IndexDamage) -> IndexedRevision {
+        guard newest.revision != Revision(1) else { return newest }
+        guard ledger.mayLackRows, !hasCompacted else {
+            return try oldest(of: newest.row.key, in: .zero..<newest.sequence) ?? newest
+        }
+        var first: IndexedRevision = newest
+        try ledger.index.visit(newest.row.key, before: newest.sequence, withOverlay: true) {
+            guard $0.revision < first.revision else { return false }
+            first = $0
+            return true
+        }
+        return first
     }
 
     /// The writer of the oldest revision behind `first` that a compaction has left one to: those without are

@@ -34,6 +34,8 @@ struct PendingSubmit {
     enum Decision {
         case appended(IndexedRevision)
         case duplicate(IndexedRevision)
+        /// A duplicate whose record may expire before it is answered.
+        case repeated(Receipt)
         case conflict(Revision)
         case tokenRefused
         case erased

@@ -15,6 +15,8 @@ package protocol ArchiveIndex: ArchivedRevisions {
     /// Takes in a table that is durable; returns those that it replaces, which nobody here uses
     /// any more.
     func adopt(_ table: IndexTable) -> [IndexTable]
+    /// Look-ups skip these rows from now on.
+    func adopt(_ expired: ExpiredRows)
     /// Blocks that look-ups have read so far.
     var blockCount: Int { get }
 }
@@ -37,6 +39,8 @@ package final class DiskArchiveIndex<D: Disk>: ArchiveIndex {
     package var blockCount: Int { blocks.count }
 
     package func adopt(_ table: IndexTable) -> [IndexTable] { tables.adopt(table) }
+
+    package func adopt(_ expired: ExpiredRows) { tables.adopt(expired) }
 
     package func visit(
         _ key: RevisionKey, in sequences: Range<Sequence>, _ order: RevisionOrder,

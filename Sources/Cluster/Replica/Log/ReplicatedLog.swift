@@ -36,6 +36,7 @@ struct ReplicatedLog {
     var speakers = Speakers()
     /// What is known of the room on the disks of this node and its peers.
     var disks = DiskWatch()
+    var storedSizes: StoredSizes = StoredSizes()
     var placement: Placement = Placement()
 
     var cache = EntryCache()
@@ -81,7 +82,8 @@ struct ReplicatedLog {
     ) throws(ReplicaFailure) {
         var catalogue = recovered.catalogue
         precondition(!catalogue.isEmpty, "a log without its genesis entry")
-        let ledger = try Self.ledger(recovered, source, index)
+        var ledger: Ledger = try Self.ledger(recovered, source, index)
+        ledger.startedAfterExpiry = catalogue.archive.segments.contains(where: \.hasExpiry)
         catalogue.namesVoters = ledger.rules.version >= .v2
         changes.unapplied = try MemberList.memberships(after: ledger.applied, in: catalogue, source)
         consensus = Self.core(

@@ -174,7 +174,7 @@ extension ReplicatedLog {
         }
     }
 
-    /// Where the stored record of an event begins in its entry. Goes on from the record that was
+    /// Where the stored record of an event, or its pruned run, begins in its entry. Goes on from the record that was
     /// looked for last when that is in front of it.
     mutating func offset(of sequence: Sequence, in entry: Entry) throws(EntryDefect) -> Int {
         let header = entry.header
@@ -187,11 +187,13 @@ extension ReplicatedLog {
             (next, offset) = (lastRecord.sequence, lastRecord.offset)
         }
         while next < sequence {
-            offset += try RecordView.byteCount(
-                bytes, at: offset, end: header.bodyRange.upperBound)
-            next = next.advanced(by: 1)
+            let head: StoredHead = try StoredHead(
+                decoding: bytes, at: offset, end: header.bodyRange.upperBound)
+            guard next.advanced(by: head.sequenceCount) <= sequence else { break }
+            offset = head.range.upperBound
+            next = next.advanced(by: head.sequenceCount)
         }
-        lastRecord = (header.index, sequence, offset)
+        lastRecord = (header.index, next, offset)
         return offset
     }
 

@@ -19,6 +19,12 @@ package enum StateTable {
         return bytes
     }
 
+    /// Whether the table is of a log with rules 4 or later, whose segments may be compressed.
+    package static func allowsCompression(_ file: StateTableFile) -> Bool {
+        file.bytes.count >= 12
+            && file.bytes.span.littleEndian(UInt32.self, at: 8) >= StateFormat.fourthRules.rawValue
+    }
+
     /// The ledger as it was at the table's SEAL; without an index it judges nothing.
     package static func decode(
         _ file: StateTableFile, clusterID: Identifier, index: (any ArchiveIndex)?

@@ -24,6 +24,10 @@ extension ReplicatedLog {
         } else {
             place = try self.offset(of: sequence, in: entry)
             let stored = try StoredHead(decoding: bytes, at: place, end: end)
+            if stored.resource == .expired || stored.resource == .pruned {
+                // It expired after this was decided. Posted again, it is recorded as new.
+                return Receipt(verdict: .unjudged, revision: .zero)
+            }
             if stored.resource == .stub || stored.resource == .erased {
                 let stub = try RecordStub(decoding: bytes, in: stored.range)
                 guard case .compacted(let leafEntry, _, let salt, _, _, _) = stub else {
@@ -57,6 +61,7 @@ extension ReplicatedLog {
                 in: bytes)
         case .stub, .erased:
             return try RecordStub(decoding: bytes, in: stored.range).authorship?.writer
+        case .expired, .pruned: return nil
         }
     }
 }

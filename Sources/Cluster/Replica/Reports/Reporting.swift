@@ -104,6 +104,7 @@ extension Replica {
         status.retention = RetentionStatus(
             schedule: administration.compactions.scheduled.status(log),
             oldestEvent: oldestEvent.oldest)
+        status.retention?.ignoredFlags = log.ignoredFlags
         status.retention?.segmentsToRecord = log.ledger.pendingBaseline?.remainingCount ?? 0
         status.watches = log.ledger.watchUsage
         status.retention?.oldestErasure = log.ledger.retention.oldestErasure ?? .zero

@@ -1,6 +1,7 @@
 import Bytes
 import Records
 import SegmentLog
+import Transparency
 import TreeFiles
 
 /// Compares the segments that a node gives up with those that replace them, for the record.
@@ -14,49 +15,66 @@ struct ReplacedEvents {
         }
     }
 
-    /// `fetched` is whole in its fetched file. In the node's tail only the first `committed`
-    /// events count, since later ones may honestly differ.
+    /// `fetched` is whole in its fetched file, and may be merged from several of the node's segments.
+    /// In the node's tail only the first `committed` events count, since later ones may honestly differ.
     mutating func compare(
         _ fetched: SegmentDescriptor, with archive: Manifest, committed: UInt64, on disk: some Disk
     ) throws(DiskError) {
         guard !archive.names(fetched) else { return }
-        let own: SegmentDescriptor? = archive.place(holding: fetched.firstIndex).map {
-            archive.segments[$0]
-        }
-        let file: String = own?.file ?? FileName.segment(fetched.firstIndex)
-        guard let byteCount = try disk.byteCount(of: file) else { return }
-        let old = try SegmentEvents(file, byteCount: byteCount, on: disk, hashesStoredBytes: true)
+        let places: Range<Int> = archive.places(overlapping: fetched.firstIndex...fetched.lastIndex)
+        let owns: [SegmentDescriptor?] =
+            places.isEmpty ? [nil] : archive.segments[places].map { $0 }
         let new = try SegmentEvents(
             FetchedFiles.name(of: fetched), byteCount: fetched.byteCount, on: disk,
             hashesStoredBytes: true)
-        let isOlder: Bool = own?.generation ?? 0 < fetched.generation
-        var alterations = Alterations()
-        for (offset, right) in new.events.enumerated() {
-            let sequence: Sequence = new.firstSequence.advanced(by: offset)
-            guard own != nil || sequence.value < committed, let event = old[sequence],
-                let alteration = Self.alteration(event, right, at: sequence, isOlder: isOlder)
-            else { continue }
-            alterations.append(alteration)
+        var all: Alterations = Alterations()
+        for own in owns {
+            let file: String = own?.file ?? FileName.segment(fetched.firstIndex)
+            guard let byteCount = try disk.byteCount(of: file) else { continue }
+            let old = try SegmentEvents(
+                file, byteCount: byteCount, on: disk, hashesStoredBytes: true)
+            let isOlder: Bool = own?.generation ?? 0 < fetched.generation
+            let alterations: Alterations = Self.alterations(
+                old, new, before: own == nil ? committed : .max, isOlder: isOlder)
+            all.append(contentsOf: alterations)
+            if alterations.isEmpty, let own, !isOlder {
+                all.append(
+                    Alteration(
+                        .segment, at: own.firstSequence, found: own.digest, expected: fetched.digest
+                    ))
+            }
         }
-        if alterations.isEmpty, let own, !isOlder {
-            alterations.append(
-                Alteration(
-                    .segment, at: own.firstSequence, found: own.digest, expected: fetched.digest))
-        }
-        found[fetched.firstIndex] = alterations
+        found[fetched.firstIndex] = all
     }
 
-    /// `isOlder`: peers have compacted the segment since, which makes and changes stubs.
-    private static func alteration(
-        _ own: SegmentEvents.Event, _ right: SegmentEvents.Event, at sequence: Sequence,
-        isOlder: Bool
-    ) -> Alteration? {
-        guard own.leaf == right.leaf else {
-            return Alteration(.content, at: sequence, found: own.leaf, expected: right.leaf)
+    /// `isOlder`: peers have compacted the segment since, which makes and changes stubs and runs.
+    private static func alterations(
+        _ old: SegmentEvents, _ new: SegmentEvents, before end: UInt64, isOlder: Bool
+    ) -> Alterations {
+        var differences: ArraySlice<NodeComparison.Difference> =
+            NodeComparison(found: old.nodes, known: new.nodes).differences[...]
+        var alterations: Alterations = Alterations()
+        var differingEnd: UInt64 = 0
+        for right in new.events where right.node.end <= end {
+            let sequence: Sequence = Sequence(right.node.first)
+            if let difference = differences.first, difference.leaves.lowerBound == sequence.value {
+                differences.removeFirst()
+                differingEnd = difference.leaves.upperBound
+                alterations.append(
+                    Alteration(
+                        .content, at: sequence, found: difference.found,
+                        expected: difference.expected))
+            }
+            guard sequence.value >= differingEnd, let own = old[sequence],
+                own.stored != right.stored,
+                !(isOlder && right.isStub)
+            else { continue }
+            let isRemoved: Bool = own.isStub && !right.isStub
+            alterations.append(
+                Alteration(
+                    isRemoved ? .removed : .metadata, at: sequence, found: own.stored,
+                    expected: right.stored))
         }
-        guard own.stored != right.stored, !(isOlder && right.isStub) else { return nil }
-        return Alteration(
-            own.isStub && !right.isStub ? .removed : .metadata, at: sequence, found: own.stored,
-            expected: right.stored)
+        return alterations
     }
 }

@@ -84,9 +84,12 @@ package struct StartLogReplacement<D: Disk>: StartRepair {
         speakers.note(hello)
         guard kind == .fetched else { return }
         do {
-            guard
-                let (item, found) = fetcher.take(try Fetched(payload, bytes), from: peer, now: now)
-            else { return }
+            var reply: Fetched = try Fetched(payload, bytes)
+            // Nobody will have a pruned tile later, so the fetcher must not ask again.
+            if case .searching = phase, reply.isExpired {
+                reply = Fetched(id: reply.id, outcome: .found)
+            }
+            guard let (item, found) = fetcher.take(reply, from: peer, now: now) else { return }
             if try !take(item, found, from: peer, &outcome) { fetcher.reject(now: now) }
         } catch let failure as ReadFailure {
             outcome.failure = RecoveryFailure(failure)
@@ -132,6 +135,10 @@ package struct StartLogReplacement<D: Disk>: StartRepair {
         _ item: FetchItem, _ bytes: [UInt8], from peer: NodeID, _ outcome: inout RepairOutcome
     ) throws -> Bool {
         switch phase {
+        case .searching(var search) where bytes.isEmpty:
+            search.endAtPrunedTile(own: StoredHashes(disk))
+            difference = search.difference
+            goOn(with: search)
         case .searching(var search):
             let asked = search.wanted
             // A peer whose tree has the majority's root is asked first from now on.

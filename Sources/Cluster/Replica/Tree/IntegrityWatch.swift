@@ -42,6 +42,7 @@ struct IntegrityWatch {
 
     private struct Passed {
         let digest: Digest
+        let lastIndex: LogIndex
         let stubCount: UInt64
         let stubs: RemovalRange?
     }
@@ -118,25 +119,30 @@ struct IntegrityWatch {
         _ audit: SegmentAudit, _ log: inout ReplicatedLog, _ turn: inout Turn
     ) {
         let first: LogIndex = audit.segment.firstIndex
-        let known: Int? = findings.firstIndex { $0.segment.firstIndex == first }
+        // Segments may have been merged since they were audited.
+        let entries: ClosedRange<LogIndex> = first...audit.segment.lastIndex
+        let isKnown: (SegmentAudit) -> Bool = { entries.contains($0.segment.firstIndex) }
+        let known: [Alterations] = findings.filter(isKnown).map(\.alterations)
         guard let alteration = audit.alterations.listed.first else {
             passed[first] = Passed(
-                digest: audit.segment.digest, stubCount: audit.stubCount, stubs: audit.stubs)
+                digest: audit.segment.digest, lastIndex: audit.segment.lastIndex,
+                stubCount: audit.stubCount, stubs: audit.stubs)
             log.removals.insert(audit.removals)
-            if let known { noteRepair(of: findings.remove(at: known).alterations, &log, &turn) }
+            findings.removeAll(where: isKnown)
+            for alterations in known { noteRepair(of: alterations, &log, &turn) }
             return
         }
         passed[first] = nil
         if !audit.matchesManifest, !log.peers.isEmpty {
             log.note(damaged: first)
             // Damage has its own report, and a file under repair tells nothing new.
-            if alteration.kind == .damaged || known != nil { return }
+            if alteration.kind == .damaged || !known.isEmpty { return }
         }
-        if known.map({ findings[$0].alterations }) != audit.alterations {
+        if known != [audit.alterations] {
             turn.notices.append(.integrity(.altered(audit.alterations)))
             turn.hasNews = true
         }
-        if let known { findings.remove(at: known) }
+        findings.removeAll(where: isKnown)
         findings.insert(audit, at: findings.count { $0.segment.firstIndex < first })
     }
 
@@ -241,9 +247,14 @@ struct IntegrityWatch {
         else { return }
         stubCheckDue = now.advanced(
             byNanoseconds: min(Self.stubCheckNanoseconds, log.settings.scrubPeriodNanoseconds))
+        let firsts: Set<LogIndex> = Set(archive.segments.map(\.firstIndex))
+        passed = passed.filter { firsts.contains($0.key) }
         var found = Alterations()
         for segment in archive.segments {
-            guard let known = passed[segment.firstIndex] else {
+            // The audit of one input has not seen the records in the rest of a merged segment.
+            guard let known = passed[segment.firstIndex],
+                known.lastIndex >= min(segment.lastIndex, appliedAtStart)
+            else {
                 if segment.firstIndex <= appliedAtStart { return }
                 continue
             }

@@ -11,6 +11,7 @@ struct KnownRemovals {
 
     mutating func insert(_ removals: [RecordedRemoval]) {
         for removal in removals {
+            if removal.range.expired != nil { forget(mergedBy: removal) }
             var known: [RecordedRemoval] = records[removal.range.first] ?? []
             guard !known.contains(removal) else { continue }
             known.insert(removal, at: known.count { $0.index > removal.index })
@@ -18,13 +19,27 @@ struct KnownRemovals {
         }
     }
 
+    /// The range of a merged segment replaces those of its inputs.
+    private mutating func forget(mergedBy removal: RecordedRemoval) {
+        let merged: Range<Sequence> = removal.range.sequences
+        records = records.filter { first, known in
+            first == merged.lowerBound || !merged.contains(first)
+                || known.contains { $0.index >= removal.index }
+        }
+    }
+
     /// nil if a record names exactly these stubs.
     func alteration(of stubs: RemovalRange) -> Alteration? {
         let known: [RemovalRange] = records[stubs.first]?.map(\.range) ?? []
         guard !known.contains(stubs) else { return nil }
-        let (found, expected): (Digest, Digest?) =
-            known.first?.compacted == stubs.compacted
-            ? (stubs.erased, known.first?.erased) : (stubs.compacted, known.first?.compacted)
-        return Alteration(.unrecorded, at: stubs.first, found: found, expected: expected ?? .zero)
+        let newest: RemovalRange? = known.first
+        var (found, expected): (Digest?, Digest?) = (stubs.compacted, newest?.compacted)
+        if stubs.expired != newest?.expired {
+            (found, expected) = (stubs.expired, newest?.expired)
+        } else if found == expected {
+            (found, expected) = (stubs.erased, newest?.erased)
+        }
+        return Alteration(
+            .unrecorded, at: stubs.first, found: found ?? .zero, expected: expected ?? .zero)
     }
 }

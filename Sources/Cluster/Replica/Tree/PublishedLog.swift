@@ -21,11 +21,38 @@ package struct PublishedLog: Sendable {
     /// The first event of the tail that was recorded at the time that is asked for or later.
     let recent: Sequence
 
-    /// nil when this node does not have it.
-    func read(_ item: TreeItem, _ source: any EntrySource) throws(ReadFailure) -> [UInt8]? {
+    func reply(_ id: UInt64, _ item: TreeItem, _ source: any EntrySource) -> Fetched {
+        do throws(ReadFailure) {
+            let bytes: [UInt8]? = try read(item, source)
+            return Fetched(id: id, outcome: bytes == nil ? .absent : .found, bytes: bytes ?? [])
+        } catch {
+            // The tree has taken pruned segments since its root was reported.
+            if let bound = try? stored(source).prunedBound(), bound > tree?.size ?? 0 {
+                return Fetched(id: id, outcome: .absent)
+            }
+            guard error == .prunedHash, let minimum = try? minimumIndex(item, source) else {
+                return Fetched(id: id, outcome: .damaged)
+            }
+            return Fetched(id: id, expired: item, minimumIndex: minimum)
+        }
+    }
+
+    /// The first leaf of the first tile that is served. During an expiry the events go before their
+    /// hashes, so it is also after an entry tile that has expired.
+    private func minimumIndex(_ item: TreeItem, _ source: any EntrySource) throws(ReadFailure)
+        -> UInt64
+    {
+        var end: UInt64 = try stored(source).prunedBound()
+        if case .leafEntries = item { end = max(end, item.leaves.upperBound) }
+        let width: UInt64 = UInt64(TreeHash.tileWidth)
+        return (end + width - 1) / width * width
+    }
+
+    /// nil when this node does not have it. Throws `prunedHash` if it has expired.
+    private func read(_ item: TreeItem, _ source: any EntrySource) throws(ReadFailure) -> [UInt8]? {
         switch item {
-        // `SigningWatch` responds to clients, and peers do not ask.
-        case .checkpointSize: return nil
+        // `SigningWatch` and `TreeWatch` respond to clients, and peers do not ask.
+        case .checkpointSize, .anchor: return nil
         case .key: return signer.map { Array("\($0.key)\n".utf8) }
         case .checkpoint: return checkpoint.flatMap { signer?.note(of: $0) }.map { Array($0.utf8) }
         case .tile(let level, let number, let width):
@@ -33,6 +60,7 @@ package struct PublishedLog: Sendable {
         case .leafEntries(let number, let width):
             let first = number * UInt64(TreeHash.tileWidth)
             guard let tree, first + UInt64(width) <= tree.size else { return nil }
+            guard first >= (try stored(source).prunedBound()) else { throw .prunedHash }
             return try provenEntries(first..<(first + UInt64(width)), source).reduce(into: []) {
                 $0 += [UInt8($1.count >> 8), UInt8($1.count & 0xFF)] + $1
             }
@@ -55,17 +83,33 @@ package struct PublishedLog: Sendable {
     /// The tree's hashes, which lead to its root and to the checkpoint's, or throw.
     private func hashes(_ source: any EntrySource) throws(ReadFailure) -> VerifiedHashes {
         var hash = TreeHash()
-        let stored = StoredHashes { file, range throws(ReadFailure) in
-            try source.contents(of: file, range: range)
-        }
         let root: TreeRoot = tree ?? TreeRoot(size: 0, hash: hash.empty)
-        let hashes = VerifiedHashes(stored, root: root)
-        if let checkpoint, checkpoint.size <= root.size,
-            try hashes.root(size: checkpoint.size, &hash) != checkpoint.hash
-        {
-            throw .corrupt(file: FileName.treeHead, offset: 0, defect: .digest)
+        let hashes = VerifiedHashes(stored(source), root: root)
+        guard let checkpoint, checkpoint.size <= root.size else { return hashes }
+        do throws(ReadFailure) {
+            guard try hashes.root(size: checkpoint.size, &hash) == checkpoint.hash else {
+                throw .corrupt(file: FileName.treeHead, offset: 0, defect: .digest)
+            }
+        } catch {
+            // Tiles need no checkpoint.
+            guard error == .prunedHash else { throw error }
         }
         return hashes
+    }
+
+    private func stored(_ source: any EntrySource) -> StoredHashes {
+        StoredHashes { file, range throws(ReadFailure) in
+            try source.contents(of: file, range: range)
+        }
+    }
+
+    /// nil unless the files reach it. A checkpoint that was committed while an expiry pruned its root
+    /// proves nothing, and the next one follows soon.
+    private func provableCheckpoint(_ source: any EntrySource) throws(ReadFailure) -> TreeRoot? {
+        guard let checkpoint, checkpoint.size <= tree?.size ?? 0 else { return nil }
+        guard checkpoint.size < (try stored(source).prunedBound()) else { return checkpoint }
+        let last: [TreeNode] = try stored(source).nodes(in: checkpoint.size..<(checkpoint.size + 1))
+        return last.first?.first == checkpoint.size ? checkpoint : nil
     }
 
     private func tile(
@@ -75,6 +119,7 @@ package struct PublishedLog: Sendable {
         let known = tree.size >> (8 * UInt64(level))
         guard number * UInt64(TreeHash.tileWidth) + UInt64(width) <= known else { return nil }
         let first: UInt64 = number * UInt64(TreeHash.tileWidth)
+        if level == 0, first < (try stored(source).prunedBound()) { throw .prunedHash }
         let tile = try hashes(source).hashes(level: level, first..<(first + UInt64(width)))
         return tile.reduce(into: []) { $1.append(to: &$0) }
     }
@@ -82,13 +127,19 @@ package struct PublishedLog: Sendable {
     private func inclusion(
         of leaf: UInt64, _ source: any EntrySource
     ) throws(ReadFailure) -> [UInt8]? {
-        guard let signer, let checkpoint, leaf < checkpoint.size, checkpoint.size <= tree?.size ?? 0
+        guard let signer, let checkpoint = try provableCheckpoint(source), leaf < checkpoint.size
         else {
             return nil
         }
         var hash = TreeHash()
-        let path = try hashes(source).inclusion(of: leaf, size: checkpoint.size, &hash)
         let entry = try leafEntries(leaf..<(leaf + 1), source)[0]
+        let path: [Digest]
+        do throws(ReadFailure) {
+            path = try hashes(source).inclusion(of: leaf, size: checkpoint.size, &hash)
+        } catch {
+            // The event is there, so it has not expired, whatever the tree's files say.
+            throw error == .prunedHash ? .foreignTree : error
+        }
         var leafHash = Leaf(hash: SHA256())
         guard
             TreeProof.isIncluded(
@@ -114,7 +165,7 @@ package struct PublishedLog: Sendable {
     private func run(
         _ first: UInt64, _ count: UInt64, _ source: any EntrySource
     ) throws(ReadFailure) -> [UInt8]? {
-        guard let signer, let checkpoint, checkpoint.size > 0, checkpoint.size <= tree?.size ?? 0
+        guard let signer, let checkpoint = try provableCheckpoint(source), checkpoint.size > 0
         else {
             return nil
         }
@@ -130,7 +181,7 @@ package struct PublishedLog: Sendable {
     private func consistency(
         from old: UInt64, _ source: any EntrySource
     ) throws(ReadFailure) -> [UInt8]? {
-        guard let signer, let checkpoint, old <= checkpoint.size, checkpoint.size <= tree?.size ?? 0
+        guard let signer, let checkpoint = try provableCheckpoint(source), old <= checkpoint.size
         else {
             return nil
         }
@@ -160,24 +211,27 @@ package struct PublishedLog: Sendable {
             let next = range.lowerBound + UInt64(found.count)
             let place = try place(holding: Sequence(next), source)
             let entry = try source.entry(at: place)
-            var sequence = entry.header.firstSequence
             var walk = StoredRecords(entry.header, at: 0)
-            do {
-                while let stored = try walk.next(entry.bytes.span),
-                    sequence.value < range.upperBound
+            var isPruned: Bool = false
+            do throws(EntryDefect) {
+                while !isPruned, let stored = try walk.next(entry.bytes.span),
+                    walk.sequence.value < range.upperBound
                 {
-                    if sequence.value >= next {
-                        let ordinal = Int(sequence.value - entry.header.firstSequence.value)
+                    switch stored {
+                    case .pruned(let run): isPruned = run.sequences.upperBound.value > next
+                    case _ where walk.sequence.value < next: break
+                    case .record(let record):
                         found.append(
-                            stored.leafEntry(
-                                &leaf, entry.bytes.span, sequence,
-                                entry.header.timestamp.advanced(byMicroseconds: ordinal)))
+                            leaf.entry(
+                                of: record, in: entry.bytes.span, sequence: walk.sequence,
+                                recordedAt: walk.recordedAt))
+                    case .stub(let stub): found.append(stub.leafEntry)
                     }
-                    sequence = sequence.advanced(by: 1)
                 }
             } catch {
                 throw .corrupt(file: place.file, offset: place.offset, defect: .entry(error))
             }
+            if isPruned { throw .prunedHash }
         }
         return found
     }
@@ -195,18 +249,6 @@ package struct PublishedLog: Sendable {
         let places = try source.places(of: number, in: manifest)
         let index = places.index(holding: sequence)
         return places.place(of: index, term: manifest.term(at: index))
-    }
-}
-
-extension StoredRecords.Stored {
-    fileprivate func leafEntry(
-        _ leaf: inout Leaf, _ bytes: Span<UInt8>, _ sequence: Sequence, _ recordedAt: Timestamp
-    ) -> [UInt8] {
-        switch self {
-        case .record(let record):
-            leaf.entry(of: record, in: bytes, sequence: sequence, recordedAt: recordedAt)
-        case .stub(let stub): stub.leafEntry
-        }
     }
 }
 
@@ -246,7 +288,7 @@ extension TreeItem {
             let first = number * UInt64(TreeHash.tileWidth)
             return first..<(first + UInt64(width))
         case .inclusion(let sequence): return sequence.value..<(sequence.value + 1)
-        case .checkpointSize: return 0..<0
+        case .checkpointSize, .anchor: return 0..<0
         case .checkpoint, .key, .tile, .moment, .run, .inclusionPath, .consistency: return 0..<0
         }
     }

@@ -102,7 +102,7 @@ struct SigningWatch {
         requests.removeAll(where: isDue)
     }
 
-    private static func send(_ response: Fetched, to client: ClientID, _ turn: inout Turn) {
+    static func send(_ response: Fetched, to client: ClientID, _ turn: inout Turn) {
         turn.send(to: .client(client)) { bytes in
             Frame.append(.fetched, to: &bytes) { response.append(to: &$0) }
         }

@@ -54,6 +54,10 @@ struct TreeWatch {
     private var damagedSize: UInt64 = 0
     /// The newest one in the log, and whether the own tree is known to have the same root.
     private var checkpoint: (root: TreeRoot, isCompared: Bool)?
+    /// The own tree has pruned the hashes that make that root. The next checkpoint will be compared.
+    private var isCheckpointPruned: Bool = false
+    /// The entry of the anchor that this leader proposed last.
+    private var proposedAnchor: LogIndex = .zero
     private var checkpointDue = Instant.zero
     /// Leaves of the one that this leader proposed last, which may not be applied yet.
     private var proposed: UInt64 = 0
@@ -87,14 +91,16 @@ struct TreeWatch {
     /// Sizes of which others told a root that was not held against the own tree's.
     private func comparable(_ report: TreeReport) -> [UInt64] {
         var sizes = peers.compactMap(\.told?.size) + peers.compactMap(\.vouched?.size)
-        if let checkpoint, !checkpoint.isCompared { sizes.append(checkpoint.root.size) }
+        if let checkpoint, !checkpoint.isCompared, !isCheckpointPruned {
+            sizes.append(checkpoint.root.size)
+        }
         return sizes.filter { $0 <= report.root.size }
     }
 
     /// Hands the maintainer what is new.
     mutating func grow(_ log: ReplicatedLog, _ turn: inout Turn) {
         if let newest = log.ledger.checkpoint, newest != checkpoint?.root {
-            checkpoint = (newest, false)
+            (checkpoint, isCheckpointPruned) = ((newest, false), false)
             checkpointDue = turn.now.advanced(byNanoseconds: log.settings.checkpointNanoseconds)
         }
         guard turn.now >= due, isBehind(log) else { return }
@@ -135,12 +141,24 @@ struct TreeWatch {
         due = turn.now.advanced(byNanoseconds: isFar ? pause / 16 : pause)
         self.report = report
         for root in report.roots { compare(root, log, &turn) }
+        for size in report.prunedSizes { skipComparisons(at: size) }
         findAgreed(log)
+    }
+
+    /// A root inside a subtree of expired events neither agrees nor differs. A peer that is so far
+    /// behind tells a later one when it has caught up.
+    private mutating func skipComparisons(at size: UInt64) {
+        if checkpoint?.root.size == size { isCheckpointPruned = true }
+        for index in peers.indices {
+            if peers[index].told?.size == size { peers[index].told = nil }
+            if peers[index].vouched?.size == size { peers[index].vouched = nil }
+        }
     }
 
     /// A tree that is made again may get other leaves than the one that was compared.
     private mutating func forgetComparisons() {
         checkpoint?.isCompared = false
+        isCheckpointPruned = false
         agreed = nil
         for index in peers.indices { (peers[index].agreed, peers[index].confirmed) = (nil, nil) }
     }
@@ -148,8 +166,10 @@ struct TreeWatch {
     /// Whether the log has the tree's last entry, and as many events up to it.
     private static func fits(_ report: TreeReport, _ catalogue: Catalogue) -> Bool {
         guard report.lastIndex <= catalogue.lastIndex else { return false }
-        let events = catalogue.header(at: report.lastIndex)?.nextSequence
-        return events.map { $0.value == report.root.size } ?? true
+        guard let header = catalogue.header(at: report.lastIndex) else { return true }
+        // The tree may end among the entries that a pruned one stands for.
+        let least: Sequence = header.kind == .pruned ? header.firstSequence : header.nextSequence
+        return (least.value...header.nextSequence.value).contains(report.root.size)
     }
 
     // MARK: Those of others
@@ -261,11 +281,26 @@ struct TreeWatch {
     /// A leader puts what a majority has into the log, from time to time.
     mutating func proposeCheckpoint(_ log: inout ReplicatedLog, _ turn: inout Turn) {
         // Whoever serves again has applied what it proposed before, or that is gone.
-        guard log.serves else { return proposed = 0 }
+        guard log.serves else { return (proposed, proposedAnchor) = (0, .zero) }
         guard turn.now >= checkpointDue, isCheckpointWanted(log), let agreed else { return }
         proposed = agreed.size
         checkpointDue = turn.now.advanced(byNanoseconds: log.settings.checkpointNanoseconds)
         log.propose(.checkpoint(size: agreed.size, root: agreed.hash), &turn)
+    }
+
+    /// Responds to `TreeItem.anchor`. One anchor is proposed at a time, and gateways ask again.
+    mutating func keepAnchor(
+        of holder: UInt64, at size: UInt64, _ log: inout ReplicatedLog, _ turn: inout Turn
+    ) -> Fetched.Outcome {
+        guard log.serves else { return .damaged }
+        guard log.ledger.rules.version >= .v4, size <= log.ledger.nextSequence.value else {
+            return .absent
+        }
+        guard log.ledger.anchors.size(of: holder) < size else { return .found }
+        if proposedAnchor <= log.ledger.applied {
+            proposedAnchor = log.propose(.anchor(holder: holder, size: size), &turn)
+        }
+        return .damaged
     }
 }
 

@@ -12,7 +12,7 @@ package struct AlertedEvent: Equatable, Sendable {
     package static let textBytes = 255
 
     /// The rule's text.
-    package private(set) var rule: String
+    package var rule: String
     package let sequence: Sequence
     package let revision: Revision
     package let application: String
@@ -40,13 +40,6 @@ package struct AlertedEvent: Equatable, Sendable {
         hostName = text(record.hostName)
         startTime = text(record.startTime)
         stopTime = record.stopTime.map(text) ?? ""
-    }
-
-    /// The same event as an alert of another rule.
-    package func matched(by other: AlertRule) -> AlertedEvent {
-        var event: AlertedEvent = self
-        event.rule = other.text.cut(toBytes: Self.textBytes)
-        return event
     }
 
     package init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {

@@ -3,7 +3,7 @@
 import { ask, session } from "./api.js";
 import { find, make, plural } from "./dom.js";
 import { doNotAnswer, notice, unreached } from "./outage.js";
-import { moment } from "./time.js";
+import { moment, whole } from "./time.js";
 
 /** @typedef {import("./api.js").Row} Row @typedef {{ state: string, text: string, command?: string, otherwise?: string[], href?: string, runbook?: string }} Task */
 
@@ -46,9 +46,24 @@ function draw(cluster, publicID) {
         make("span", null, task.text, task.command && [" Run ", make("code", null, task.command), "."], task.otherwise && [` ${task.otherwise[0]} `, make("code", null, task.otherwise[1]), "."], task.href && [" ", make("a", { href: task.href }, "Look at them")],
           task.runbook && make("small", null, `Runbook: docs/guides/runbooks.md#${task.runbook}`)))))
       : make("p", { class: "soft" }, "Nothing.")),
+    cluster.retention ? make("section", null, make("h2", null, "Retention"), make("p", null, retention(cluster.retention))) : "",
     make("p", { class: "soft foot" }, `Version ${cluster.version}, ${cluster.next_sequence.toLocaleString("en")} entries recorded. `,
       upkeep(cluster), publicID && make("small", null, `Public ID ${publicID}`)));
   showHealth(cluster);
+}
+
+/**
+ * The schedule in force, and where it comes from.
+ * @param {Row} schedule
+ */
+function retention({ policy, every_seconds: seconds, source, period_count: periods, next_run_at: next, suspended_by: suspendedBy }) {
+  if (!policy) return "There is no schedule: events are kept.";
+  const [kind, days] = policy.split(":");
+  const [unit, size] = seconds % 86400 === 0 ? ["day", 86400] : seconds % 3600 === 0 ? ["hour", 3600] : ["minute", 60];
+  return [suspendedBy && "Suspended:", kind === "latest" ? "Earlier revisions are removed; old events stay." : `Events ${kind === "expire" ? "expire" : "are compacted"} after ${plural(Number(days), "day")}.`,
+    periods && `${plural(periods, "application")} ${periods > 1 ? "have" : "has"} a shorter period.`,
+    `Runs every ${seconds === size ? unit : plural(Math.round(seconds / size), unit)}, by ${source === "setting" ? "the cluster's setting" : "the leader's flags"}.`,
+    next && `Next run: ${whole(next)}.`].filter(Boolean).join(" ");
 }
 
 /**
@@ -176,6 +191,8 @@ function tasks(cluster) {
     if (sink.skipped) found.push({ state: "warn", text: `The sink ${sink.name} has skipped events: daybook sink skipped ${sink.name}` });
     if (sink.state !== "delivering") found.push({ state: "warn", text: sink.state === "waiting" ? `No gateway delivers to the sink ${sink.name}.` : `The sink ${sink.name} is ${sink.state}${sink.reason ? `: ${sink.reason}` : ""}.`, href: "#/sinks", runbook: "a-sink-gets-no-events" });
   }
+  if (cluster.retention?.suspended_by === "restore") found.push({ state: "warn", text: "Retention is suspended since the restore. Preview it, then confirm it.", command: "daybook retention set" });
+  if (cluster.retention?.held_back) found.push({ state: "warn", text: "Retention is held back, as after a clock jump or a downtime.", command: "daybook status" });
   const mail = cluster.mail ?? {};
   if (mail.owed) found.push({ state: "warn", text: `${plural(mail.owed, "mail")} could not be handed over since ${moment(mail.oldest_owed_at)}.`, href: "#/notifications", runbook: "mail-waits" });
   if (mail.unread_notifications) found.push({ state: "warn", text: `${plural(mail.unread_notifications, "notification")} nobody has read.`, href: "#/notifications" });

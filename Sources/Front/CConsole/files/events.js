@@ -11,6 +11,7 @@ import { eventRow, eventTable } from "./rows.js";
 import { may } from "./session.js";
 import { FACETS, count, edge, sumUp, timeOf, volume } from "./sums.js";
 import { liveButton } from "./tail.js";
+import { whole } from "./time.js";
 
 /** @typedef {import("./query.js").Query} Query @typedef {import("./api.js").Row} Row */
 
@@ -125,6 +126,9 @@ async function page(query, body, status, more, signal, after) {
     shown && may("events/export") ? make("a", { href: query.text || query.filters.length ? address(query, "export") : "#/export?all" }, "Export these") : "");
   if (found.next) {
     more.replaceChildren(make("button", { onclick: () => page(query, body, status, more, signal, found.next) }, found.complete ? "Show more" : "Search further"));
+  }
+  if (found.expired && !found.next) {
+    more.replaceChildren(make("p", { class: "soft" }, `Events recorded through ${whole(found.expired.recorded_through)} may have expired.`));
   }
   if (!shown && !found.next) body.append(make("tr", null, make("td", { colspan: 7 }, nothing(query))));
   return { rows, isAll: !found.next };

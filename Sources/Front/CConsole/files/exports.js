@@ -12,7 +12,7 @@ import { fromField, toField, zoneName } from "./time.js";
  * @type {Record<string, string>}
  */
 const PROVES = {
-  complete: "Proves that every event recorded in this period is in the file, unchanged, or was compacted or erased on record. It includes administrative events. Check it with daybook verify --strict.",
+  complete: "Proves that every event recorded in this period is in the file, unchanged, or was compacted, erased or expired on record. It includes administrative events. Check it with daybook verify --strict.",
   tar: "Proves that the events in the file are unchanged. It does not prove that none is missing. Check it with daybook verify.",
 };
 
@@ -141,7 +141,7 @@ export async function showExport(parameters, signal) {
   await estimate();
 }
 
-/** @typedef {{ rows: number, left_out?: { compacted: number, erased: number }, isCut?: boolean }} Totals */
+/** @typedef {{ rows: number, left_out?: { compacted: number, erased: number, expired?: number }, expired?: unknown, isCut?: boolean }} Totals */
 
 /**
  * What the last line of a file says. Throws if that line is missing.
@@ -154,16 +154,17 @@ function readTotals(end, format) {
   if (json) return JSON.parse(json[1]);
   const table = format === "csv" ? /^"(End of the export|To be continued): (\d+) row/.exec(line) : null;
   if (!table) throw new Error("The export broke off, so no file was saved. Try again.");
-  const [, compacted = 0, erased = 0] = /(\d+) compacted, (\d+) erased/.exec(line) ?? [];
-  const counts = line.includes("did not count") ? undefined : { compacted: Number(compacted), erased: Number(erased) };
-  return { rows: Number(table[2]), left_out: counts, isCut: table[1] === "To be continued" };
+  const [, compacted = 0, erased = 0, expired = 0] = /(\d+) compacted, (\d+) erased(?:, (\d+) expired)?/.exec(line) ?? [];
+  const counts = line.includes("did not count") ? undefined : { compacted: Number(compacted), erased: Number(erased), expired: Number(expired) };
+  return { rows: Number(table[2]), left_out: counts, expired: line.includes("may have expired"), isCut: table[1] === "To be continued" };
 }
 
 /** @param {Totals} totals */
-function describeMissing({ left_out: counts, isCut }) {
+function describeMissing({ left_out: counts, expired, isCut }) {
   if (isCut) return "The file is incomplete: a spreadsheet has no more rows. Export shorter periods, or as JSON.";
   if (!counts) return "Servers of an older release made this file, and did not count removed revisions.";
   const kinds = Object.entries(counts).filter(([, count]) => count > 0).map(([kind, count]) => plural(count, `${kind} revision`));
+  if (expired && !kinds.length) return "The file may be incomplete: events of its period may have expired.";
   return kinds.length ? `The file may be incomplete: it has no row for ${kinds.join(" and ")}, which can no longer be compared with your search.` : "";
 }
 

@@ -65,6 +65,7 @@ function removal({ cause, time_bound: bound, ranges = [] }) {
   const causes = {
     latest: "Removed earlier revisions",
     "newer-than": `Removed events recorded before ${bound && whole(bound)}`,
+    expire: `Expired events recorded before ${bound && whole(bound)}, or before an application's own bound`,
     erasure: "Removed the content of erased events",
     "before-upgrade": "Recorded removals from before the upgrade",
     restored: "Recorded the removals of the restored log",

@@ -2,7 +2,7 @@ import Ledger
 import Records
 
 /// The mail that a gateway tries next. It is asked in every turn, and reads the owed mail only if
-/// that has changed or a retry has become due.
+/// that has changed. When an attempt begins or a retry becomes due, it reads only their numbers.
 struct DueMail: Sendable {
     /// At most `MailScheduler.attemptLimit`; those that were tried least often come first.
     private(set) var first: [OwedMail] = []
@@ -20,26 +20,43 @@ struct DueMail: Sendable {
 
     /// `busy`: mail whose attempt is under way, or whose outcome is not in the directory yet.
     mutating func update(_ book: MailBook, busy: Set<UInt64>, at moment: Moment) {
+        let hasChanged: Bool = book.owed != owed
         let isCurrent: Bool =
-            book.owed == owed && busy == self.busy
-            && nextTime.map { moment.now < $0 } ?? true
+            !hasChanged && busy == self.busy && nextTime.map { moment.now < $0 } ?? true
             && nextWallTime.map { moment.wall < $0 } ?? true
         (owed, self.busy) = (book.owed, busy)
         guard !isCurrent else { return }
-        visitCount += owed.count
-        retries.observe(book, now: moment.now)
-        (nextTime, nextWallTime) = (nil, nil)
-        var due: [OwedMail] = []
-        for mail in owed where mail.order.target == nil && !busy.contains(mail.id) {
-            let time: Instant = retries.dueTime(of: mail, at: moment)
-            if time <= moment.now {
-                due.append(mail)
-            } else {
-                nextTime = min(nextTime ?? time, time)
-                nextWallTime = min(nextWallTime ?? mail.dueAt, mail.dueAt)
-            }
+        if hasChanged {
+            visitCount += owed.count
+            retries.observe(book, now: moment.now)
         }
-        due.sort { ($0.attempts, $0.dueAt, $0.id) < ($1.attempts, $1.dueAt, $1.id) }
-        first = Array(due.prefix(MailScheduler.attemptLimit))
+        select(at: moment)
+    }
+
+    private mutating func select(at moment: Moment) {
+        (nextTime, nextWallTime) = (nil, nil)
+        let rows: [MailRetryTimes.Row] = retries.rows
+        var best: [Int] = []
+        for (offset, row) in rows.enumerated() where !row.isChat {
+            let time: Instant = row.dueTime(at: moment)
+            guard time <= moment.now else {
+                let (soonest, soonestWall): (Instant, Timestamp) = (
+                    min(nextTime ?? time, time), min(nextWallTime ?? row.dueAt, row.dueAt)
+                )
+                if soonest != nextTime || soonestWall != nextWallTime, !busy.contains(row.id) {
+                    (nextTime, nextWallTime) = (soonest, soonestWall)
+                }
+                continue
+            }
+            // Numbers ascend, so the earlier row wins a tie.
+            let previous: Int? = best.lastIndex {
+                (rows[$0].attempts, rows[$0].dueAt) <= (row.attempts, row.dueAt)
+            }
+            let rank: Int = previous.map { $0 + 1 } ?? 0
+            guard rank < MailScheduler.attemptLimit, !busy.contains(row.id) else { continue }
+            best.insert(offset, at: rank)
+            if best.count > MailScheduler.attemptLimit { best.removeLast() }
+        }
+        first = best.map { owed[$0] }
     }
 }

@@ -1,12 +1,30 @@
-/// Writes stored addresses for SMTP commands, headers and Mandrill.
+package import Records
+
+/// Validates addresses, and writes them for SMTP commands, headers and Mandrill.
 ///
-/// Users' addresses were stored with few checks, so every mail checks its own.
-enum MailAddress {
+/// Earlier releases stored addresses with fewer checks, so every mail checks its own.
+package enum MailAddress {
     /// ASCII punctuation that an atom cannot have (RFC 5322 section 3.2.3), without the dot.
     private static let specials: [UInt8] = Array("()<>[]:;@\\,\" ".utf8)
     private static let quote: UInt8 = UInt8(ascii: "\"")
     private static let backslash: UInt8 = UInt8(ascii: "\\")
     private static let dot: UInt8 = UInt8(ascii: ".")
+
+    /// Whether mail to or from the address is attempted at all.
+    package static func isValid(_ address: String) -> Bool { encoded(address) != nil }
+
+    /// The addresses with which these rules can never send mail. An unused sender does not count.
+    package static func invalid(in rules: MailRules) -> [String] {
+        let recipients: [String] = rules.alerts.flatMap(\.recipients).filter {
+            ChatTarget($0) == nil
+        }
+        let senders: [String] = rules.welcomes || !recipients.isEmpty ? [rules.sender] : []
+        return (senders + recipients).filter { !isValid($0) }
+    }
+
+    /// Why `isValid` is false for an address that has the usual form.
+    package static let requirement: String =
+        "mail allows no control or bidi characters and no encoded word (=?…?=) in an address"
 
     /// The address as one mailbox, with its local part quoted where RFC 5321 section 4.1.2 demands
     /// it. nil if it cannot be written so that every reader sees the same mailbox.

@@ -184,7 +184,7 @@ struct SinkState: Sendable {
         let isGone: Bool = range.cause == .refused
         let missing: SkippedRange = SkippedRange(
             start..<cursor.next, cause: .refused,
-            reason: "it was compacted or erased, or the sink no longer selects it")
+            reason: "it was compacted, erased or expired, or the sink no longer selects it")
         log(.resend(start..<cursor.next, missing: isGone ? missing : nil))
     }
 

@@ -5,6 +5,7 @@ extension Router {
         ErasureRoutes.all, TokenRoutes.all, SessionRoutes.all, UserRoutes.all,
         ApplicationRoutes.all, RoleRoutes.all, DeploymentRoutes.all, AlertRoutes.all,
         SubscriptionRoutes.all, SinkRoutes.all, PermissionRoutes.all, ClusterRoutes.all,
-        MemberRoutes.all, RetentionRoutes.all, ProofRoutes.all, HealthRoutes.all,
+        MemberRoutes.all, RetentionRoutes.all, RetentionSettingRoutes.all, ProofRoutes.all,
+        HealthRoutes.all,
     ])
 }

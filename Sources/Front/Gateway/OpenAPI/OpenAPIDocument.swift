@@ -233,7 +233,8 @@ private struct Operation {
         case 200:
             [
                 ("stale", "Daybook-Stale-Age"), ("from", "Daybook-End"),
-                ("complete", "Daybook-Complete"),
+                ("complete", "Daybook-Complete"), ("from", "Daybook-Expired-Before"),
+                ("from", "Daybook-Expired-Through"),
             ]
             .filter { parameter, _ in route.query.contains { "\($0.name)" == parameter } }
             .map { _, header in (header, false) }

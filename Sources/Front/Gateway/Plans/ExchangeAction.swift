@@ -51,8 +51,10 @@ extension StreamHead {
 package enum ReplayIncident: Equatable, Sendable {
     case damage(location: String)
     case malformedSlice
-    /// An event was removed during a complete export, which has no proof of that.
+    /// An event was removed during a tar export, which cannot prove that.
     case unprovenRemoval(Sequence)
+    /// Events expired that a stream at this sequence had yet to send.
+    case overtakenByExpiry(Sequence)
 }
 
 extension Query.Consistency {

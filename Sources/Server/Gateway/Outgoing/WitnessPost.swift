@@ -123,7 +123,7 @@ extension GatewayServer {
         return cluster.nodes.first { $0.id == leader }?.status
     }
 
-    /// Begins the requests to witnesses that are due, and reports conflicts to the log.
+    /// Begins the requests to witnesses that are due, and reports conflicts and anchors to the log.
     func advanceWitnesses(now: Instant) {
         tickHeldProofs(now: now)
         guard !witnesses.trackers.isEmpty, let leader = leaderStatus else { return }
@@ -134,6 +134,12 @@ extension GatewayServer {
                     exchange: WitnessPost.exchange(of: place), now: now)
             }
             let status: WitnessStatus = witnesses.trackers[place].status
+            if leader.rules.version >= .v4, let size = witnesses.trackers[place].beginAnchor() {
+                let holder: UInt64 = TreeAnchors.holder(ofWitness: status.name)
+                cluster.fetch(
+                    .tree(.anchor(holder: holder, size: size)), from: nil,
+                    exchange: WitnessPost.exchange(of: place), now: now)
+            }
             guard let size = status.conflictSize, leader.rules.version >= .v4 else { continue }
             let report: MailReport = .witnessConflict(
                 witness: status.name.cut(toBytes: MailReport.reasonBytes), size: size)
@@ -143,8 +149,12 @@ extension GatewayServer {
         }
     }
 
-    /// The cluster has responded to the request for a witness's proof.
-    func take(proof: Fetched?, forWitness place: Int, now: Instant) {
+    /// The cluster has responded to the request for a witness's proof or anchor.
+    func take(_ proof: Fetched?, of item: FetchItem, forWitness place: Int, now: Instant) {
+        if case .tree(.anchor(_, let size)) = item {
+            return witnesses.trackers[place].endAnchor(size: proof == nil ? nil : size)
+        }
+        if proof?.isExpired ?? false { return update(witness: place) { $0.noteExpired(now: now) } }
         if let proof, proof.outcome == .found { return witnesses.send(proof.bytes, to: place) }
         let size: UInt64? = leaderStatus?.checkpointSize
         update(witness: place) {

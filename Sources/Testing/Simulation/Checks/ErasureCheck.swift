@@ -33,6 +33,7 @@ struct ErasureCheck {
             for case (let id, .erased(let events, _)) in zip(batch.uniqueIDs, results.outcomes) {
                 guard let erased = log.retention.erased[id], erased.index <= results.index,
                     log.rows.count(where: { !$0.isAdministration && $0.uniqueID == id }) == events
+                        || log.retention.expiry.touched.contains(id)
                 else { throw Violation("a batch reports an erasure that the log does not have") }
                 allowed.insert(id)
             }

@@ -15,7 +15,8 @@ struct EventCheck {
         try checkRows()
     }
 
-    /// Nothing is invented or altered, and revisions are 1, 2, 3, … for each unique_id.
+    /// Nothing is invented or altered, and revisions are 1, 2, 3, … for each unique_id. They
+    /// begin again after an expiry.
     private mutating func checkRows() throws(Violation) {
         var newest: [[UInt8]: UInt32] = [:]
         for (sequence, row) in log.rows.enumerated() where !row.isAdministration {
@@ -27,12 +28,17 @@ struct EventCheck {
             }
             appearances[content].append(sequence)
             let expected = newest[row.uniqueID, default: 0] + 1
-            guard row.revision.value == expected else {
+            guard row.revision.value == expected || row.revision.value == 1 && hasExpired(row.uniqueID)
+            else {
                 throw Violation(
                     "sequence \(sequence) has revision \(row.revision) instead of \(expected)")
             }
             newest[row.uniqueID] = expected
         }
+    }
+
+    private func hasExpired(_ uniqueID: [UInt8]) -> Bool {
+        log.retention.expiry.touched.contains(uniqueID)
     }
 
     func check() throws(Violation) {
@@ -68,6 +74,8 @@ struct EventCheck {
             }
         }
         for (content, sequences) in appearances.enumerated() {
+            // A repeated post of an expired event is recorded as new.
+            if sequences.count > 1, hasExpired(history.contents[content].uniqueID) { continue }
             if isTold[content], let untold = sequences.first(where: { !appended.contains($0) }) {
                 throw Violation(
                     "sequence \(untold) was answered as a duplicate alone, to operations "
@@ -105,10 +113,10 @@ struct EventCheck {
             guard let expected, receipt.revision != expected else {
                 throw Violation("a conflict with the revision that was expected")
             }
-            let revisions = log.rows.last { row in
+            let revisions = log.rows.filter { row in
                 row.uniqueID == history.contents[content].uniqueID && !row.isAdministration
             }
-            guard receipt.revision <= revisions?.revision ?? .zero else {
+            guard receipt.revision <= revisions.map(\.revision).max() ?? .zero else {
                 throw Violation("a conflict with revision \(receipt.revision), which is none")
             }
         case .tokenRefused, .foreign, .unjudged: break

@@ -13,6 +13,7 @@ package struct LogAudit {
         case whole
         case compacted
         case erased(mark: Digest)
+        case expired
     }
 
     package struct Row: Equatable, Sendable {
@@ -27,7 +28,11 @@ package struct LogAudit {
         package var draft: [UInt8]
         package var isAdministration: Bool
         /// Whether somebody else than the event's owner wrote it.
-        package var isForeign = false
+        package var isForeign: Bool { foreignOwner != nil }
+        package var foreignOwner: UInt16?
+        package var application: [UInt8] = []
+        /// In a pruned run: it has no leaf, time or entry of its own.
+        package var isPruned: Bool = false
         package var remains = Remains.whole
         /// The entry that holds it.
         package var entry = LogIndex.zero
@@ -41,6 +46,10 @@ package struct LogAudit {
     package var revocations: [(token: TokenID, sequence: Int)] = []
     /// How often the rules of the log were raised.
     package var upgradeCount = 0
+    /// Of a node's files.
+    package private(set) var runs: [PrunedRun] = []
+    /// Entries are missing, so `retention` says nothing.
+    private var isPruned: Bool = false
     private var checkpoint: TreeRoot?
     /// What was taken away by the end of the log.
     package var retention = RetentionModel()
@@ -62,7 +71,7 @@ package struct LogAudit {
                 throw Violation("entry \(index) cannot be read: \(error)")
             }
             try add(entry, leaf: &leaf)
-            index = index.next
+            index = entry.header.index.next
         }
         try checkTree()
     }
@@ -84,24 +93,43 @@ package struct LogAudit {
                     + "\(rows.count)")
         }
         var offset = header.bodyRange.lowerBound
-        for ordinal in 0..<header.recordCount {
+        if header.kind == .pruned { isPruned = true }
+        while UInt64(rows.count) < header.nextSequence.value {
             let stored = try StoredHead(
                 decoding: bytes, at: offset, end: header.bodyRange.upperBound)
-            let recordedAt = header.timestamp.advanced(byMicroseconds: ordinal)
+            offset = stored.range.upperBound
+            if stored.resource == .pruned {
+                try add(try PrunedRun(decoding: bytes, in: stored.range))
+                continue
+            }
+            let recordedAt = header.timestamp.advanced(
+                byMicroseconds: rows.count - Int(header.firstSequence.value))
             var row =
                 switch stored.resource {
                 case .auditEvent, .administration:
                     try whole(stored, bytes, recordedAt, leaf: &leaf)
-                case .stub, .erased: try remains(of: stored, bytes, leaf: &leaf)
+                case .stub, .erased, .expired, .pruned: try remains(of: stored, bytes, leaf: &leaf)
                 }
             guard row.recordedAt == recordedAt else {
                 throw Violation("sequence \(rows.count) has another time than its entry says")
             }
             row.entry = header.index
             rows.append(row)
-            offset = stored.range.upperBound
         }
         try follow(entry, from: offset)
+    }
+
+    private mutating func add(_ run: PrunedRun) throws(Violation) {
+        guard run.sequences.lowerBound.value == UInt64(rows.count) else {
+            throw Violation("sequence \(rows.count) holds the run \(run.sequences)")
+        }
+        runs.append(run)
+        isPruned = true
+        let row: Row = Row(
+            uniqueID: [], revision: .zero, digest: [], salt: .unknown, leafHash: .zero,
+            recordedAt: run.lastRecordedAt, draft: [], isAdministration: false, isPruned: true,
+            remains: .expired)
+        rows += repeatElement(row, count: run.count)
     }
 
     private func whole(
@@ -121,7 +149,7 @@ package struct LogAudit {
                 recordedAt: recordedAt),
             recordedAt: recordedAt, draft: draft,
             isAdministration: view.resource == .administration,
-            isForeign: view.foreignOwner != nil)
+            foreignOwner: view.foreignOwner, application: bytes.copy(view.application))
     }
 
     private func remains(
@@ -138,19 +166,20 @@ package struct LogAudit {
         switch stub {
         case .compacted(_, let digest, let salt, let revision, let uniqueID, let authorship):
             row.uniqueID = uniqueID
-            row.isForeign = authorship?.foreignOwner != nil
+            row.foreignOwner = authorship?.foreignOwner
             row.revision = revision
             digest.append(to: &row.digest)
             row.salt = Identifier(salt.span, at: 0)
             row.remains = .compacted
         case .erased(_, let mark): row.remains = .erased(mark: mark)
+        case .expired: row.remains = .expired
         }
         return row
     }
 
     /// Makes the root of the newest checkpoint anew: a tree that was wrong once stays wrong.
     private func checkTree() throws {
-        guard let checkpoint else { return }
+        guard let checkpoint, runs.isEmpty else { return }
         var hash = TreeHash()
         let leaves = rows.prefix(Int(checkpoint.size)).map(\.leafHash)
         guard TreeCheck.root(leaves[...], &hash) == checkpoint.hash else {
@@ -163,6 +192,7 @@ package struct LogAudit {
         let header = entry.header
         let bytes = entry.bytes.span
         var cursor = ByteCursor(offset..<header.bodyRange.upperBound)
+        if isPruned { return removals.add(try entry.removalRecords()) }
         switch header.kind {
         case .directory where header.recordCount > 0:
             let command = try DirectoryCommand(&cursor, bytes)
@@ -183,15 +213,17 @@ package struct LogAudit {
         case .compact, .compactDone, .compactAbandoned, .collect, .upgrade:
             if header.kind == .upgrade { upgradeCount += 1 }
             let doneCount: Int = retention.doneCount
+            let records: [RemovalRecord] = try entry.removalRecords()
             retention.apply(
-                try ControlPayload(header.kind, &cursor, bytes), at: header, rows: rows)
+                try ControlPayload(header.kind, &cursor, bytes), at: header, rows: rows,
+                ranges: records.flatMap(\.ranges))
             removals.add(
-                try entry.removalRecords(), of: header.index,
+                records, of: header.index,
                 isVoid: retention.doneCount == doneCount, model: retention, rows: rows)
         case .checkpoint:
-            guard
-                case .checkpoint(let size, let root) = try ControlPayload(
-                    .checkpoint, &cursor, bytes), size <= UInt64(rows.count)
+            let payload: ControlPayload = try ControlPayload(.checkpoint, &cursor, bytes)
+            if case .anchor = payload { break }
+            guard case .checkpoint(let size, let root) = payload, size <= UInt64(rows.count)
             else { throw Violation("entry \(header.index) is no checkpoint") }
             checkpoint = TreeRoot(size: size, hash: root)
         case .seal: retention.seal(header)

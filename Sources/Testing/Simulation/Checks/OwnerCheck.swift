@@ -12,7 +12,8 @@ struct OwnerCheck {
     func check() throws(Violation) {
         let judgedFrom = judgedFrom
         var owners: [[UInt8]: Poster] = [:]
-        var unowned: Set<[UInt8]> = []
+        // After an expiry a unique_id is anybody's again.
+        var unowned: Set<[UInt8]> = log.retention.expiry.touched
         var isThere = [Bool](repeating: false, count: history.contents.count)
         let firstAsked = firstAsked
         for (sequence, row) in log.rows.enumerated() where !row.isAdministration {

@@ -74,7 +74,8 @@ struct ReadCheck {
         event uniqueID: [UInt8], _ head: RowsHead, _ rows: [History.Row],
         _ acknowledged: Acknowledgements
     ) throws(Violation) {
-        let least = acknowledged.revisions[uniqueID] ?? 0
+        let hasExpired: Bool = log.retention.expiry.touched.contains(uniqueID)
+        let least = hasExpired ? 0 : acknowledged.revisions[uniqueID] ?? 0
         switch head.outcome {
         case .found:
             guard rows.count == 1, rows[0].kind == .erased || rows[0].revision.value >= least,

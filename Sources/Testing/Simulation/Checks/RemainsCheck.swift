@@ -1,5 +1,6 @@
 import Bytes
 import Records
+import Transparency
 
 /// A node's files hold every event that was committed as it was, or what a recorded compaction or
 /// erasure left of it, and nothing else.
@@ -18,6 +19,14 @@ struct RemainsCheck {
         for (sequence, row) in found.rows.enumerated() {
             try check(row, at: sequence, of: node)
         }
+        var hash: TreeHash = TreeHash()
+        for subtree in found.runs.flatMap(\.subtrees) {
+            let leaves: [Digest] = log.rows[Int(subtree.first.value)...].prefix(subtree.count)
+                .map(\.leafHash)
+            guard TreeCheck.root(leaves[...], &hash) == subtree.hash else {
+                throw Violation("\(subtree.sequences) have another hash on node \(node)")
+            }
+        }
     }
 
     private func check(
@@ -29,10 +38,17 @@ struct RemainsCheck {
             throw Violation(
                 "sequence \(sequence) is \(row.remains) on node \(node) and not \(expected)")
         }
+        if row.isPruned {
+            guard original.recordedAt <= row.recordedAt else {
+                throw Violation("sequence \(sequence) is later than its run on node \(node)")
+            }
+            return
+        }
         guard row.leafHash == original.leafHash, row.recordedAt == original.recordedAt,
             row.entry == original.entry
         else { throw Violation("sequence \(sequence) has another leaf on node \(node)") }
         if case .erased = expected { return }
+        if expected == .expired { return }
         guard row.uniqueID == original.uniqueID, row.revision == original.revision,
             row.digest == original.digest, row.salt == original.salt,
             row.remains == .compacted || row.draft == original.draft

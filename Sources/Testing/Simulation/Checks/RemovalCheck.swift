@@ -24,6 +24,9 @@ package struct RemovalCheck {
         }
     }
 
+    /// Takes records from files that lack entries, so that no model can follow them.
+    mutating func add(_ records: [RemovalRecord]) { ranges.formUnion(records.flatMap(\.ranges)) }
+
     /// No record excuses an event that was live or held. Needs the entries as they were proposed.
     func checkRecords() throws(Violation) {
         if let violation { throw violation }
@@ -50,6 +53,7 @@ package struct RemovalCheck {
             case .whole: break
             case .compacted: bitmaps.insert(Resource.stub, at: Sequence(value))
             case .erased: bitmaps.insert(Resource.erased, at: Sequence(value))
+            case .expired: bitmaps.insert(Resource.expired, at: Sequence(value))
             }
         }
         return bitmaps

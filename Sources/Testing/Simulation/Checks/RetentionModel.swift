@@ -37,6 +37,9 @@ package struct RetentionModel {
     private(set) var compacted: Set<Int> = []
     /// Those of which nobody can tell any more who wrote them.
     private(set) var anonymous: Set<Int> = []
+    private(set) var expiry: ExpiryModel = ExpiryModel()
+    /// The unique_ids that a hold's command names, which may be in a segment after the bound.
+    private(set) var named: Set<[UInt8]> = []
     /// Situations that the log went through.
     private(set) var reached: [CoverageCase] = []
     private(set) var doneCount = 0
@@ -77,6 +80,7 @@ package struct RetentionModel {
 
     /// What is left of an event when nothing is under way.
     func remains(of row: LogAudit.Row, at sequence: Int) -> LogAudit.Remains {
+        if expiry.expired[sequence] != nil { return .expired }
         guard !row.isAdministration else { return .whole }
         if let erased = erased[row.uniqueID] { return .erased(mark: erased.mark) }
         return compacted.contains(sequence) ? .compacted : .whole
@@ -84,7 +88,8 @@ package struct RetentionModel {
 
     /// What is left of it in the outputs of the open compaction, which spares later erasures.
     func remainsInOutputs(of row: LogAudit.Row, at sequence: Int) -> LogAudit.Remains {
-        guard !row.isAdministration, let bound = open?.compaction.erasureBound,
+        guard expiry.expired[sequence] == nil, !row.isAdministration,
+            let bound = open?.compaction.erasureBound,
             let erased = erased[row.uniqueID], erased.index > bound
         else { return remains(of: row, at: sequence) }
         return compacted.contains(sequence) ? .compacted : .whole
@@ -130,8 +135,14 @@ package struct RetentionModel {
 
     mutating func apply(_ command: DirectoryCommand, at header: EntryHeader) {
         switch command.change {
+        case .look, .compact, .directory(.createSession), .directory(.deleteSession):
+            expiry.allow(header.firstSequence..<header.nextSequence)
+        case .addHold(let id, _), .removeHold(let id): named.insert(id.uniqueID)
+        default: break
+        }
+        switch command.change {
         case .directory(let change): follow(change, at: header)
-        case .createToken, .revokeToken, .eraseRecords, .eraseBatch, .look: break
+        case .createToken, .revokeToken, .eraseRecords, .eraseBatch, .look, .setRetention: break
         case .compact(let order):
             noteBound(of: order, isScheduled: command.author == TokenID(0), at: header)
             begin(order, at: header)
@@ -147,9 +158,10 @@ package struct RetentionModel {
         }
     }
 
-    /// `rows` are those of the entries so far.
+    /// `rows` are those of the entries so far, `ranges` those of the entry's removal records.
     mutating func apply(
-        _ payload: ControlPayload, at header: EntryHeader, rows: [LogAudit.Row]
+        _ payload: ControlPayload, at header: EntryHeader, rows: [LogAudit.Row],
+        ranges: [RemovalRange] = []
     ) {
         switch payload {
         case .compact(let compaction): begin(compaction, at: header)
@@ -159,7 +171,10 @@ package struct RetentionModel {
             else { return }
             self.open?.isDone = true
             doneCount += 1
-            take(open, rows)
+            take(open, rows, ranges)
+            expiry.allow(
+                header.firstSequence..<header.nextSequence,
+                from: ranges.map(\.first).min() ?? Sequence(.max))
         case .compactAbandoned(let kept, .outputsLost): undo(after: kept, at: header)
         case .compactAbandoned(let index, let reason):
             guard let open, open.index == index, !open.isDone else { return }
@@ -176,7 +191,7 @@ package struct RetentionModel {
             guard let version = LogRules(rawValue: version), version > rules else { return }
             if version >= .v3, rules < .v3 { deleteUsers(at: header.index) }
             rules = version
-        case .seal, .membership, .erase, .checkpoint: break
+        case .seal, .membership, .erase, .checkpoint, .anchor: break
         }
     }
 
@@ -194,7 +209,7 @@ package struct RetentionModel {
         of order: CompactionOrder, isScheduled: Bool, at header: EntryHeader
     ) {
         if run == nil { boundWithoutRun = highestBound }
-        guard order.policy == .newerThan else { return }
+        guard order.policy.isByAge else { return }
         let bound = header.timestamp.microseconds - Int64(order.keptMicroseconds)
         if isScheduled, hasScheduledRun {
             longestScheduledAdvance = max(longestScheduledAdvance, bound - highestBound)
@@ -212,7 +227,7 @@ package struct RetentionModel {
         guard count > 0 else { return }
         run = Run(
             policy: order.policy, cut: ends.last ?? .zero,
-            timeBound: order.policy == .newerThan
+            timeBound: order.policy.isByAge
                 ? header.timestamp.advanced(byMicroseconds: -Int(bound))
                 : Timestamp(microseconds: .max),
             segmentCount: count)
@@ -228,23 +243,25 @@ package struct RetentionModel {
         if compaction.isStepOfRun {
             guard let run, run.policy.rawValue == compaction.policy, run.cut == compaction.cut,
                 run.timeBound == compaction.timeBound,
-                compaction.inputs.count <= run.segmentCount - run.doneCount
+                Int(compaction.sealCount) <= run.segmentCount - run.doneCount
             else { return }
         }
         open = next
     }
 
     /// Takes what the policy says out of the segments that the step goes over.
-    private mutating func take(_ open: Open, _ rows: [LogAudit.Row]) {
+    private mutating func take(_ open: Open, _ rows: [LogAudit.Row], _ ranges: [RemovalRange]) {
         if open.compaction.isBaseline { reached.append(.earlierRemovalsRecorded) }
         guard open.compaction.isStepOfRun, let run else { return }
         let compaction = open.compaction
         let begin = run.doneCount == 0 ? 0 : Int(ends[run.doneCount - 1].value)
-        let end = Int(ends[run.doneCount + compaction.inputs.count - 1].value)
+        let end = Int(ends[run.doneCount + Int(compaction.sealCount) - 1].value)
+        if run.policy == .expire { return expire(begin..<end, open, rows, ranges) }
         let cut = min(Int(compaction.cut.value), rows.count)
         var newest: [[UInt8]: Int] = [:]
         var newestOfOwner: [[UInt8]: Int] = [:]
-        for sequence in 0..<cut where !rows[sequence].isAdministration {
+        for sequence in 0..<cut
+        where !rows[sequence].isAdministration && expiry.expired[sequence] == nil {
             newest[rows[sequence].uniqueID] = sequence
             if !rows[sequence].isForeign { newestOfOwner[rows[sequence].uniqueID] = sequence }
         }
@@ -252,7 +269,7 @@ package struct RetentionModel {
             let row = rows[sequence]
             let stays = (row.isForeign ? newest : newestOfOwner)[row.uniqueID]
             guard !row.isAdministration, erased[row.uniqueID] == nil,
-                row.recordedAt < compaction.timeBound,
+                expiry.expired[sequence] == nil, row.recordedAt < compaction.timeBound,
                 run.policy == .newerThan || stays != sequence
             else { continue }
             if open.held.contains(row.uniqueID) {
@@ -264,11 +281,29 @@ package struct RetentionModel {
         }
     }
 
+    private mutating func expire(
+        _ sequences: Range<Int>, _ open: Open, _ rows: [LogAudit.Row], _ ranges: [RemovalRange]
+    ) {
+        // A step also takes the previous one's last output, to merge more into it.
+        let first: Int = ranges.map { Int($0.first.value) }.reduce(sequences.lowerBound, min)
+        let erased: [[UInt8]: Erased] = erased
+        let step: ExpiryModel.Step = ExpiryModel.Step(
+            compaction: open.compaction, sequences: first..<sequences.upperBound, ranges: ranges,
+            isErased: { erased[$0] != nil }, isHeld: { open.held.contains(rows[$0].uniqueID) })
+        let count: Int = expiry.expired.count
+        for sequence in expiry.take(step, at: open.index, rows: rows) {
+            if compacted.insert(sequence).inserted { takenBy[sequence] = open.index }
+            reached.append(.expiryLeftStub)
+        }
+        if expiry.expired.count > count { reached.append(.eventExpired) }
+    }
+
     /// No member has the files of the compactions after `kept`: what they took is back.
     private mutating func undo(after kept: LogIndex, at header: EntryHeader) {
         reached.append(.compactionsUndone)
         if run != nil { highestBound = boundWithoutRun }
         (open, run) = (nil, nil)
+        expiry.undo(after: kept)
         for (sequence, index) in takenBy where index > kept {
             compacted.remove(sequence)
             anonymous.remove(sequence)
@@ -293,7 +328,7 @@ package struct RetentionModel {
             return
         }
         guard open.compaction.isStepOfRun else { return }
-        run?.doneCount += open.compaction.inputs.count
+        run?.doneCount += Int(open.compaction.sealCount)
         if let run, run.doneCount == run.segmentCount { self.run = nil }
     }
 }

@@ -121,45 +121,17 @@ package struct CompactionCrashScript: CrashScript {
                 }
             case .stub: rows.append(.compacted)
             case .erased: rows.append(.erased)
+            case .expired, .pruned: throw Violation("an event has expired")
             }
         }
         return Found(rows: rows)
     }
 
-    /// The files are those that the manifest names, and hold what it says.
     private func checkFiles(of node: LoneNode) throws {
-        let (disk, archive) = (node.disk, node.replica.catalogue.archive)
-        let status = node.replica.status(now: Instant.zero).storage.compaction
-        guard status.isSettled, status.pendingErasures == 0 else {
-            throw Violation("a compaction does not end: \(status)")
-        }
-        try archive.checkSegments(on: disk)
-        let audit = try LogAudit(of: node.replica.catalogue, on: disk)
-        try audit.removals.checkStubs(audit.rows, in: archive)
-        let names = try disk.list()
-        let known = archive.segments.flatMap { [$0.file, $0.places] }
-        for name in names where !known.contains(name) {
-            if let first = FileName.archivedSegment(named: name), first <= archive.lastIndex {
-                throw Violation("\(name) is left over")
-            }
-        }
         var secrets: [String] = []
         if !node.replica.ledger.retention.erased.isEmpty { secrets.append(Self.secret) }
         if node.replica.ledger.directory.users.isEmpty { secrets.append(Self.user.email) }
-        for secret in secrets {
-            for name in names where holds(secret, disk.contents(of: name) ?? []) {
-                throw Violation("\(name) holds \(secret), which was taken out")
-            }
-        }
-    }
-
-    private func holds(_ text: String, _ bytes: [UInt8]) -> Bool {
-        let secret = Array(text.utf8)
-        guard bytes.count >= secret.count else { return false }
-        return (0...(bytes.count - secret.count)).contains { start in
-            bytes[start] == secret[0]
-                && bytes[start..<(start + secret.count)].elementsEqual(secret)
-        }
+        try node.checkFiles(lacking: secrets)
     }
 
     /// What must be found when the first `count` steps were done and no others.

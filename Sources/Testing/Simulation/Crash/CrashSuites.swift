@@ -25,6 +25,14 @@ package struct CrashSuite: Sendable {
         return explorer.counts
     }
 
+    /// Expiries of a whole node: likewise one seed in a hundred.
+    package static let expiry: CrashSuite = CrashSuite(name: "expiry") { seed in
+        guard seed.isMultiple(of: 100) else { return CrashCounts() }
+        var explorer = CrashExplorer(ExpiryCrashScript(seed: seed), seed: seed, variants: 2)
+        try explorer.explore()
+        return explorer.counts
+    }
+
     /// Segments that go to the archive, with their index tables and the merges of these: one seed in
     /// four.
     package static let archive = CrashSuite(name: "archive") { seed in
@@ -34,5 +42,5 @@ package struct CrashSuite: Sendable {
         return explorer.counts
     }
 
-    package static let all = [log, archive, compaction]
+    package static let all = [log, archive, compaction, expiry]
 }

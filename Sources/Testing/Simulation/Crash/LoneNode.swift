@@ -64,6 +64,7 @@ struct LoneNode {
         persist = PersistWriter(disk: disk, recovered: recovered)
         maintainer = Maintainer(
             disk: disk, manifest: recovered.catalogue.archive, tables: index.tables)
+        maintainer.manifestWriter.shortestAppended = 3
         now = max(now, replica.consensus.nextDeadline())
         try settle()
     }
@@ -133,14 +134,16 @@ struct LoneNode {
         var index = LogIndex(1)
         while index <= catalogue.lastIndex {
             let entry = try source.entry(at: index, in: catalogue)
-            index = index.next
+            index = entry.header.index.next
             var offset = entry.header.bodyRange.lowerBound
-            for _ in 0..<entry.header.recordCount {
+            var left: Int = entry.header.recordCount
+            while left > 0 {
                 let stored = try StoredHead(
                     decoding: entry.bytes.span, at: offset,
                     end: entry.header.bodyRange.upperBound)
                 try body(stored, entry.bytes.span)
                 offset = stored.range.upperBound
+                left -= stored.sequenceCount
             }
         }
     }

@@ -125,6 +125,7 @@ extension Simulation {
         statistics.compactionCount = retention.doneCount
         statistics.erasureCount = retention.erased.count
         for situation in retention.reached { statistics.cover(situation) }
+        coverExpiry(log)
         statistics.cover(.compactionDone, times: retention.doneCount)
         statistics.cover(.memberChangeUndone, times: members.undoneCount)
         statistics.cover(.eventCompacted, times: retention.compacted.count)
@@ -134,6 +135,19 @@ extension Simulation {
         where !row.isAdministration && retention.erased[row.uniqueID] != nil {
             statistics.cover(.eventErased)
             if retention.compacted.contains(sequence) { statistics.cover(.compactedThenErased) }
+        }
+    }
+}
+
+extension Simulation {
+    fileprivate func coverExpiry(_ log: LogAudit) {
+        let archive: Manifest? = nodes.first(where: isExpected)?.replica?.catalogue.archive
+        statistics.cover(.segmentsMerged, times: archive?.segments.count { $0.sealCount > 1 } ?? 0)
+        var seen: Set<[UInt8]> = []
+        for row in log.rows where !row.isAdministration {
+            if !seen.insert(row.uniqueID).inserted, row.revision == Revision(1) {
+                statistics.cover(.expiredPostedAgain)
+            }
         }
     }
 }

@@ -36,14 +36,15 @@ extension Simulation {
 
     private func damage(_ segment: SegmentDescriptor, of node: SimulatedNode) {
         let (disk, file) = (node.disk, segment.file)
+        let stored: [UInt8] = disk.files.contents(of: file) ?? []
         switch random.below(10) {
         case 0..<5:
             for _ in 0..<(1 + random.below(3)) {
-                disk.flipBit(random.below(segment.byteCount * 8), of: file)
+                disk.flipBit(random.below(stored.count * 8), of: file)
             }
             note("node \(node.id): bits of \(file) flip")
         case 5..<8:
-            let sectors = (segment.byteCount - 1) / SimulatedDisk.sectorSize + 1
+            let sectors = (stored.count - 1) / SimulatedDisk.sectorSize + 1
             let first = random.below(sectors)
             for sector in first..<min(sectors, first + 1 + random.below(4)) {
                 disk.zeroSector(sector, of: file)
@@ -51,8 +52,7 @@ extension Simulation {
             statistics.cover(.segmentSectorsZeroed)
             note("node \(node.id): sectors of \(file) are zeros")
         case 8:
-            let bytes = disk.contents(of: file) ?? []
-            disk.replace(file, with: Array(bytes.prefix(random.below(segment.byteCount))))
+            disk.replace(file, with: Array(stored.prefix(random.below(stored.count))))
             statistics.cover(.segmentCutShort)
             note("node \(node.id): \(file) is cut")
         default:

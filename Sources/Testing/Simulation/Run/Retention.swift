@@ -41,12 +41,22 @@ extension Simulation {
 
     private func drawOrder() -> CompactionOrder {
         let sealsFirst = workload.random.chance(70)
+        if options.expires, workload.random.chance(60) { return drawExpiry(sealsFirst: sealsFirst) }
         guard workload.random.chance(25) else {
             return CompactionOrder(policy: .latest, sealsFirst: sealsFirst)
         }
         return CompactionOrder(
             policy: .newerThan, keptMicroseconds: workload.random.below(6_000_000),
             sealsFirst: sealsFirst)
+    }
+
+    private func drawExpiry(sealsFirst: Bool) -> CompactionOrder {
+        let kept: UInt64 = 1 + workload.random.below(6_000_000)
+        let shorter: ApplicationPeriod = ApplicationPeriod(
+            slug: "planoorder", number: 2, microseconds: workload.random.below(kept))
+        return CompactionOrder(
+            policy: .expire, keptMicroseconds: kept, sealsFirst: sealsFirst,
+            applications: workload.random.chance(40) ? [shorter] : [])
     }
 
     // MARK: The end
@@ -108,9 +118,14 @@ extension Simulation {
         }
     }
 
-    /// No file of any node holds an erased unique_id, or the address of a deleted user.
+    /// No file of any node holds an erased or expired unique_id, or the address of a deleted user.
     func checkSecrets(_ log: LogAudit) throws(Violation) {
-        guard log.retention.hasSecrets else { return }
+        var expired: Set<[UInt8]> = log.retention.expiry.touched.subtracting(log.retention.named)
+        for (sequence, row) in log.rows.enumerated()
+        where log.retention.expiry.expired[sequence] == nil {
+            expired.remove(row.uniqueID)
+        }
+        guard log.retention.hasSecrets || !expired.isEmpty else { return }
         for node in nodes where isExpected(node) {
             try checkIndex(of: node, log)
             for name in node.disk.names {
@@ -118,7 +133,7 @@ extension Simulation {
                 guard let bytes = node.disk.contents(of: name) else { continue }
                 let found = SecretCheck.check(
                     bytes, prefix: Workload.idPrefix, end: Workload.idEnd, limit: 40
-                ) { log.retention.isSecret(Array($0)) }
+                ) { log.retention.isSecret(Array($0)) || expired.contains(Array($0)) }
                 guard let found else { continue }
                 throw Violation(
                     "\(name) of node \(node.id) holds what was erased at offset \(found)")

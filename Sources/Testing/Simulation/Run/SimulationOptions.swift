@@ -55,8 +55,12 @@ package struct SimulationOptions: Equatable, Sendable {
     var scheduledOrder: CompactionOrder {
         seed.isMultiple(of: 2)
             ? CompactionOrder(policy: .latest, sealsFirst: false)
-            : CompactionOrder(policy: .newerThan, keptMicroseconds: 8_000_000, sealsFirst: false)
+            : CompactionOrder(
+                policy: expires ? .expire : .newerThan, keptMicroseconds: 8_000_000,
+                sealsFirst: false)
     }
+    /// Two seeds in five also expire events. Older rules refuse that, and sinks are not checked with it.
+    var expires: Bool { seed % 5 < 2 && !faults.contains(.upgrade) && !hasSinks }
     /// Segments of one step of a compaction.
     var compactionSegments = 8
     /// How long a leader waits for a majority that made the same files.
@@ -283,6 +287,9 @@ package struct SimulationOptions: Equatable, Sendable {
         if nodeCount > 2, random.chance(30) { lastFault = random.pick([.rollback, .wipe]) }
     }
 
+    /// A third of the seeds compress nothing.
+    var uncompressedSegments: Int? { [nil, 0, 2][Int(seed % 3)] }
+
     var endCount: Int { nodeCount + gatewayCount }
 
     /// One line for each setting.
@@ -294,7 +301,8 @@ package struct SimulationOptions: Equatable, Sendable {
                 + "\(heartbeat / 1_000_000) ms, segments of \(segmentBytes) bytes",
             "appends of \(maxEntriesPerAppend) entries and \(maxAppendBytes) bytes, in flight "
                 + "\(maxInflightBytes) bytes, \(entriesPerTurn) entries applied in a turn, "
-                + "\(heldSegments) archived segments held",
+                + "\(heldSegments) archived segments held, "
+                + (uncompressedSegments.map { "\($0)" } ?? "all") + " uncompressed",
             "steps of \(mergeBytes) bytes in merges and \(supersededBytes) in passes, writes of "
                 + "\(writeEntries) entries and \(writeBytes) bytes, \(readBytesPerTurn) bytes read in a "
                 + "turn",
@@ -302,6 +310,7 @@ package struct SimulationOptions: Equatable, Sendable {
                 + "\(thinkTime / 1_000_000) ms, deadline \(requestDeadline / 1_000_000) ms"
                 + (hasSinks ? ", sinks that read \(sinkReadBytes) bytes at most" : ""),
             "retention \(retentionPercent) % of operations, " + (hasUsers ? "users, " : "")
+                + (expires ? "expiry, " : "")
                 + (compactionPeriod.map { "runs every \($0 / 1_000_000_000) s, " } ?? "")
                 + "\(compactionSegments) segments in a step, waits "
                 + "\(compactionPatience / 1_000_000_000) s, reports every "

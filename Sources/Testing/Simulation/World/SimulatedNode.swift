@@ -182,6 +182,7 @@ final class SimulatedNode {
         )
         var maintainer = Maintainer(
             disk: disk, manifest: recovered.catalogue.archive, tables: index.tables)
+        maintainer.manifestWriter.shortestAppended = 3
         maintainer.mergeStepBytes = stepBytes.merge
         maintainer.supersededStepBytes = stepBytes.pass
         process = Process(

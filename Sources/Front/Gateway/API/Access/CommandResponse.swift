@@ -63,7 +63,7 @@ extension CommandAnswer {
             (.user, .directory(.createUser)), (.user, .directory(.updateUser)),
             (.user, .directory(.registerClient)), (.session, .directory(.createSession)):
             true
-        case (.changed, .look), (.erased, .eraseRecords): true
+        case (.changed, .look), (.changed, .setRetention), (.erased, .eraseRecords): true
         case (.changed, .directory(let change)):
             switch change {
             case .createUser, .updateUser, .registerClient, .createSession, .useSessions,

@@ -1,4 +1,5 @@
 import Bytes
+import Delivery
 import Records
 
 /// What a name or an address must be like when it is stored. Earlier releases took more, so
@@ -17,8 +18,11 @@ enum NewNames {
     /// The parameter `email`; nil if it is absent or invalid.
     static func email(stored: String?, _ parameters: inout ParameterReader) -> String? {
         guard let text = name(.email, stored: stored, &parameters) else { return nil }
-        if isEmail(text) || stored?.hasSameBytes(as: text) ?? false { return text }
-        parameters.fault(.email, .notAllowed, "an address such as name@example.com")
+        if stored?.hasSameBytes(as: text) ?? false { return text }
+        if isEmail(text), MailAddress.isValid(text) { return text }
+        let reason: String =
+            isEmail(text) ? MailAddress.requirement : "an address such as name@example.com"
+        parameters.fault(.email, .notAllowed, reason)
         return nil
     }
 

@@ -25,7 +25,11 @@ extension Refusal {
         case .emailTaken: self = Self.fault("email", .conflict, "another user has it")
         case .exists: self = Self.fault("slug", .conflict, "there is one of this name")
         case .inUse:
-            self = Self.fault("id", .notAllowed, "tokens, users or this session depend on it")
+            var detail: String = "tokens, users or this session depend on it"
+            if case .directory(.deleteApplication) = change {
+                detail += ", or it has a retention period"
+            }
+            self = Self.fault("id", .notAllowed, detail)
         case .full:
             let limit: CountedLimit? = CountedLimit.reached(
                 by: change, in: state.directory ?? Directory())

@@ -1,3 +1,5 @@
+import Bytes
+import Delivery
 import Ledger
 import Records
 
@@ -83,6 +85,14 @@ enum AlertRoutes {
             } catch {
                 parameters.fault(.rules, .unrecognized, "\(error)")
             }
+        }
+        // An update may repeat an address that an earlier release stored.
+        let stored: [String] = MailAddress.invalid(
+            in: state.directory?.mail.rules ?? MailRules.none)
+        for address in MailAddress.invalid(in: rules)
+        where !stored.contains(where: { $0.hasSameBytes(as: address) }) {
+            parameters.fault(.rules, .notAllowed, "\(address): \(MailAddress.requirement)")
+            break
         }
         if rules.hasChatTargets, state.logRules < .v4 {
             parameters.fault(

@@ -39,6 +39,7 @@ package enum ClusterResponse {
             }
         case .estimate(let estimate): return RetentionJSON.response(estimate)
         case .holds(let page): return RetentionJSON.response(page)
+        case .retention(let schedule): return RetentionStatusEncoder.response(schedule)
         case .members(let report): return json(MemberJSON.report(report))
         case .refused(.notAllowed, let detail):
             let refusal: Refusal = Refusal(.permissionDenied, detail)

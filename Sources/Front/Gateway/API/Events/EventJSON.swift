@@ -18,6 +18,12 @@ enum EventJSON {
             .optional("written_by_name", .text()),
         ]))
 
+    /// Consecutive expired events, from `first_sequence` through `sequence`.
+    static let expired: Schema = .object([
+        .required("expired", .constant(true)), .required("first_sequence", .integer()),
+        .required("sequence", .integer()), .required("recorded_at", .time),
+    ])
+
     /// An audit event in a search with `view: summary`.
     static let summary: Schema = .object([
         .required("unique_id", .text()), .required("script_name", .text()),

@@ -93,12 +93,13 @@ package enum ReadResponse {
                 Refusal(.applicationCrash, "What is stored there is damaged: \(text)"),
                 on: read.surface, requestID: requestID)
         }
+        let expiry: String = head.horizon.map { "; \($0.warning)" } ?? ""
         if read.surface == .native {
-            return .problem(404, "not-found", "No event has this unique_id.", requestID)
+            return .problem(404, "not-found", "No event has this unique_id\(expiry).", requestID)
         }
         let parameter: String = read.revision == nil ? "unique_id" : "revision"
         return state.refuse(
-            Refusal.judging([ParameterFault(parameter, .unknownID, "no such event")]),
+            Refusal.judging([ParameterFault(parameter, .unknownID, "no such event\(expiry)")]),
             on: .compatible, requestID: requestID)
     }
 

@@ -1,5 +1,6 @@
 import Bytes
 import JSON
+import PeerWire
 import Records
 
 /// Writes rows, as nodes tell them, into a file for people and other programs. Its end says what the file
@@ -12,13 +13,15 @@ package struct EventExport: Sendable {
 
     /// Of the format `json`.
     static let schema: Schema = .object([
-        .required("events", .array(.either([EventJSON.schema, EventJSON.administration]))),
+        .required(
+            "events",
+            .array(.either([EventJSON.schema, EventJSON.administration, EventJSON.expired]))),
         .required(
             "export",
             .object([
                 .required("rows", .integer()), .optional("first_sequence", .integer()),
                 .optional("last_sequence", .integer()), .optional("left_out", LeftOut.schema),
-                .optional("erasures_counted", .flag),
+                .optional("erasures_counted", .flag), .optional("expired", ExpiryHorizon.schema),
             ])),
     ])
 
@@ -137,9 +140,14 @@ package struct EventExport: Sendable {
     /// For people; nil if no row is missing.
     package var warning: String? {
         switch removals {
-        case .unmentioned: nil
-        case .uncounted: "servers of an older release did not count removed revisions"
-        case .counted(let leftOut): leftOut.isEmpty ? nil : leftOut.warning
+        case .unmentioned: return nil
+        case .uncounted: return "servers of an older release did not count removed revisions"
+        case .counted(let leftOut):
+            let parts: [String] = [
+                leftOut.isEmpty ? nil : leftOut.warning, leftOut.horizon?.warning,
+            ]
+            .compactMap { $0 }
+            return parts.isEmpty ? nil : parts.joined(separator: "; ")
         }
     }
 
@@ -170,6 +178,7 @@ package struct EventExport: Sendable {
             object.name("left_out", to: &output)
             leftOut.append(to: &output)
             if !countsErasures { object.member("erasures_counted", false, to: &output) }
+            leftOut.horizon?.append(in: &object, to: &output)
         }
         object.close(to: &output)
     }

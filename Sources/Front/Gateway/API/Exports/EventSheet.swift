@@ -89,6 +89,9 @@ struct EventSheet {
                 JSONWriter.appendRaw("erased", to: &output)
             } else if document.member("compacted", of: document.root, in: row) != nil {
                 JSONWriter.appendRaw("compacted", to: &output)
+            } else if let first = document.member("first_sequence", of: document.root, in: row) {
+                JSONWriter.appendRaw("expired from ", to: &output)
+                output.append(row.extracting(document[first].range))
             }
             return
         }

@@ -65,4 +65,13 @@ package enum ExportReadme {
         when, is not proven.
 
         """
+
+    /// Follows either text if the export begins before the newest expired event.
+    package static let expiry: String = """
+
+        Events of this period may have expired under the log's retention policy. Their lines have the
+        reason "expired". A line with "subtree" stands for "count" events, and has only their common
+        hash. Verifiers of release 0.2.0 cannot read such lines.
+
+        """
 }

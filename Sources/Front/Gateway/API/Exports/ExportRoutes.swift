@@ -20,7 +20,9 @@ enum ExportRoutes {
             version: state.settings.version, madeAt: request.time.wall,
             madeBy: "\(request.credential.id)", request: details)
         let plan: RequestPlan =
-            export.isTar ? .period(PeriodPlan(export.replay, origin)) : .replay(export.replay)
+            export.isTar
+            ? .period(PeriodPlan(export.replay, origin, rules: state.logRules))
+            : .replay(export.replay)
         // Older log rules have no records of exports.
         guard state.knowsOwners else { return plan }
         let id: Identifier = request.entropy().request

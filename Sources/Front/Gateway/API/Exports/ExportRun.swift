@@ -44,6 +44,8 @@ package struct ExportRun: Sendable {
     private var isCounted: Bool = true
     /// The sequence before which it ends; nil until that is known.
     package private(set) var until: Sequence?
+    /// nil unless events of the export may have expired.
+    private(set) var horizon: ExpiryHorizon?
 
     init(
         from: Sequence, until: Sequence?, filter: EventFilter, revisions: Revisions,
@@ -70,7 +72,8 @@ package struct ExportRun: Sendable {
         guard isCounted else { return nil }
         return LeftOut(
             compacted: leftOutByScan.compacted + leftOutByFetch.compacted,
-            erased: leftOutByScan.erased + leftOutByFetch.erased)
+            erased: leftOutByScan.erased + leftOutByFetch.erased,
+            expired: leftOutByScan.expired + leftOutByFetch.expired, horizon: horizon)
     }
 
     // MARK: Asking
@@ -126,6 +129,7 @@ package struct ExportRun: Sendable {
             return []
         }
         until = end
+        horizon = ExpiryHorizon.later(horizon, slice.head.horizon)
         var response: ExportSlice = ExportSlice()
         if isCounted {
             guard let decoded = ExportSlice(slice) else { return nil }
@@ -134,11 +138,11 @@ package struct ExportRun: Sendable {
             response.rows = slice.rows
         }
         if case .fetching = stage {
-            leftOutByFetch.add(response)
+            leftOutByFetch.add(response, slice.head)
             fetch(from: slice.head.next)
             return response.rows
         }
-        leftOutByScan.add(response)
+        leftOutByScan.add(response, slice.head)
         if revisions == .history { select(slice.places) }
         if slice.head.next < end {
             stage = .scanning(from: slice.head.next, revisionsFrom: response.revisionsFrom)
@@ -179,7 +183,8 @@ package struct ExportRun: Sendable {
 }
 
 extension LeftOut {
-    fileprivate mutating func add(_ response: ExportSlice) {
+    fileprivate mutating func add(_ response: ExportSlice, _ head: RowsHead) {
+        expired += head.expiredCount
         compacted += UInt64(response.compactedCount)
         erased += UInt64(response.erasedCount)
     }

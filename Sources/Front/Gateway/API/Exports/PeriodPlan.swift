@@ -11,6 +11,8 @@ package struct PeriodPlan: Sendable {
     /// The first events that were recorded in the period and behind it, once they are known.
     private var begin: Sequence?
     private var end: Sequence?
+    private var ends: RunEnds
+    private var horizon: ExpiryHorizon?
     /// Whether the time that the client gave for `awaited` is spent.
     package var hasWaited = false
     /// Of a complete export, once its run is known.
@@ -18,7 +20,8 @@ package struct PeriodPlan: Sendable {
     /// A removal or erasure record that it needs, and that the last checkpoint did not have.
     private var unsignedRecord: Sequence?
 
-    init(_ replay: ReplayPlan, _ origin: ProofArchive.Origin) {
+    init(_ replay: ReplayPlan, _ origin: ProofArchive.Origin, rules: LogRules) {
+        ends = RunEnds(mayBePruned: rules >= .v4)
         self.replay = replay
         self.origin = origin
     }
@@ -37,7 +40,11 @@ package struct PeriodPlan: Sendable {
     }
 
     /// To be read next; nil when `question` is next.
-    package var nextRead: SliceRequest? { removals?.search.nextRead }
+    package var nextRead: SliceRequest? {
+        if let removals { return removals.search.nextRead }
+        guard case .run = question else { return nil }
+        return ends.nextRead(from: from, until: until)
+    }
 
     /// To be asked next.
     package var question: TreeItem {
@@ -105,6 +112,10 @@ package struct PeriodPlan: Sendable {
 
     /// Takes the response to `nextRead`. Returns what to read, once all is known.
     package mutating func take(_ slice: Slice) throws(Refusal) -> ReplayPlan? {
+        guard removals != nil else {
+            try widen(by: slice)
+            return nil
+        }
         do { try removals?.search.take(slice) } catch {
             // If the export waits and goes on, it begins again with a newer checkpoint.
             removals = nil
@@ -121,6 +132,30 @@ package struct PeriodPlan: Sendable {
         return completeReplay
     }
 
+    /// Moves the ends of a period out of pruned runs. Ends that were given as sequences stay exact.
+    private mutating func widen(by slice: Slice) throws(Refusal) {
+        guard slice.head.outcome == .found else {
+            let text: String = String(decoding: slice.rows, as: UTF8.self)
+            throw Refusal(.applicationCrash, "What is stored there is damaged: \(text)")
+        }
+        var (first, last): (Sequence, Sequence?) = (from, until)
+        horizon = ExpiryHorizon.later(horizon, slice.head.horizon)
+        ends.take(slice, from: &first, until: &last)
+        guard first >= replay.slice.from else {
+            let detail: String = "a proof cannot begin among expired events: use from=\(first)"
+            throw Refusal.judging([ParameterFault("from", .notAllowed, detail)])
+        }
+        // A pruned run at the start of the log has no event before it.
+        let hasLeaf: Bool = !slice.places.isEmpty
+        if first != from { begin = hasLeaf ? first.advanced(by: 1) : first }
+        guard let last, last != until else { return }
+        guard last <= replay.slice.until ?? last else {
+            let detail: String = "a proof cannot end among expired events: use until=\(last)"
+            throw Refusal.judging([ParameterFault("until", .notAllowed, detail)])
+        }
+        end = last.advanced(by: -1)
+    }
+
     private var completeReplay: ReplayPlan? {
         guard let (run, search) = removals, search.nextRead == nil, search.nextPath == nil else {
             return nil
@@ -131,9 +166,11 @@ package struct PeriodPlan: Sendable {
     private func replay(of run: RunProof, removals: RemovalProofs?) -> ReplayPlan {
         var slice = replay.slice
         (slice.from, slice.until) = (Sequence(run.first), Sequence(run.first + run.count))
-        let archive = ProofArchive(
+        var archive: ProofArchive = ProofArchive(
             origin, ofAdministration: slice.filter.resources == .administration,
-            proof: Array(run.text.utf8), removals: removals)
+            proof: Array(run.text.utf8), run: run.first..<(run.first + run.count),
+            removals: removals)
+        archive.mentionsExpiry = slice.from < horizon?.before ?? .zero
         var form: StreamForm = StreamForm(archive)
         form.omitsNames = replay.form.omitsNames || isComplete
         return ReplayPlan(

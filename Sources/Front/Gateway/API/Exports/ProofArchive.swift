@@ -22,6 +22,11 @@ package struct ProofArchive: Sendable {
     private let origin: Origin
     private let ofAdministration: Bool
     private let proof: [UInt8]
+    /// The sequences that `proof` is about, and the first one that has no line yet.
+    private let run: Range<UInt64>
+    private var next: UInt64
+    /// Whether README.txt explains expired lines.
+    var mentionsExpiry: Bool = false
     private var hasBegun = false
     private var lines: [UInt8] = []
     private var sheet: EventExport
@@ -33,13 +38,16 @@ package struct ProofArchive: Sendable {
     private var removals: RemovalProofs?
     private var administrationSheet: EventExport = EventExport.proofTable(ofAdministration: true)
     private var administrationTable: [UInt8] = []
-    /// An event of a complete export that was removed after `removals` were collected. The tar
-    /// cannot be finished then.
+    /// An event that was removed after `removals` were collected, or pruned after the run was
+    /// chosen. The tar cannot be finished then.
     private(set) var unproven: Sequence?
 
     init(
-        _ origin: Origin, ofAdministration: Bool, proof: [UInt8], removals: RemovalProofs? = nil
+        _ origin: Origin, ofAdministration: Bool, proof: [UInt8], run: Range<UInt64> = 0..<0,
+        removals: RemovalProofs? = nil
     ) {
+        self.run = run
+        next = run.lowerBound
         self.removals = removals
         self.origin = origin
         self.ofAdministration = ofAdministration
@@ -62,7 +70,11 @@ package struct ProofArchive: Sendable {
             let end = min(rows.lineFeed(from: start, end: rows.count) + 1, rows.count)
             let line = rows.extracting(start..<end)
             if let reason = Self.reason(line) {
-                append(leftOut: line, reason)
+                if let subtree = Self.subtree(line) {
+                    append(subtree: line, subtree)
+                } else {
+                    append(leftOut: line, reason)
+                }
             } else {
                 append(event: line)
             }
@@ -74,6 +86,7 @@ package struct ProofArchive: Sendable {
     private mutating func append(event line: Span<UInt8>) {
         lines.append(line)
         eventCount += 1
+        next += 1
         let opening: [UInt8] = Self.administrationOpening
         if isComplete, line.count > opening.count, line.equals(opening.span, in: 0..<opening.count)
         {
@@ -98,12 +111,43 @@ package struct ProofArchive: Sendable {
             reason = proven
         }
         leftOut[reason, default: 0] += 1
+        next += 1
         lines += Self.leftOutOpening
         lines += reason.rawValue.utf8
         lines.append(
             line.extracting((Self.leftOutOpening.count + stated.rawValue.utf8.count)..<line.count))
     }
 
+    /// An expiry during the export may have joined events that have a line with others, or taken the
+    /// leaf that shows where the period begins.
+    private mutating func append(subtree line: Span<UInt8>, _ leaves: Range<UInt64>) {
+        guard leaves.lowerBound == next, leaves.upperBound <= run.upperBound,
+            next > run.lowerBound || next == 0, removals?.provesExpiry(of: leaves) ?? true
+        else {
+            unproven = unproven ?? Sequence(next)
+            return
+        }
+        leftOut[.expired, default: 0] += leaves.upperBound - leaves.lowerBound
+        next = leaves.upperBound
+        lines.append(line)
+    }
+
+    /// The sequences of a left-out line that has a subtree; nil for one with a leaf.
+    private static func subtree(_ line: Span<UInt8>) -> Range<UInt64>? {
+        let first: RowSequence = RowSequence(line)
+        let start: Int = first.digits.upperBound + countOpening.count
+        let opening: [UInt8] = countOpening
+        guard start < line.count,
+            line.equals(opening.span, in: first.digits.upperBound..<start)
+        else { return nil }
+        let digits: ArraySlice<UInt8> = line.copy(start..<line.count).prefix {
+            $0 != UInt8(ascii: ",")
+        }
+        let count: UInt64 = UInt64(UInt16(String(decoding: digits, as: UTF8.self)) ?? 0)
+        return first.value..<max(first.value, first.value &+ count)
+    }
+
+    private static let countOpening: [UInt8] = Array(",\"count\":".utf8)
     private static let leftOutOpening: [UInt8] = Array("{\"left_out\":\"".utf8)
     private static let administrationOpening: [UInt8] = Array("{\"action\":".utf8)
 
@@ -144,7 +188,8 @@ package struct ProofArchive: Sendable {
     private mutating func begin(_ output: inout [UInt8]) {
         guard !hasBegun else { return }
         hasBegun = true
-        let readme: String = isComplete ? ExportReadme.complete : ExportReadme.standard
+        var readme: String = isComplete ? ExportReadme.complete : ExportReadme.standard
+        if mentionsExpiry { readme += ExportReadme.expiry }
         append(Array(readme.utf8), named: ExportReadme.name, to: &output)
         append(proof, named: Self.proofName, to: &output)
         let parts: [[UInt8]] = removals?.takeParts(partBytes: Self.partBytes) ?? []
@@ -190,7 +235,7 @@ package struct ProofArchive: Sendable {
         object.member("events", eventCount, to: &bytes)
         object.name("left_out", to: &bytes)
         var counts = JSONObjectWriter(to: &bytes)
-        for reason in EvidenceRow.Reason.allCases {
+        for reason in EvidenceRow.Reason.listed(for: leftOut) {
             counts.name(reason.rawValue, to: &bytes)
             JSONWriter.append(leftOut[reason] ?? 0, to: &bytes)
         }

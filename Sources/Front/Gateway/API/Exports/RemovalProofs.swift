@@ -24,13 +24,16 @@ struct RemovalProofs: Sendable {
     /// The stubs that the node had, also beyond the period where a range of `records` reaches there.
     var compacted: SequenceSet = SequenceSet()
     var erased: SequenceSet = SequenceSet()
+    var expired: SequenceSet = SequenceSet()
     /// Events that an erasure among `records` names.
     var named: SequenceSet = SequenceSet()
     private var recordBytes: Int = 0
 
     init(period: Range<Sequence>) { self.period = period }
 
-    var heldBytes: Int { recordBytes + compacted.heldBytes + erased.heldBytes + named.heldBytes }
+    var heldBytes: Int {
+        recordBytes + compacted.heldBytes + erased.heldBytes + expired.heldBytes + named.heldBytes
+    }
 
     mutating func add(_ record: Record) {
         records.append(record)
@@ -42,7 +45,19 @@ struct RemovalProofs: Sendable {
     func reason(for sequence: Sequence) -> EvidenceRow.Reason? {
         guard period.contains(sequence) else { return .outside }
         if named.contains(sequence) || erased.contains(sequence) { return .erased }
+        if expired.contains(sequence) { return .expired }
         return compacted.contains(sequence) ? .compacted : nil
+    }
+
+    /// Whether all of a subtree had expired when the proofs were made.
+    func provesExpiry(of leaves: Range<UInt64>) -> Bool {
+        let sequences: Range<Sequence> = Sequence(leaves.lowerBound)..<Sequence(leaves.upperBound)
+        return sequences.clamped(to: period) == sequences && expired.containsAll(sequences)
+    }
+
+    /// As in `RemovalBitmaps`.
+    func expiredBitmap(of range: Range<Sequence>) -> [UInt8]? {
+        expired.intersects(range) ? expired.bitmap(of: range) : nil
     }
 
     /// Takes out the records, as the contents of files of about `partBytes` each.
@@ -76,6 +91,9 @@ struct RemovalProofs: Sendable {
             object.member("first", range.lowerBound.value, to: &lines)
             object.member("compacted", Base64.encode(compacted.bitmap(of: range)), to: &lines)
             object.member("erased", Base64.encode(erased.bitmap(of: range)), to: &lines)
+            if let bitmap = expiredBitmap(of: range) {
+                object.member("expired", Base64.encode(bitmap), to: &lines)
+            }
             object.close(to: &lines)
             lines.append(0x0A)
         }

@@ -94,13 +94,16 @@ struct RemovalSearch: Sendable {
         while unread.isEmpty, let candidate = candidates.last {
             if try consider(candidate) { candidates.removeLast() }
         }
-        guard heldBytes <= Self.byteLimit else {
-            let detail: String = "too many removed events for one file: export shorter periods"
-            throw .refused(Refusal.judging([ParameterFault("complete", .notAllowed, detail)]))
-        }
+        try checkMemory()
         if unread.isEmpty, let first = firstUnproven, let searchedFrom, searchedFrom <= first {
             throw .refused(refusal(ofUnproven: first))
         }
+    }
+
+    private func checkMemory() throws(Failure) {
+        guard heldBytes > Self.byteLimit else { return }
+        let detail: String = "too many removed events for one file: export shorter periods"
+        throw .refused(Refusal.judging([ParameterFault("complete", .notAllowed, detail)]))
     }
 
     /// Takes the response to `nextPath`.
@@ -114,12 +117,23 @@ struct RemovalSearch: Sendable {
     }
 
     private mutating func takeRemoved(_ slice: Slice) throws(Failure) {
-        guard slice.places.count == slice.rows.count else {
-            throw .refused(Refusal(.applicationCrash))
-        }
-        for (place, row) in zip(slice.places, slice.rows) {
+        var cursor: ByteCursor = ByteCursor(0..<slice.rows.count)
+        for place in slice.places {
             let sequence: Sequence = place.sequence
-            let mark: RemovalMark? = RemovalMark(rawValue: row)
+            guard let row = try? cursor.integer(slice.rows.span, as: UInt8.self),
+                let mark = RemovalMark(rawValue: row)
+            else { throw .refused(Refusal(.applicationCrash)) }
+            if mark == .expired {
+                guard let count = try? cursor.integer(slice.rows.span, as: UInt32.self),
+                    sequence < slice.head.next
+                else { throw .refused(Refusal(.applicationCrash)) }
+                let sequences: Range<Sequence> = sequence..<sequence.advanced(by: Int(count))
+                proofs.expired.insert(sequences)
+                unproven.insert(sequences.clamped(to: period))
+                // Memory is checked for each range: one slice can have a hundred million events.
+                try checkMemory()
+                continue
+            }
             if mark == .compacted { proofs.compacted.insert(sequence) }
             if mark == .erased { proofs.erased.insert(sequence) }
             guard period.contains(sequence) else { continue }
@@ -195,7 +209,8 @@ struct RemovalSearch: Sendable {
     private func matchesStubs(_ range: RemovalRange) -> Bool {
         RemovalBitmaps(
             compacted: proofs.compacted.bitmap(of: range.sequences),
-            erased: proofs.erased.bitmap(of: range.sequences), matching: range) != nil
+            erased: proofs.erased.bitmap(of: range.sequences),
+            expired: proofs.expiredBitmap(of: range.sequences), matching: range) != nil
     }
 
     private func refusal(ofUnproven sequence: Sequence) -> Refusal {

@@ -55,21 +55,43 @@ package struct SequenceSet: Sendable {
         blocks[number]?.count += 1
     }
 
+    package mutating func insert(_ range: Range<Sequence>) {
+        for (number, bits) in Self.parts(of: range) {
+            var block: Block = blocks.removeValue(forKey: number) ?? Block()
+            for offset in Self.offsets(of: bits) {
+                let mask: UInt8 = Self.mask(of: bits, at: offset)
+                block.count += (mask & ~block.bytes[offset]).nonzeroBitCount
+                block.bytes[offset] |= mask
+            }
+            blocks[number] = block
+        }
+    }
+
     mutating func remove(_ range: Range<Sequence>) {
-        for (number, bits) in overlaps(range) {
+        for (number, bits) in Self.parts(of: range) {
             guard var block = blocks.removeValue(forKey: number) else { continue }
-            for bit in bits where block.bytes[bit / 8] >> (bit % 8) & 1 == 1 {
-                block.bytes[bit / 8] &= ~(1 << (bit % 8))
-                block.count -= 1
+            for offset in Self.offsets(of: bits) {
+                let mask: UInt8 = Self.mask(of: bits, at: offset)
+                block.count -= (mask & block.bytes[offset]).nonzeroBitCount
+                block.bytes[offset] &= ~mask
             }
             if block.count > 0 { blocks[number] = block }
         }
     }
 
     func intersects(_ range: Range<Sequence>) -> Bool {
-        overlaps(range).contains { number, bits in
-            let bytes: [UInt8] = blocks[number]?.bytes ?? []
-            return bits.contains { bytes[$0 / 8] >> ($0 % 8) & 1 == 1 }
+        Self.parts(of: range).contains { number, bits in
+            guard let bytes = blocks[number]?.bytes else { return false }
+            return Self.offsets(of: bits).contains { bytes[$0] & Self.mask(of: bits, at: $0) != 0 }
+        }
+    }
+
+    package func containsAll(_ range: Range<Sequence>) -> Bool {
+        Self.parts(of: range).allSatisfy { number, bits in
+            guard let bytes = blocks[number]?.bytes else { return false }
+            return Self.offsets(of: bits).allSatisfy {
+                ~bytes[$0] & Self.mask(of: bits, at: $0) == 0
+            }
         }
     }
 
@@ -78,28 +100,41 @@ package struct SequenceSet: Sendable {
         let first: UInt64 = range.lowerBound.value
         var bitmap: [UInt8] = Array(
             repeating: 0, count: Int((range.upperBound.value - first + 7) / 8))
-        for (number, bits) in overlaps(range) {
-            let bytes: [UInt8] = blocks[number]?.bytes ?? []
-            for bit in bits where bytes[bit / 8] >> (bit % 8) & 1 == 1 {
-                let index: Int = Int(number * Self.blockBits + UInt64(bit) - first)
-                bitmap[index / 8] |= 1 << (index % 8)
+        let shift: Int = Int(first % 8)
+        for (number, bits) in Self.parts(of: range) {
+            guard let bytes = blocks[number]?.bytes else { continue }
+            for offset in Self.offsets(of: bits) {
+                let byte: UInt8 = bytes[offset] & Self.mask(of: bits, at: offset)
+                let index: Int = Int(number * UInt64(Self.blockBytes) + UInt64(offset) - first / 8)
+                if byte >> shift != 0 { bitmap[index] |= byte >> shift }
+                if byte << (8 - shift) != 0 { bitmap[index - 1] |= byte << (8 - shift) }
             }
         }
         return bitmap
+    }
+
+    private static func offsets(of bits: Range<Int>) -> ClosedRange<Int> {
+        (bits.lowerBound / 8)...((bits.upperBound - 1) / 8)
+    }
+
+    /// Those of `bits` that are in the byte at `offset`.
+    private static func mask(of bits: Range<Int>, at offset: Int) -> UInt8 {
+        let low: UInt8 = 0xFF << max(bits.lowerBound - offset * 8, 0)
+        let high: UInt8 = 0xFF >> max(offset * 8 + 8 - bits.upperBound, 0)
+        return low & high
     }
 
     private static func position(_ value: UInt64) -> (block: UInt64, offset: Int, mask: UInt8) {
         (value / blockBits, Int(value % blockBits / 8), 1 << (value % 8))
     }
 
-    /// The existing blocks that `range` touches, each with the bits that it covers.
-    private func overlaps(_ range: Range<Sequence>) -> [(block: UInt64, bits: Range<Int>)] {
+    /// The blocks that `range` touches, each with the bits that it covers.
+    private static func parts(of range: Range<Sequence>) -> [(block: UInt64, bits: Range<Int>)] {
         guard !range.isEmpty else { return [] }
         let (first, end): (UInt64, UInt64) = (range.lowerBound.value, range.upperBound.value)
-        return (first / Self.blockBits...(end - 1) / Self.blockBits).compactMap { number in
-            guard blocks[number] != nil else { return nil }
-            let start: UInt64 = number * Self.blockBits
-            return (number, Int(max(first, start) - start)..<Int(min(end - start, Self.blockBits)))
+        return (first / blockBits...(end - 1) / blockBits).map { number in
+            let start: UInt64 = number * blockBits
+            return (number, Int(max(first, start) - start)..<Int(min(end - start, blockBits)))
         }
     }
 }

@@ -135,7 +135,13 @@ enum NodeMetrics {
         text.metric("daybook_node_holds", "Legal holds.") { UInt64($0.compaction.holds) }
         text.metric(
             "daybook_node_events_compacted_total", "Events that it took away.", type: "counter"
-        ) { $0.compaction.total.compacted &+ $0.compaction.total.erased }
+        ) {
+            $0.compaction.total.compacted &+ $0.compaction.total.erased
+                &+ $0.compaction.total.expired
+        }
+        text.metric(
+            "daybook_node_events_expired_total", "Those of them that expired.", type: "counter"
+        ) { $0.compaction.total.expired }
         text.metric(
             "daybook_node_compaction_read_bytes_total", "Bytes of segments that it replaced.",
             type: "counter"

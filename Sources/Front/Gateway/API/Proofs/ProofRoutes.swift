@@ -1,11 +1,12 @@
 import Bytes
 import HTTPWire
+import Ledger
 import PeerWire
 import Records
 
 /// The Merkle tree over all events, served as C2SP tlog-tiles specifies.
 enum ProofRoutes {
-    static let all: [Route] = [checkpoint, key, proof, tile]
+    static let all: [Route] = [checkpoint, key, proof, consistency, tile, anchor]
 
     static let checkpoint: Route = Route(
         [.get, .head], "/tlog/checkpoint", summary: "Get the newest signed checkpoint of the log",
@@ -32,6 +33,21 @@ enum ProofRoutes {
         throw Refusal.judging(faults)
     }
 
+    static let consistency: Route = Route(
+        [.get, .head], "/tlog/consistency",
+        summary: "Get the proof that the newest checkpoint extends an older one", permission: nil,
+        query: [.sequence("old", "the size of the older checkpoint")], options: .publishable,
+        response: .media("text/plain"), extraStatuses: [404]
+    ) { request, bytes, _, _ throws(Refusal) in
+        let query: NativeQuery = try NativeQuery(request.head.query, bytes, of: request.route)
+        var faults: [ParameterFault] = []
+        if let old = query.sequence("old", &faults) {
+            return .fetch(.tree(.consistency(from: old.value)), nil)
+        }
+        if faults.isEmpty { faults = [ParameterFault("old", .missing, "the size of a checkpoint")] }
+        throw Refusal.judging(faults)
+    }
+
     static let tile: Route = Route(
         [.get, .head], "/tlog/tile/{tile}", summary: "Get a tile of the tree, or its leaf entries",
         permission: nil,
@@ -45,5 +61,33 @@ enum ProofRoutes {
             return .respond(.notFound(request.id))
         }
         return .fetch(.tree(tile), nil)
+    }
+
+    static let anchor: Route = Route(
+        [.post], "/v1/cluster/anchor",
+        summary: "Keep a backup's checkpoint provable when events expire",
+        permission: ("cluster", "backup"),
+        query: [
+            .query("name", .words(["backup-checkpoint", "backup-previous"]), "what has this size"),
+            .sequence("size", "its number of events"),
+        ], response: .json(TreeResponse.anchorSchema), extraStatuses: [404]
+    ) { request, _, _, _ throws(Refusal) in
+        var faults: [ParameterFault] = []
+        var holder: UInt64?
+        switch request.query.word("name") {
+        case "backup-checkpoint": holder = TreeAnchors.backupCheckpoint
+        case "backup-previous": holder = TreeAnchors.backupPrevious
+        case let name:
+            faults.append(
+                ParameterFault(
+                    "name", name == nil ? .missing : .unrecognized,
+                    "backup-checkpoint or backup-previous"))
+        }
+        let size: Sequence? = request.query.sequence("size", &faults)
+        if request.query.word("size") == nil {
+            faults.append(ParameterFault("size", .missing, "a number of events"))
+        }
+        guard let holder, let size else { throw Refusal.judging(faults) }
+        return .fetch(.tree(.anchor(holder: holder, size: size.value)), nil)
     }
 }

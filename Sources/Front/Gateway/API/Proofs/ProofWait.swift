@@ -56,7 +56,7 @@ package struct ProofWait: Sendable {
             phase = .fetching
             actions.append(.fetch(.tree(item)))
         case .proofHeld: phase = .awaitingCosignatures
-        case .fetched(let proof?) where proof.outcome == .found:
+        case .fetched(let proof?) where proof.outcome == .found || proof.isExpired:
             actions.append(finish(with: proof, state))
         case .fetched:
             // The next tick asks again.
@@ -76,7 +76,8 @@ package struct ProofWait: Sendable {
             do throws(Refusal) {
                 return .respond(
                     try ReceiptResponse.response(
-                        receipt, event, isMailLate: isMailLate, proof: proof?.bytes,
+                        receipt, event, isMailLate: isMailLate,
+                        proof: proof?.outcome == .found ? proof?.bytes : nil,
                         requestID: requestID))
             } catch {
                 return .respond(state.refuse(error, on: .compatible, requestID: requestID))

@@ -1,12 +1,19 @@
 import PeerWire
+import Records
 
 /// The responses of `ProofRoutes`.
 enum TreeResponse {
+    static let anchorSchema: Schema = .object([.required("anchored", .flag)])
+
     /// `fetched` is nil if no node replied.
     static func response(
         _ fetched: Fetched?, to item: TreeItem, requestID: String, _ state: GatewayState
     ) -> Response {
-        switch fetched?.outcome {
+        if let minimumIndex = fetched?.minimumIndex {
+            return .problem(404, "expired", reason(item, minimumIndex: minimumIndex), requestID)
+        }
+        if case .anchor = item { return anchorResponse(fetched, requestID: requestID, state) }
+        return switch fetched?.outcome {
         case .found: found(item, fetched?.bytes ?? [])
         case .absent:
             .problem(
@@ -23,12 +30,44 @@ enum TreeResponse {
         }
     }
 
+    private static func reason(_ item: TreeItem, minimumIndex: UInt64) -> String {
+        switch item {
+        case .tile, .leafEntries:
+            "Events of this tile have expired. Tiles of level 0 and of entries begin at index "
+                + "\(minimumIndex); /tlog/proof still proves the events that remain before it."
+        case .inclusion(let sequence):
+            "Event \(sequence.value) has expired, so the log no longer has its proof. A proof that "
+                + "was saved earlier is still valid."
+        case .consistency(let old):
+            "Consistency from \(old) events cannot be proven any more, because the events around "
+                + "that size have expired. That does not mean that the log has changed."
+        default: "The proof needs hashes of events that have expired."
+        }
+    }
+
+    private static func anchorResponse(
+        _ fetched: Fetched?, requestID: String, _ state: GatewayState
+    ) -> Response {
+        switch fetched?.outcome {
+        case .found: .json(Array(#"{"anchored":true}"#.utf8))
+        case .absent:
+            .problem(
+                404, "not-in-tree",
+                "The log has fewer events, or needs `daybook upgrade finish` to keep anchors.",
+                requestID)
+        case .damaged, nil:
+            state.refuse(
+                Refusal(.notReady, "No leader has recorded the anchor. Try again."), on: .native,
+                requestID: requestID)
+        }
+    }
+
     private static func found(_ item: TreeItem, _ body: [UInt8]) -> Response {
         let (type, caching): (StaticString, String) =
             switch item {
             case .tile, .leafEntries: ("application/octet-stream", "max-age=31536000, immutable")
             case .checkpointSize, .checkpoint, .key, .inclusion, .moment, .run, .inclusionPath,
-                .consistency:
+                .consistency, .anchor:
                 ("text/plain; charset=utf-8", "max-age=5")
             }
         return Response(

@@ -5,6 +5,7 @@ package import Transparency
 // - one request to a witness is under way at a time, and no outcome stops the requests for good
 // - a conflict is raised only if the witness rejects a proof, or has a larger checkpoint than the log
 //   has after the witness said so. What another gateway had signed is therefore never a conflict
+// - a proof that expiry has made impossible is a failure, never a conflict
 // - only a valid cosignature ends a conflict
 
 /// How a witness is doing, as one gateway sees it.
@@ -48,6 +49,9 @@ package struct WitnessTracker {
     private var notBefore: Instant = .zero
     /// nil while a cosignature is wanted, whatever the log's size.
     private var signedAt: Instant?
+    /// The size that the log is known to keep provable for the witness.
+    private var anchoredSize: UInt64 = 0
+    private var isAnchoring: Bool = false
 
     package init(name: String) { status = WitnessStatus(name: name) }
 
@@ -70,6 +74,31 @@ package struct WitnessTracker {
         isAsking = false
         if isAbsent, let logSize, oldSize > logSize { return conflict(size: oldSize, now: now) }
         notBefore = now.advanced(byNanoseconds: Self.secondNanoseconds)
+    }
+
+    /// The proof from `oldSize` needs hashes of expired events.
+    package mutating func noteExpired(now: Instant) {
+        let size: UInt64 = oldSize
+        // Needs no proof, so the witness says which size it has by now.
+        (isAsking, oldSize) = (false, 0)
+        // Unless it has just said so, another gateway may have moved it on.
+        guard corrections > 0 else { return }
+        fail(
+            "it has a checkpoint of \(size) events, and the hashes that prove consistency from there "
+                + "have expired. Have the witness forget this log", now: now)
+    }
+
+    /// The size of its newest cosignature, if the log has to be told of that now.
+    package mutating func beginAnchor() -> UInt64? {
+        guard !isAnchoring, status.signedSize > anchoredSize else { return nil }
+        isAnchoring = true
+        return status.signedSize
+    }
+
+    /// `size` is nil if the cluster did not respond.
+    package mutating func endAnchor(size: UInt64?) {
+        isAnchoring = false
+        anchoredSize = size ?? anchoredSize
     }
 
     package mutating func take(_ outcome: Outcome, now: Instant) {

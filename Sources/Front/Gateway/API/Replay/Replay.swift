@@ -5,6 +5,7 @@ package import Records
 // - at most one slice is requested at a time, and only a failed one again without room for output
 // - no row is written unless the reader's access was checked after its slice arrived
 // - a failure before `begin` is a refusal, and after it an abort; only a complete response has `end`
+// - a reader is told if events that it asked for may have expired: by a header, a row or the ending
 // - after the action that finishes the request, no input has any effect
 
 /// A response that is read from the log slice by slice: a replay, a page of a subscription, an export.
@@ -185,6 +186,11 @@ package struct Replay: Sendable {
         if phase != .streaming, let refusal = refusalOfPosition(slice.head) {
             return fail(refusal, &actions)
         }
+        if phase == .streaming, output.form.isBare, cursor.isOvertaken(by: slice.head) {
+            // Only a header can tell it, which it gets when it continues.
+            actions.append(.log(.overtakenByExpiry(cursor.range.from)))
+            return fail(Refusal(.notReady), &actions)
+        }
         // So that the acknowledgement of this page needs no `PositionCheck`.
         actions.append(.noteLogEnd(slice.head.end))
         switch cursor.take(slice, hasBegun: phase == .streaming) {
@@ -262,6 +268,7 @@ package struct Replay: Sendable {
         let stale: [(StaticString, String)] = ReadResponse.staleHeaders(head, isStale: isStale)
         var headers: [(StaticString, String)] =
             stale + output.form.headers(until: cursor.range.until)
+        headers += cursor.horizon?.headers ?? []
         if seesEnd { headers += LogValidation.endHeaders(from: cursor.range.from, head) }
         let stream: StreamHead = StreamHead(
             contentType: output.form.contentType, headers: headers, codingIndex: stale.count)

@@ -19,6 +19,8 @@ struct ReplayCursor: Sendable {
     private let follows: Bool
     /// The furthest end of the log that a node has shown. The next node must have applied as much.
     private(set) var logEnd: Sequence = .zero
+    /// nil unless events that it has passed may have expired.
+    private(set) var horizon: ExpiryHorizon?
 
     init(_ plan: ReplayPlan) {
         range = plan.slice
@@ -56,7 +58,7 @@ struct ReplayCursor: Sendable {
         logEnd = max(logEnd, head.end)
         if export != nil {
             guard let rows = export?.take(slice) else { return .malformed }
-            range.until = export?.until
+            (range.until, horizon) = (export?.until, export?.horizon)
             return range.until == nil ? .preparing : .rows(rows)
         }
         if !follows, !hasBegun { range.until = min(range.until ?? head.end, head.end) }
@@ -73,9 +75,18 @@ struct ReplayCursor: Sendable {
         guard let rows = range.form == .export ? ExportSlice(slice)?.rows : slice.rows else {
             return .malformed
         }
+        horizon = ExpiryHorizon.later(horizon, head.horizon)
         range.from = head.next
         range.waits = follows && head.next >= head.end
         return .rows(rows)
+    }
+
+    /// Whether events before the reader have expired since the last slice, and no row will say so.
+    func isOvertaken(by head: RowsHead) -> Bool {
+        let hasRows: Bool =
+            range.form == .export && range.filter.reach.acceptsErased
+            && range.filter.uniqueID == nil
+        return !hasRows && ExpiryHorizon.later(horizon, head.horizon) != horizon
     }
 
     /// Moves past events that have no row.

@@ -60,7 +60,9 @@ struct ReplayOutput: Sendable {
     ) {
         // With an id, an EventSource gets 204 when it reconnects.
         if !hasRows { announce(cursor, now: now, &actions) }
-        send(form.ending(before: cursor.range.from, leftOut: cursor.leftOut), now: now, &actions)
+        let ending: [UInt8] = form.ending(
+            before: cursor.range.from, leftOut: cursor.leftOut, horizon: cursor.horizon)
+        send(ending, now: now, &actions)
     }
 
     /// An id without an event. Empty if the client has it, or if the log has no such sequence yet: the

@@ -1,6 +1,7 @@
 import Bytes
 import HTTPWire
 import JSON
+package import PeerWire
 package import Records
 
 /// How a replay writes its rows: as lines, or each as a Server-Sent Event; as they are, or within a
@@ -66,6 +67,9 @@ package struct StreamForm: Sendable {
         return 0
     }
 
+    /// Whether it has rows and no ending.
+    var isBare: Bool { if case .rows = content { true } else { false } }
+
     var isPage: Bool { if case .page = content { true } else { false } }
 
     /// Whether its rows have only what follows from signed bytes.
@@ -117,11 +121,13 @@ package struct StreamForm: Sendable {
 
     /// What stands behind the last row. `place`: everything in front of it was looked at.
     /// `leftOut`: as in `ExportRun`.
-    package mutating func ending(before place: Sequence, leftOut: LeftOut? = nil) -> [UInt8] {
+    package mutating func ending(
+        before place: Sequence, leftOut: LeftOut? = nil, horizon: ExpiryHorizon? = nil
+    ) -> [UInt8] {
         var output: [UInt8] = []
         switch content {
         case .rows: break
-        case .page(var page): page.finish(before: place, &output)
+        case .page(var page): page.finish(before: place, horizon: horizon, &output)
         case .export(var export):
             export.report(leftOut)
             export.finish(&output)

@@ -22,7 +22,10 @@ struct TailBatch {
 
     /// nil unless the slice is a good response to a request for the records from `from` on.
     init?(_ slice: Slice, from: Sequence) {
-        guard slice.head.outcome == .found, slice.head.next >= from else { return nil }
+        guard slice.head.outcome == .found, slice.head.next >= from,
+            // Readers learn of an expiry from a node, and not all of them get a slice of a batch.
+            slice.head.horizon == nil
+        else { return nil }
         var records: [RecordView] = []
         var (offset, next): (Int, Sequence) = (0, from)
         for place in slice.places {

@@ -22,10 +22,12 @@ enum CountsResponse {
                 .array(.object([.required("time", .text()), .required("count", .integer())]))),
             .required("complete", .flag), .optional("searched", SearchResponse.searchedSchema),
             .optional("too_many_values", .array(.text())),
+            .optional("expired", ExpiryHorizon.schema),
         ])
 
     static func response(
-        _ search: CountSearch, _ request: CountRequest, views: Views, requestID: String
+        _ search: CountSearch, _ request: CountRequest, horizon: ExpiryHorizon? = nil,
+        views: Views, requestID: String
     ) -> Response {
         let searched: (events: UInt64, all: UInt64)? = search.searched
         let overflowed: [Int] = request.attributes.filter {
@@ -58,6 +60,7 @@ enum CountsResponse {
                     "too_many_values", overflowed.map { CountRequest.names[$0] }, to: &output)
             }
             if let searched { SearchResponse.append(searched, in: &object, to: &output) }
+            horizon?.append(in: &object, to: &output)
             object.close(to: &output)
         }
         return Response(

@@ -1,4 +1,5 @@
 import JSON
+import PeerWire
 import Records
 
 /// The response of `GET /v1/volume`: the log's sequence at the start of each interval.
@@ -8,9 +9,10 @@ enum VolumeResponse {
             "buckets",
             .array(.object([.required("time", .time), .required("sequence", .integer())]))),
         .required("until", .integer()), .required("recorded_until", .time),
+        .optional("expired", ExpiryHorizon.schema),
     ])
 
-    static func response(_ search: VolumeSearch) -> Response {
+    static func response(_ search: VolumeSearch, horizon: ExpiryHorizon? = nil) -> Response {
         var body: [UInt8] = []
         var object: JSONObjectWriter = JSONObjectWriter(to: &body)
         object.name("buckets", to: &body)
@@ -27,6 +29,7 @@ enum VolumeResponse {
             object.member("until", last.sequence.value, to: &body)
             object.member("recorded_until", RFC3339.text(last.time), to: &body)
         }
+        horizon?.append(in: &object, to: &body)
         object.close(to: &body)
         return .json(body)
     }

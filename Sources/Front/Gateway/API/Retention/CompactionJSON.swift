@@ -8,6 +8,7 @@ enum CompactionJSON {
     static let figures: [Schema.Member] = [
         .required("events_compacted", .integer()), .required("events_erased", .integer()),
         .required("bytes_before", .integer()), .required("bytes_after", .integer()),
+        .required("events_expired", .integer()),
     ]
 
     /// The state of the log as the leader tells it.
@@ -54,5 +55,6 @@ enum CompactionJSON {
         object.member("events_erased", figures.erased, to: &output)
         object.member("bytes_before", figures.bytesBefore, to: &output)
         object.member("bytes_after", figures.bytesAfter, to: &output)
+        object.member("events_expired", figures.expired, to: &output)
     }
 }

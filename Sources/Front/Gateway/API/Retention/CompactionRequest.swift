@@ -10,17 +10,26 @@ struct CompactionRequest {
     /// Where the page of a dry run begins.
     let from: UInt64
 
-    init(_ parameters: inout ParameterReader, _ bytes: Span<UInt8>) throws(Refusal) {
+    init(
+        _ parameters: inout ParameterReader, _ bytes: Span<UInt8>, rules: LogRules
+    ) throws(Refusal) {
         policy = Self.policy(&parameters)
-        let order: CompactionOrder? = CompactionOrder(policy, sealsFirst: true)
-        if order == nil {
-            parameters.fault(
-                .policy, .unrecognized, "latest, or newer-than:DAYS with 1 to 36500 days")
+        let order: CompactionOrder? = Self.order(policy, &parameters)
+        if order?.policy == .expire, rules < .v4 {
+            parameters.fault(.policy, .notAllowed, "expire only after `daybook upgrade finish`")
         }
         isDryRun = parameters.flag(.dryRun) ?? false
         from = Self.from(&parameters, bytes)
         guard let order, parameters.faults.isEmpty else { throw Refusal.judging(parameters.faults) }
         self.order = order
+    }
+
+    /// nil after an error.
+    static func order(_ policy: String, _ parameters: inout ParameterReader) -> CompactionOrder? {
+        if let order = CompactionOrder(policy, sealsFirst: true) { return order }
+        parameters.fault(
+            .policy, .unrecognized, "\(CompactionOrder.policySyntax) with 1 to 36500 days")
+        return nil
     }
 
     private static func policy(_ parameters: inout ParameterReader) -> String {
@@ -34,7 +43,7 @@ struct CompactionRequest {
     }
 
     /// Only a JSON number: unlike `ParameterReader.number`, no digits in a string.
-    private static func from(_ parameters: inout ParameterReader, _ bytes: Span<UInt8>) -> UInt64 {
+    static func from(_ parameters: inout ParameterReader, _ bytes: Span<UInt8>) -> UInt64 {
         switch parameters.set[.from] {
         case .absent: return 0
         case .value(let node):

@@ -9,7 +9,8 @@ enum ErasureListing {
     static let details: [UInt8] = Array("{\"purpose\":\"erasure\"}".utf8)
 
     private static let members: [StaticString] = [
-        "unique_id", "erased", "sequence", "revision", "recorded_at", "leaf_hash",
+        "unique_id", "erased", "expired", "first_sequence", "sequence", "revision", "recorded_at",
+        "leaf_hash",
     ]
 
     static func reduce(_ rows: [UInt8]) -> [UInt8] {

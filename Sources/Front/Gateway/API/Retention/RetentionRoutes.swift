@@ -13,9 +13,10 @@ enum RetentionRoutes {
             .optional(.policy, .slug), .optional(.dryRun, .flag), .optional(.from, .integer),
         ], options: .destructive,
         response: .json(.either([RetentionJSON.runSchema, RetentionJSON.estimateSchema]))
-    ) { request, bytes, _, _ throws(Refusal) in
+    ) { request, bytes, state, _ throws(Refusal) in
         try request.readBody(bytes)
-        let asked: CompactionRequest = try CompactionRequest(&request.parameters, bytes)
+        let asked: CompactionRequest = try CompactionRequest(
+            &request.parameters, bytes, rules: state.logRules)
         if asked.isDryRun {
             return .cluster(.estimate(asked.order, from: asked.from), author: request.credential.id)
         }

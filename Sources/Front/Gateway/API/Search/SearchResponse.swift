@@ -7,7 +7,7 @@ package enum SearchResponse {
     static let schema: Schema = .object([
         .required("results", .array(.either([EventJSON.schema, EventJSON.summary]))),
         .optional("count", .integer()), .required("complete", .flag), .optional("next", .text()),
-        .optional("searched", searchedSchema),
+        .optional("searched", searchedSchema), .optional("expired", ExpiryHorizon.schema),
     ])
 
     package static func response(
@@ -15,8 +15,9 @@ package enum SearchResponse {
     ) -> Response {
         switch search.report {
         case .counts(let counts, let request):
-            CountsResponse.response(counts, request, views: search.views, requestID: requestID)
-        case .volume(let volume): VolumeResponse.response(volume)
+            CountsResponse.response(
+                counts, request, horizon: search.horizon, views: search.views, requestID: requestID)
+        case .volume(let volume): VolumeResponse.response(volume, horizon: search.horizon)
         case nil: page(of: search, requestID: requestID, now: now, state)
         }
     }
@@ -50,6 +51,7 @@ package enum SearchResponse {
             if let count = result.count { object.member("count", count, to: &output) }
             object.member("complete", result.isComplete, to: &output)
             if let searched = result.searched { append(searched, in: &object, to: &output) }
+            search.horizon?.append(in: &object, to: &output)
             if let next = result.next {
                 object.member("next", search.binding.cursor(next), to: &output)
             }

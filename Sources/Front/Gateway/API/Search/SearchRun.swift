@@ -54,6 +54,8 @@ package struct SearchRun: Sendable {
     /// Slices that were read for it.
     package private(set) var sliceCount = 0
     private var end: Sequence?
+    /// nil unless events that it looked for may have expired.
+    private(set) var horizon: ExpiryHorizon?
 
     /// `position`: of the request's cursor.
     init(
@@ -144,6 +146,7 @@ package struct SearchRun: Sendable {
         let end = end ?? from?.end ?? slice.head.end
         self.end = end
         guard slice.head.end >= end else { return false }
+        horizon = ExpiryHorizon.later(horizon, slice.head.horizon)
         switch way {
         case .bySequence(var search):
             search.take(slice, end: end)

@@ -1,5 +1,6 @@
 import Bytes
 import JSON
+import PeerWire
 import Records
 
 /// The next events of a subscription, as one JSON object.
@@ -11,7 +12,7 @@ package struct EventPage: Sendable {
 
     static let schema: Schema = .object([
         .required("events", .array(EventJSON.schema)), .optional("sequence", .integer()),
-        .required("lease", .hexadecimal(32)),
+        .optional("expired", ExpiryHorizon.schema), .required("lease", .hexadecimal(32)),
     ])
 
     let reader: Identifier
@@ -62,13 +63,20 @@ package struct EventPage: Sendable {
     }
 
     /// Appends the end. Everything in front of `place` was looked at, unless an event had no room.
-    mutating func finish(before place: Sequence, _ output: inout [UInt8]) {
+    mutating func finish(
+        before place: Sequence, horizon: ExpiryHorizon? = nil, _ output: inout [UInt8]
+    ) {
         begin(&output)
         JSONWriter.appendRaw("\n],", to: &output)
         let next = next ?? place.value
         if next > 0 {
             JSONWriter.appendRaw("\"sequence\":", to: &output)
             JSONWriter.append(next - 1, to: &output)
+            output.append(UInt8(ascii: ","))
+        }
+        if let horizon {
+            JSONWriter.appendRaw("\"expired\":", to: &output)
+            horizon.append(to: &output)
             output.append(UInt8(ascii: ","))
         }
         JSONWriter.appendRaw("\"lease\":\"", to: &output)

@@ -11,6 +11,7 @@ package enum ParameterName: UInt8, CaseIterable, Sendable {
     case sortBy, sortOrder, rules, newPassword, reach, clusterAdministrator, timeZone, dateOrder,
         pageSeconds
     case lease, sequence, recordReads, batch, withoutNotes, administration, by, every
+    case everySeconds, periods, confirm
     case uniqueIDs
 
     /// The name on the wire.
@@ -28,6 +29,7 @@ package enum ParameterName: UInt8, CaseIterable, Sendable {
         "reach", "cluster_administrator", "time_zone", "date_order", "page.seconds",
         "lease", "sequence", "record_reads", "batch", "without_notes", "administration", "by",
         "every",
+        "every_seconds", "periods", "confirm",
         "unique_ids",
     ]
 }

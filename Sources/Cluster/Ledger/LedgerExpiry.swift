@@ -1,0 +1,33 @@
+import Bytes
+import Records
+
+// Nodes drop the index rows of expired events at different moments. Once that can happen, no result of
+// an entry depends on which rows this node has: the leader has decided, and the entry says it.
+
+extension Ledger {
+    private static let expiryTag: UInt8 = 20
+
+    /// Whether this node's index, or that of a leader, may lack expired rows.
+    package var mayLackRows: Bool { expiryBound != nil || startedAfterExpiry }
+
+    mutating func raiseExpiryBound(for order: CompactionOrder, at time: Timestamp) {
+        guard order.policy == .expire else { return }
+        let bounds: [Timestamp] = order.applications.map { $0.bound(at: time).timeBound }
+        expiryBound = (bounds + [order.timeBound(at: time), expiryBound].compactMap { $0 }).max()
+    }
+
+    /// Adds nothing to the state of a log that had no expiry.
+    func appendExpirySection(to bytes: inout [UInt8]) {
+        guard let expiryBound else { return }
+        bytes.append(Self.expiryTag)
+        bytes.append(littleEndian: expiryBound.microseconds)
+    }
+
+    mutating func readExpirySection(
+        _ cursor: inout ByteCursor, _ bytes: Span<UInt8>
+    ) throws(ByteDefect) {
+        guard cursor.remaining > 0, bytes[cursor.offset] == Self.expiryTag else { return }
+        _ = try cursor.take(1)
+        expiryBound = Timestamp(microseconds: try cursor.integer(bytes))
+    }
+}

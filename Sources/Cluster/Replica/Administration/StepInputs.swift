@@ -1,0 +1,44 @@
+import Ledger
+import Records
+import SegmentLog
+
+/// The segments of the next step of a run or a baseline.
+struct StepInputs {
+    private(set) var segments: [SegmentDescriptor]
+    /// How far the step gets, in segments as they were sealed.
+    private(set) var sealCount: UInt64
+
+    /// At most `limit` segments after the first `doneCount` of `segmentCount` sealed ones; nil while
+    /// the archive has none of them.
+    init?(after doneCount: UInt64, of segmentCount: UInt64, limit: Int, _ archive: Manifest) {
+        // A run can merge segments between two steps of a baseline, and across its ends.
+        var sealed: UInt64 = 0
+        segments = []
+        for segment in archive.segments where sealed < segmentCount && segments.count < limit {
+            sealed += segment.sealCount
+            if sealed > doneCount { segments.append(segment) }
+        }
+        guard !segments.isEmpty else { return nil }
+        sealCount = min(sealed, segmentCount) - doneCount
+    }
+
+    /// nil until the archive has a segment behind those of the run.
+    init?(of run: CompactionRun, limit: Int, mergedByteLimit: Int, _ archive: Manifest) {
+        guard archive.sealCount > run.segmentCount else { return nil }
+        self.init(after: run.doneCount, of: run.segmentCount, limit: limit, archive)
+        guard run.policy == .expire, let first = segments.first else { return }
+        // Segments that begin after every bound cannot change.
+        let bound: Timestamp = run.applications.map(\.timeBound).reduce(run.timeBound, max)
+        if let last = segments.firstIndex(where: { $0.seal.timestamp >= bound }) {
+            segments.removeSubrange((last + 1)...)
+            sealCount = run.segmentCount - run.doneCount
+        }
+        // The previous step's last output takes more while it is small.
+        if first.seal.timestamp < run.timeBound,
+            let place = archive.place(holding: first.firstIndex.previous),
+            archive.segments[place].byteCount < mergedByteLimit / 2
+        {
+            segments.insert(archive.segments[place], at: 0)
+        }
+    }
+}

@@ -1,0 +1,143 @@
+import BugZoo
+import Bytes
+import Records
+
+/// What becomes of a stored record, stub or pruned run.
+enum RecordFate {
+    case stays
+    case compacted
+    case erased(mark: Digest)
+    /// Only its leaf entry stays.
+    case expired
+    /// It becomes part of a pruned run.
+    case pruned
+
+    var isPruned: Bool { if case .pruned = self { true } else { false } }
+}
+
+/// Decides the fates of one compaction, in the order of sequences.
+struct RecordFates {
+    private let rules: CompactionRules
+    private let superseded: SupersededBits
+    /// The place of the next erased event in `rules.erased`, and its sequence; the highest of all when
+    /// there is none.
+    private var nextErased: Int
+    private var nextErasedSequence: Sequence
+    /// Nothing that was recorded at or after it goes by the policy.
+    private let latestBound: Timestamp
+    private var boundsBySlug: [[UInt8]: Timestamp] = [:]
+    private var boundsByNumber: [UInt32: Timestamp] = [:]
+
+    init(_ rules: CompactionRules, _ superseded: SupersededBits, from first: Sequence) {
+        self.rules = rules
+        self.superseded = superseded
+        nextErased = rules.erased.firstPlace(from: first)
+        nextErasedSequence = rules.erased.sequence(nextErased)
+        let applications: [ApplicationBound] =
+            rules.policy == .expire ? rules.expiry.applications : []
+        latestBound = applications.map(\.timeBound).reduce(rules.timeBound, max)
+        for application in applications where application.timeBound > rules.timeBound {
+            boundsBySlug[Array(application.slug.utf8)] = application.timeBound
+            boundsByNumber[application.number] = application.timeBound
+        }
+    }
+
+    mutating func fate(
+        of stored: StoredHead, _ bytes: Span<UInt8>, _ sequence: Sequence, _ recordedAt: Timestamp
+    ) throws(EntryDefect) -> RecordFate {
+        if let mark = erasedMark(at: sequence) {
+            switch stored.resource {
+            case .auditEvent, .stub: return .erased(mark: mark)
+            case .administration:
+                guard RecordErasure.isMark(mark) else {
+                    throw .record(offset: stored.range.lowerBound)
+                }
+                return .erased(mark: mark)
+            // An erasure can name what an expiry was removing at that moment.
+            case .erased, .expired, .pruned: break
+            }
+        }
+        if stored.resource == .pruned { return rules.policy == .expire ? .pruned : .stays }
+        guard sequence < rules.cut, recordedAt < latestBound else { return .stays }
+        switch rules.policy {
+        case .erasures: return .stays
+        case .expire: return try expiry(of: stored, bytes, sequence, recordedAt)
+        case .latest where !superseded.contains(sequence): return .stays
+        case .latest, .newerThan:
+            guard stored.resource == .auditEvent else { return .stays }
+            let record: RecordView = try stored.view(bytes)
+            return isHeld(record, bytes, sequence, recordedAt) ? .stays : .compacted
+        }
+    }
+
+    /// Passes the erased events up to `sequence`; the mark if it is one itself.
+    private mutating func erasedMark(at sequence: Sequence) -> Digest? {
+        while nextErasedSequence.value <= sequence.value {
+            let event: (sequence: Sequence, mark: Int) = rules.erased.events[nextErased]
+            nextErased += 1
+            nextErasedSequence = rules.erased.sequence(nextErased)
+            if event.sequence == sequence { return rules.erased.mark(event.mark) }
+        }
+        return nil
+    }
+
+    private func isHeld(
+        _ record: RecordView, _ bytes: Span<UInt8>, _ sequence: Sequence, _ recordedAt: Timestamp
+    ) -> Bool {
+        guard !PlantedBug.holdIgnored.isPlanted else { return false }
+        return rules.held.contains(bytes, record.uniqueID) || superseded.pinned.contains(sequence)
+    }
+
+    private func expiry(
+        of stored: StoredHead, _ bytes: Span<UInt8>, _ sequence: Sequence, _ recordedAt: Timestamp
+    ) throws(EntryDefect) -> RecordFate {
+        let gone: RecordFate = recordedAt < rules.timeBound ? .pruned : .expired
+        switch stored.resource {
+        case .administration, .erased, .pruned: return .stays
+        case .expired: return gone.isPruned ? .pruned : .stays
+        case .auditEvent:
+            let record: RecordView = try stored.view(bytes)
+            let bound: Timestamp = bound(
+                ofOwner: record.foreignOwner,
+                writer: boundsBySlug.isEmpty ? [] : bytes.copy(record.application))
+            guard recordedAt < bound, !isHeld(record, bytes, sequence, recordedAt) else {
+                return .stays
+            }
+            return continues(sequence, past: bound) ? .compacted : gone
+        case .stub:
+            let stub: RecordStub = try RecordStub(decoding: bytes, in: stored.range)
+            guard case .compacted(_, _, _, _, let uniqueID, let authorship) = stub else {
+                throw .record(offset: stored.range.lowerBound)
+            }
+            let bound: Timestamp = bound(
+                ofOwner: authorship?.foreignOwner, writer: authorship?.writer.application ?? [])
+            let stays: Bool =
+                recordedAt >= bound || continues(sequence, past: bound)
+                || superseded.pinned.contains(sequence)
+                || rules.held.contains(uniqueID.span, 0..<uniqueID.count)
+            return stays ? .stays : gone
+        }
+    }
+
+    /// The owner's period counts, so that all revisions of a unique_id share one.
+    private func bound(ofOwner foreignOwner: UInt16?, writer: [UInt8]) -> Timestamp {
+        if let foreignOwner { return boundsByNumber[UInt32(foreignOwner)] ?? rules.timeBound }
+        return boundsBySlug[writer] ?? rules.timeBound
+    }
+
+    private func continues(_ sequence: Sequence, past bound: Timestamp) -> Bool {
+        superseded.continued[sequence].map { $0 >= bound } ?? false
+    }
+}
+
+extension StoredHead {
+    /// Of an audit or administrative event.
+    func view(_ bytes: Span<UInt8>) throws(EntryDefect) -> RecordView {
+        try RecordView(decoding: bytes, at: range.lowerBound, end: range.upperBound)
+    }
+
+    /// Of a stub.
+    func leafEntry(_ bytes: Span<UInt8>) throws(EntryDefect) -> [UInt8] {
+        try RecordStub(decoding: bytes, in: range).leafEntry
+    }
+}

@@ -1,0 +1,180 @@
+import BugZoo
+import Compaction
+import Records
+import RevisionTables
+import SegmentLog
+
+/// What a compaction or an estimate has to know about other revisions of its events. One pass over
+/// the index serves all steps of a run.
+struct SupersededSearch {
+    /// All that the result depends on, besides the rows.
+    struct Question: Equatable {
+        let policy: CompactionPolicy
+        let cut: Sequence
+        /// Of an expiry: the cluster's and those of applications, in ascending order.
+        let timeBounds: [Timestamp]
+
+        init(_ rules: CompactionRules) {
+            policy = rules.policy
+            cut = rules.cut
+            let all: [Timestamp] = [rules.timeBound] + rules.expiry.applications.map(\.timeBound)
+            timeBounds =
+                policy == .expire
+                ? Set(all.map(\.microseconds)).sorted().map { Timestamp(microseconds: $0) } : []
+        }
+    }
+
+    enum Stage {
+        case findingSuperseded(SupersededPass)
+        case findingContinued(ContinuedPass)
+        case superseded(SequenceBits)
+        case continued(ContinuedPass.Result)
+    }
+
+    let question: Question
+    var stage: Stage
+
+    var isPassing: Bool {
+        switch stage {
+        case .findingSuperseded, .findingContinued: true
+        case .superseded, .continued: false
+        }
+    }
+
+    /// Whether the result holds after a step of an expiry: see `ContinuedPass`.
+    var outlastsExpiry: Bool { question.policy == .expire }
+
+    mutating func step(byteBudget: Int, disk: some Disk) throws(IndexFailure) {
+        switch stage {
+        case .findingSuperseded(var pass):
+            // Lets go of the pass, so that its bitmap is not copied.
+            stage = .superseded(SequenceBits())
+            let found: SequenceBits? = try pass.step(byteBudget: byteBudget, disk: disk)
+            stage = found.map { .superseded($0) } ?? .findingSuperseded(pass)
+        case .findingContinued(var pass):
+            stage = .superseded(SequenceBits())
+            let found: ContinuedPass.Result? = try pass.step(byteBudget: byteBudget, disk: disk)
+            stage = found.map { .continued($0) } ?? .findingContinued(pass)
+        case .superseded, .continued: break
+        }
+    }
+
+    /// The result for the events in `range`; nil while the pass is under way.
+    func bits(in range: Range<Sequence>) -> SupersededBits? {
+        switch stage {
+        case .findingSuperseded, .findingContinued: return nil
+        case .superseded(let found):
+            let (first, words): (Sequence, [UInt64]) = found.bitmap(of: range)
+            return SupersededBits(first: first, words: words)
+        case .continued(let found):
+            var bits: SupersededBits = SupersededBits(words: [])
+            bits.continued = found.continued(in: range)
+            bits.pinned = Set(found.pinned.elements(in: range))
+            return bits
+        }
+    }
+}
+
+extension Maintainer {
+    /// What the index says about the events of `inputs`; nil when that takes another step.
+    mutating func supersededBits(
+        for rules: CompactionRules, of inputs: [SegmentDescriptor]
+    ) throws(ReadFailure) -> SupersededBits? {
+        var search: SupersededSearch? = superseded.take()
+        let bits: SupersededBits? = try advance(&search, for: rules, of: inputs, tail: [])
+        superseded = search
+        try removeTables()
+        return bits
+    }
+
+    /// The same for an estimate of the segment at `offset`. Its cut may lie in `tail`.
+    mutating func estimatedBits(
+        for rules: CompactionRules, at offset: Int, tail: [SegmentDescriptor]
+    ) throws(ReadFailure) -> SupersededBits? {
+        var search: SupersededSearch? = estimated.take()
+        let inputs: [SegmentDescriptor] = Array(segments(with: tail).dropFirst(offset).prefix(1))
+        let bits: SupersededBits? = try advance(&search, for: rules, of: inputs, tail: tail)
+        estimated = search
+        try removeTables()
+        return bits
+    }
+
+    private func advance(
+        _ search: inout SupersededSearch?, for rules: CompactionRules,
+        of inputs: [SegmentDescriptor], tail: [SegmentDescriptor]
+    ) throws(ReadFailure) -> SupersededBits? {
+        guard rules.policy == .latest || rules.policy == .expire, let first = inputs.first,
+            let last = inputs.last
+        else { return SupersededBits(words: []) }
+        let question: SupersededSearch.Question = SupersededSearch.Question(rules)
+        if search?.question != question {
+            search = SupersededSearch(question: question, stage: try begin(question, tail: tail))
+        }
+        do throws(IndexFailure) {
+            try search?.step(byteBudget: supersededStepBytes, disk: disk)
+        } catch {
+            throw try discarding(error)
+        }
+        return search?.bits(in: first.firstSequence..<last.nextSequence)
+    }
+
+    private func begin(
+        _ question: SupersededSearch.Question, tail: [SegmentDescriptor]
+    ) throws(ReadFailure) -> SupersededSearch.Stage {
+        let tailRows: SegmentRows? = try rows(of: tail, before: question.cut)
+        let wanted: Sequence = PlantedBug.cutIgnored.isPlanted ? tables.nextSequence : question.cut
+        let cut: Sequence = tailRows == nil ? min(wanted, tables.nextSequence) : question.cut
+        var bounds: [ContinuedPass.Bound] = []
+        for time in question.timeBounds {
+            let sequence: Sequence = try firstSequence(since: time, tail: tail)
+            bounds.append(ContinuedPass.Bound(time: time, sequence: sequence))
+        }
+        do throws(IndexFailure) {
+            guard question.policy == .expire else {
+                return .findingSuperseded(
+                    try SupersededPass(tables, tail: tailRows, cut: cut, disk: disk))
+            }
+            return .findingContinued(
+                try ContinuedPass(tables, tail: tailRows, cut: cut, bounds: bounds, disk: disk))
+        } catch {
+            throw try discarding(error)
+        }
+    }
+
+    /// Divides the events that have rows into those recorded before `time` and the others. Within a
+    /// pruned entry it is not exact, and need not be.
+    private func firstSequence(
+        since time: Timestamp, tail: [SegmentDescriptor]
+    ) throws(ReadFailure) -> Sequence {
+        if let offset = manifest.place(since: time) {
+            return try ArchiveReader(disk: disk).places(of: offset, in: manifest)
+                .firstSequence(since: time)
+        }
+        var found: Sequence = manifest.nextSequence
+        for segment in segments(with: tail).dropFirst(manifest.segments.count) {
+            try walk(segment) { step, _ throws(ReadFailure) in
+                let ahead: Int64 = time.microseconds - step.header.timestamp.microseconds
+                guard ahead > 0 else { return false }
+                found = step.header.firstSequence.advanced(
+                    by: min(Int(ahead), step.header.recordCount))
+                return true
+            }
+        }
+        return found
+    }
+
+    /// The rows of the events before `cut` that no table has yet; nil if there are none.
+    private func rows(
+        of tail: [SegmentDescriptor], before cut: Sequence
+    ) throws(ReadFailure) -> SegmentRows? {
+        guard !tail.isEmpty, tables.nextSequence < cut else { return nil }
+        var rows = SegmentRows(seed: tables.seed, within: tables.nextSequence..<cut)
+        for segment in segments(with: tail).dropFirst(manifest.segments.count) {
+            try walk(segment) { step, walk throws(ReadFailure) in
+                try rows.append(step, of: walk)
+                return true
+            }
+        }
+        return rows
+    }
+}
