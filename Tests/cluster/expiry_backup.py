@@ -25,6 +25,7 @@ from support.wire import Answer, equal, holds
 OLD: bytes = b"old-event-"
 OLD_COUNT: int = 900
 HELD: str = "held-event"
+OTHER_APPLICATION: str = "planoorder"
 FAR_ENTRY: int = 1 << 40
 
 
@@ -41,6 +42,18 @@ def read_segments(directory: Path, code: int = 0) -> list[Any]:
     done = subprocess.run(command, capture_output=True, text=True, timeout=120, check=False)
     equal(done.returncode, code, f"the exit code of read_segments.py ({done.stderr})")
     return [json.loads(line) for line in done.stdout.splitlines()]
+
+
+def back_up(cluster: ExpiryCluster, name: str, *flags: str) -> subprocess.CompletedProcess[str]:
+    """Waits until a checkpoint covers all events first."""
+    end: int = cluster.status()["next_sequence"]
+
+    def is_signed() -> bool:
+        response: Answer = cluster.ask("GET", "/tlog/checkpoint")
+        return response.status == 200 and int(response.body.split(b"\n")[1]) >= end
+
+    until(is_signed, 120, "a checkpoint has all events", 0.1)
+    return cluster.execute("backup", str(cluster.directory / name), *flags)
 
 
 @contextlib.contextmanager
@@ -104,15 +117,7 @@ class Story:
         self.cluster.seal()
 
     def back_up(self, name: str, *flags: str) -> subprocess.CompletedProcess[str]:
-        """Waits until a checkpoint covers all events first."""
-        end: int = self.cluster.status()["next_sequence"]
-
-        def is_signed() -> bool:
-            response: Answer = self.cluster.ask("GET", "/tlog/checkpoint")
-            return response.status == 200 and int(response.body.split(b"\n")[1]) >= end
-
-        until(is_signed, 120, "a checkpoint has all events", 0.1)
-        return self.cluster.execute("backup", str(self.root / name), *flags)
+        return back_up(self.cluster, name, *flags)
 
     def copy(self, name: str) -> Path:
         self.copies += 1
@@ -246,11 +251,51 @@ def check_forgeries(suite: Suite, story: Story) -> None:
             cluster.kill()
             shutil.rmtree(cluster.data())
             shutil.copytree(root / "honest", cluster.data())
-            forge(cluster.data() / "node", edit, compaction)
+            forge(cluster.files(), edit, compaction)
             cluster.restart()
             good: Path = story.copy("before")
             says(cluster.execute("backup", str(good), code=1), "no node has events that agree")
             holds(contents(good) == contents(root / "before"), "the backup was changed")
+
+
+def check_mixed_removals(cluster: ExpiryCluster) -> None:
+    backup: Path = cluster.directory / "backup"
+
+    def check(removed: str, *gone: bytes) -> None:
+        equal(back_up(cluster, backup.name).stderr, "", "warnings")
+        key: str = (backup / "log.vkey").read_text().strip()
+        verdict: str = cluster.offline("verify", str(backup), "--key", key, "--strict").stdout
+        holds(re.search(f"signed record: {removed}\n", verdict), verdict)
+        equal(holding(backup, *gone), [], "files with removed ids")
+        read_segments(backup)
+
+    cluster.post("revised", "erased-first", "erased-later", HELD)
+    cluster.post("revised", notes=["second"])
+    cluster.post("short-1", "short-2", application=OTHER_APPLICATION)
+    cluster.command("hold", "add", HELD, "--reason", "a case")
+    cluster.command("compact", "--wait")
+    cluster.command("erase", "erased-first", "--reason", "a request", "--wait")
+    cluster.await_settled()
+    check("1 compacted, 1 erased, 0 before-upgrade", b"erased-first")
+    cluster.advance(20)
+    period: tuple[str, ...] = ("--period", f"{OTHER_APPLICATION}:10", "--every", "24h")
+    cluster.command("retention", "set", "--policy", "expire:365", *period, "--confirm")
+    until(lambda: "short-1" not in cluster.ids(), 120, "the application's events expire", 0.1)
+    until(lambda: cluster.status()["compaction"]["run"]["state"] == "completed", 120, "the run ends", 0.1)
+    cluster.command("retention", "clear")
+    cluster.command("erase", "erased-later", "--reason", "a request", "--wait")
+    cluster.expire(365)
+    check("1 compacted, 2 erased, 0 before-upgrade, 2 expired", b"short-", b"erased-")
+    cluster.advance(20)
+    cluster.expire(15)
+    check(r"0 compacted, 2 erased, 0 before-upgrade, \d+ expired", b"revised")
+    # The first records expire too, and the newest has an earlier bound than the runs.
+    cluster.command("hold", "delete", HELD)
+    cluster.post("last")
+    cluster.advance(20)
+    cluster.expire(15)
+    cluster.expire(365)
+    check(r"0 compacted, 2 erased, 0 before-upgrade, \d+ expired", HELD.encode())
 
 
 def main() -> int:
@@ -261,6 +306,11 @@ def main() -> int:
         check_readers(suite, story)
         check_restores(suite, story)
         check_forgeries(suite, story)
+    with (
+        suite.check("a backup of three nodes stays proven through compactions, erasures and expiries"),
+        expiry_cluster(3, "--checkpoint-every-s", "1") as cluster,
+    ):
+        check_mixed_removals(cluster)
     return int(suite.finish())
 
 

@@ -336,7 +336,8 @@ package struct Verification<D: Disk> {
     ) -> String {
         "\(file.isArchived ? "archive" : "tail"), generation \(file.generation), "
             + "\(Counted.text(count.entries, "entry", "entries")), "
-            + Counted.text(count.records, file.descriptor?.hasExpiry == true ? "sequence" : "record")
+            + Counted.text(
+                count.records, file.descriptor?.hasExpiry == true ? "sequence" : "record")
     }
 
     private mutating func verify(
