@@ -111,7 +111,9 @@ package struct SegmentEntries {
 
     private func follows(_ entry: EntryHeader) -> Bool {
         guard entry.kind != .pruned || hasExpiry else { return false }
-        let entry: EntryHeader = entry.asFirst(from: lastIndex.next)
+        // After damage, a pruned entry's first index is unknown.
+        let isAdjacent: Bool = previous != nil || position == header?.byteCount
+        let entry: EntryHeader = isAdjacent ? entry.asFirst(from: lastIndex.next) : entry
         if let previous { return entry.follows(previous) }
         // Behind damage the index alone can be held against anything.
         guard lastIndex.next == header?.firstIndex ?? .zero, let header else {
