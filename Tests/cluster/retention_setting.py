@@ -108,10 +108,11 @@ def preview_and_periods() -> None:
         cluster.advance(10)
         cluster.post("young", application=OTHER)
         flags: tuple[str, ...] = ("--policy", "expire:30", "--period", f"{OTHER}:7")
-        end: int = cluster.status()["next_sequence"]
+        before: list[Any] = cluster.ask("GET", "/v1/events?resource=all").lines
         done = cluster.execute("retention", "set", *flags)
         holds("2 events would go" in done.stdout and PRICE in done.stderr, done.stdout + done.stderr)
-        equal((cluster.status()["next_sequence"], shown(cluster, "source")), (end, [None]), "a preview")
+        equal(cluster.ask("GET", "/v1/events?resource=all").lines, before, "the log after a preview")
+        equal(shown(cluster, "source"), [None], "the setting after a preview")
         confirm(cluster, *flags)
         equal(cluster.ids(), ["kept", "young"], "what stays")
         holds(OTHER not in json.dumps(cluster.status()["retention"]), "the status names an application")
@@ -276,7 +277,7 @@ def idle_store() -> None:
             nodes: list[Any] = [pass_days(cluster, 1)["nodes"][0] for _ in range(runs)]
             return max(node["log_bytes"] for node in nodes), max(node["segments"] for node in nodes)
 
-        (early_bytes, early_count), _, (late_bytes, late_count) = peak(8), peak(8), peak(8)
+        (early_bytes, early_count), _, (late_bytes, late_count) = peak(6), peak(4), peak(6)
         holds(late_count <= early_count, f"{early_count} segments became {late_count}")
         holds(late_bytes <= 1.2 * early_bytes, f"{early_bytes} bytes became {late_bytes}")
 

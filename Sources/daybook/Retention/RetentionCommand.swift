@@ -9,7 +9,8 @@ enum RetentionCommand {
 
     static let commands: [Command] = [
         Command(
-            words: ["retention", "show"], summary: "show the retention schedule in force",
+            words: ["retention", "show"], aliases: ["list"],
+            summary: "show the retention schedule in force",
             flags: Flag.connection + [.json],
             examples: ["daybook retention show", "daybook retention show --json"], run: show),
         Command(
