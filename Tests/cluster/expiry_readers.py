@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from support.expiry import APPLICATION, ExpiryCluster, expiry_cluster
-from support.harness import ROOT, Suite
+from support.harness import ROOT, Suite, until
 from support.wire import Answer, equal, holds
 
 OLD: list[str] = [f"old-{number}" for number in range(900)]
@@ -22,6 +22,7 @@ HELD: str = OLD[450]
 NEW: list[str] = [f"new-{number}" for number in range(5)]
 # A stream has a row for each gap between survivors, and for each slice.
 RANGE_LIMIT: int = 20
+OTHER_APPLICATION: str = "planoorder"
 
 
 class Readers:
@@ -93,7 +94,7 @@ class Readers:
             found: Any = self.search("index", **order)
             equal({row["unique_id"] for row in found["results"]}, {HELD, *NEW}, f"the results of {order}")
             equal(found["expired"]["before_sequence"], self.horizon, "the horizon of a search")
-        counts: Any = self.search("counts")
+        counts: Any = self.search("counts", filters=[])
         equal((counts["count"], "expired" in counts), (len(NEW) + 1, True), "the count")
         recent: list[str] = [f"recorded_since:{self.new[0]['recorded_at']}"]
         holds("expired" not in self.search("index", filters=recent), "a recent period is called expired")
@@ -110,7 +111,9 @@ class Readers:
         page: Any = self.get("/v1/subscriptions/late/events").json
         equal([row["unique_id"] for row in page["events"]], [HELD, *NEW], "the page")
         equal(page["expired"]["before_sequence"], self.horizon, "the horizon of the page")
-        told: Any = self.cluster.call("POST", "/api/v1/notifications/index", {})["data"]["results"]
+        told: Any = self.cluster.call("POST", "/api/v1/notifications/index", {"page.size": 50})["data"][
+            "results"
+        ]
         holds("subscription-compacted" in [row["state"] for row in told], f"the notifications: {told}")
 
     def check_files(self) -> None:
@@ -141,19 +144,21 @@ class Readers:
         return verdict
 
     def check_complete_tar(self) -> None:
-        path: Path = self.export("complete", "--complete")
+        path: Path = self.export("complete", "--complete", "--until", str(self.horizon + len(NEW)))
         verdict: str = self.verify(path, 0, "--strict")
         expired: int = json.loads(members(path)["manifest.json"])["left_out"]["expired"]
         holds(expired >= len(self.gone) and f"\nleft out (expired): {expired}\n" in verdict, verdict)
         lines: bytes = members(path)["events-00001.ndjson"]
         holds(f'"{HELD}"'.encode() in lines and lines.count(b"\n") < 200, "the lines of the tar")
-        for name, edit in (("unproven", drop_removals), ("altered", alter_subtree)):
-            self.verify(repack(path, name, edit), 1, "--strict")
+        verdict = self.verify(repack(path, "unproven", drop_removals), 1, "--strict")
+        holds(f"not proven: left out (expired): {expired}\n" in verdict, verdict)
+        verdict = self.verify(repack(path, "altered", alter_subtree), 1)
+        holds("not those that were signed" in verdict, verdict)
 
     def check_periods(self) -> None:
         # Both ends of this period lie inside pruned runs.
-        since, until = (self.old[OLD[number]]["recorded_at"] for number in (300, 600))
-        period: tuple[str, ...] = ("--recorded-since", since, "--recorded-until", until)
+        since, end = (self.old[OLD[number]]["recorded_at"] for number in (300, 600))
+        period: tuple[str, ...] = ("--recorded-since", since, "--recorded-until", end)
         path: Path = self.export("period", "--complete", *period)
         self.verify(path, 0, "--strict", *period)
         holds(f'"{HELD}"'.encode() in members(path)["events-00001.ndjson"], "the held event is missing")
@@ -173,6 +178,35 @@ class Readers:
             equal(
                 (refusal.status, f"use {advice}".encode() in refusal.body), (400, True), f"{refusal.body!r}"
             )
+
+    def check_application(self) -> None:
+        """Events of an application with a shorter period leave stubs between the others."""
+        cluster: ExpiryCluster = self.cluster
+        cluster.post("short-1", "short-2", "short-3", application=OTHER_APPLICATION)
+        cluster.post("between")
+        cluster.post("short-4", application=OTHER_APPLICATION)
+        first: int = cluster.rows()[-5]["sequence"]
+        cluster.advance(3)
+        period: str = f"{OTHER_APPLICATION}:2"
+        cluster.command("retention", "set", "--policy", "expire:365", "--period", period, "--confirm")
+        until(lambda: "short-4" not in cluster.ids(), 120, "the application's events expire", 0.1)
+        span: str = f"from={first}&until={first + 5}"
+        events: list[Any] = self.get(f"/v1/events?include_removed=true&format=cloudevents&{span}").lines
+        equal(
+            [
+                (row["type"].split(".")[3], row["data"].get("first_sequence"), int(row["id"]))
+                for row in events
+            ],
+            [("expired", first, first + 2), ("recorded", None, first + 3), ("expired", first + 4, first + 4)],
+            "the rows",
+        )
+        equal(
+            self.get(f"/v1/export?format=ndjson&{span}").lines[-1]["export"]["left_out"]["expired"],
+            4,
+            "count",
+        )
+        path: Path = self.export("stubs", "--complete", "--from", str(first), "--until", str(first + 5))
+        holds("\nleft out (expired): 4\n" in self.verify(path, 0, "--strict"), "the verdict lacks the stubs")
 
 
 def members(path: Path) -> dict[str, bytes]:
@@ -206,7 +240,7 @@ def alter_subtree(contents: dict[str, bytes]) -> None:
 
 def main() -> int:
     suite: Suite = Suite()
-    with expiry_cluster() as cluster:
+    with expiry_cluster(1, "--checkpoint-every-s", "1") as cluster:
         readers: Readers = Readers(cluster)
         for name, check in (
             ("a replay has the survivors, and a header if it begins before the bound", readers.check_replay),
@@ -220,6 +254,7 @@ def main() -> int:
             ("exports count expired events", readers.check_files),
             ("a complete export proves the expiry, and an edited one fails", readers.check_complete_tar),
             ("a period can begin and end among expired events", readers.check_periods),
+            ("an application's expired events make ranges, and are proven", readers.check_application),
         ):
             with suite.check(name):
                 check()

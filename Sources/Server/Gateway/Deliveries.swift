@@ -118,6 +118,10 @@ extension GatewayServer {
                 try period.take(bytes)
             }
         }
+        if case .period = connection.exchange, found?.isExpired == true {
+            let detail: String = "Events of this period have just expired. Try again."
+            return refuse(Refusal(.notReady, detail), on: .native, connection, now: now)
+        }
         // A new log, or one that has just got its key, is about to sign its first checkpoint.
         if case .period(let period) = connection.exchange, found?.outcome == .absent,
             cluster.nodes.contains(where: { $0.status?.signing?.keyID != nil }),

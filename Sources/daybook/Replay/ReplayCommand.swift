@@ -2,7 +2,6 @@ import Gateway
 import HTTPWire
 import JSON
 import Linux
-import PeerWire
 
 /// `daybook replay`: the log's events as rows, each printed once and whole.
 enum ReplayCommand {
@@ -232,13 +231,7 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
                 output.expect(until: until)
             }
             warnIfBeyondEnd(head)
-            if !query.isExport,
-                let horizon = ExpiryHorizon(
-                    before: head.value("daybook-expired-before") ?? "",
-                    recordedThrough: head.value("daybook-expired-through") ?? "")
-            {
-                warnings.printOnce(horizon.warning)
-            }
+            if !query.isExport { warnIfExpired(head) }
             if let log = client.log, LogName(head) == nil {
                 warnings.printOnce(
                     "the gateway names no log (release 0.2 or older), so these events may not be "
@@ -317,11 +310,19 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
         var leftOut: LeftOut = LeftOut(
             compacted: compacted, erased: erased, expired: UInt64(end.text("expired", counts)) ?? 0)
         if let expired = end.member("expired", totals) {
-            leftOut.horizon = ExpiryHorizon(
+            leftOut.noteExpiry(
                 before: end.text("before_sequence", expired),
                 recordedThrough: end.text("recorded_through", expired))
         }
         return (leftOut, countsErasures)
+    }
+
+    private mutating func warnIfExpired(_ head: HTTPResponseHead) {
+        var leftOut: LeftOut = LeftOut()
+        leftOut.noteExpiry(
+            before: head.value("daybook-expired-before") ?? "",
+            recordedThrough: head.value("daybook-expired-through") ?? "")
+        if let warning = leftOut.expiryWarning { warnings.printOnce(warning) }
     }
 
     private mutating func warnIfBeyondEnd(_ head: HTTPResponseHead) {

@@ -144,7 +144,7 @@ package struct EventExport: Sendable {
         case .uncounted: return "servers of an older release did not count removed revisions"
         case .counted(let leftOut):
             let parts: [String] = [
-                leftOut.isEmpty ? nil : leftOut.warning, leftOut.horizon?.warning,
+                leftOut.isEmpty ? nil : leftOut.warning, leftOut.expiryWarning,
             ]
             .compactMap { $0 }
             return parts.isEmpty ? nil : parts.joined(separator: "; ")

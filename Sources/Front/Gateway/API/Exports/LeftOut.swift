@@ -1,5 +1,6 @@
 import JSON
 package import PeerWire
+import Records
 
 /// Removed revisions that an export has no row for, although they may have met its conditions.
 package struct LeftOut: Equatable, Sendable {
@@ -31,6 +32,17 @@ package struct LeftOut: Equatable, Sendable {
         "INCOMPLETE: removed revisions that may belong here have no row: "
             + "\(compacted) compacted, \(erased) erased"
             + (expired > 0 ? ", \(expired) expired" : "")
+    }
+
+    /// For people; nil unless events may have expired.
+    package var expiryWarning: String? { horizon?.warning }
+
+    /// Takes the horizon from the texts of a response's headers or members, if they are valid.
+    package mutating func noteExpiry(before: String, recordedThrough: String) {
+        guard let sequence = UInt64(before), let time = RFC3339.timestamp(recordedThrough) else {
+            return
+        }
+        horizon = ExpiryHorizon(before: Sequence(sequence), recordedThrough: time)
     }
 
     func append(to output: inout [UInt8]) {

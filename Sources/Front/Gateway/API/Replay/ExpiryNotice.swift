@@ -1,5 +1,5 @@
 import JSON
-package import PeerWire
+import PeerWire
 import Records
 
 // How responses say that events of the requested period may have expired.
@@ -11,7 +11,7 @@ extension ExpiryHorizon {
     ])
 
     /// For people.
-    package var warning: String {
+    var warning: String {
         "events recorded through \(RFC3339.text(recordedThrough)) (before sequence \(before)) "
             + "may have expired"
     }
@@ -21,14 +21,6 @@ extension ExpiryHorizon {
             ("Daybook-Expired-Before", "\(before.value)"),
             ("Daybook-Expired-Through", RFC3339.text(recordedThrough)),
         ]
-    }
-
-    /// Reads the values of the two headers or members.
-    package init?(before: String, recordedThrough: String) {
-        guard let sequence = UInt64(before), let time = RFC3339.timestamp(recordedThrough) else {
-            return nil
-        }
-        self.init(before: Sequence(sequence), recordedThrough: time)
     }
 
     /// Appends the member `expired`.
