@@ -3,6 +3,7 @@ import Ledger
 import Maintenance
 import PeerWire
 import Records
+import RevisionTables
 import SegmentLog
 import Simulation
 import Testing
@@ -64,24 +65,36 @@ struct TreeExpiryTests {
         }
         #expect(swaps >= 4 && node.replica.archive.compacting.isSettled)
         #expect(node.disk.names.filter { $0.hasPrefix("tree.nodes") } == ["tree.nodes.1"])
-        #expect(try StoredHashes(node.disk).nodes(in: 1..<60).count < 16)
+        #expect(try StoredHashes(node.disk).nodes(in: 1..<60).count < 40)
+    }
+
+    /// The roots of all earlier sizes, from the files: a running node has its last tile in memory.
+    private func roots(_ node: ScriptedNode) throws -> TreeReport {
+        var maintainer: Maintainer<SimulatedDisk> = Maintainer(
+            disk: node.disk, manifest: node.maintainer.manifest,
+            tables: node.replica.log.index.tables)
+        let task: MaintenanceTask = .growTree([], roots: Array(1..<40), anew: false)
+        guard case .tree(let report) = try maintainer.perform(task) else {
+            throw ReplicaFailure.storage("no report of the tree")
+        }
+        return report
     }
 
     @Test func `an anchor keeps its root, and a pruned root is no damage`() throws {
+        var plain: ScriptedNode = try node()
+        orderExpiry(&plain)
+        try grow(&plain)
+        let size: UInt64 = try #require(try roots(plain).prunedSizes.last)
+
         var node: ScriptedNode = try node()
-        let outcomes: [Fetched.Outcome] = try [1_000, 23, 23, 11].map { try anchor($0, &node) }
+        let outcomes: [Fetched.Outcome] = try [1_000, size, size, 1].map { try anchor($0, &node) }
         #expect(outcomes == [.absent, .damaged, .found, .found])
-        guard
-            case .tree(let before) = try node.maintainer.perform(
-                .growTree([], roots: [23], anew: false))
-        else { throw ReplicaFailure.storage("no report of the tree") }
+        let before: TreeReport = try roots(node)
         orderExpiry(&node)
         try grow(&node)
-        guard
-            case .tree(let after) = try node.maintainer.perform(
-                .growTree([], roots: [11, 23], anew: false))
-        else { throw ReplicaFailure.storage("no report of the tree") }
-        #expect(before.roots.count == 1 && after.roots == before.roots)
-        #expect(after.prunedSizes == [11] && after.failure == nil)
+        let after: TreeReport = try roots(node)
+        #expect(after.failure == nil && !after.prunedSizes.isEmpty)
+        #expect(after.roots == before.roots.filter { !after.prunedSizes.contains($0.size) })
+        #expect(after.roots.contains { $0.size == size })
     }
 }

@@ -76,9 +76,9 @@ struct PrunedTreeTests {
             let byteCount: Int = try leafFiles(disk).values.reduce(0) { $0 + $1.count }
             #expect(byteCount <= nodes.count * LeafLayout.nodeByteCount)
 
-            let operations: UInt64 = disk.durableFingerprint
+            let fingerprint: UInt64 = disk.durableFingerprint
             try tree.prune(to: archive, on: disk)
-            #expect(disk.durableFingerprint == operations, "nothing is written a second time")
+            #expect(disk.durableFingerprint == fingerprint, "nothing is written a second time")
         }
     }
 
