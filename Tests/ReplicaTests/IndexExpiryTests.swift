@@ -43,6 +43,23 @@ struct IndexExpiryTests {
         return try #require(try node.answers().last?.receipts.first)
     }
 
+    /// Lets the log writer or the maintainer work, one at a time, until the node `isThere`.
+    private func advance(_ node: inout ScriptedNode, until isThere: (ScriptedNode) -> Bool) throws {
+        while !isThere(node) {
+            let work: [LogTask] = node.tasks
+            node.tasks = []
+            if work.isEmpty {
+                try #require(!node.maintenance.isEmpty)
+                let task: MaintenanceTask = node.maintenance.removeFirst()
+                node.replica.maintained(try node.maintainer.perform(task), &node.current)
+            } else {
+                try node.writer.perform(work, marking: &node.persist)
+                node.replica.written(work.count, &node.current)
+            }
+            node.turn()
+        }
+    }
+
     private func restart(on disk: SimulatedDisk, like node: ScriptedNode) throws -> ScriptedNode {
         var again: ScriptedNode = try ScriptedNode(on: disk, settings: node.settings)
         again.clockAhead = 2 * Self.day + 60_000_000
@@ -86,7 +103,7 @@ struct IndexExpiryTests {
 
     @Test func `a leader that has not swapped does not call an expired event a duplicate`() throws {
         var node: ScriptedNode = try node(segmentCount: 2)
-        while node.replica.log.hasCompacted { _ = try node.round() }
+        try advance(&node) { !$0.replica.log.hasCompacted }
         try node.submit(900, [.init(id: "old 0", note: 0), .init(id: "revised", note: 1)])
         node.turn()
         try node.write()
@@ -95,7 +112,7 @@ struct IndexExpiryTests {
 
     @Test func `an erasure that races a step lists events that are about to expire`() throws {
         var node: ScriptedNode = try node(segmentCount: 2)
-        while node.replica.log.hasCompacted { _ = try node.round() }
+        try advance(&node) { !$0.replica.log.hasCompacted }
         node.command(2, .erase(uniqueID: Array("old 0".utf8), reason: "asked for"))
         node.turn()
         try node.write()
@@ -106,10 +123,10 @@ struct IndexExpiryTests {
 
     @Test func `without room for a table the rows stay hidden, and leave later`() throws {
         var node: ScriptedNode = try node(segmentCount: 3)
-        while node.maintenance != [.purgeIndex] {
-            try #require(!node.tasks.isEmpty || !node.maintenance.isEmpty)
-            _ = try node.round()
-        }
+        try advance(&node) { $0.maintenance.contains(.purgeIndex) }
+        node.maintenance.removeAll { $0 == .purgeIndex }
+        try node.write()
+        node.maintenance = [.purgeIndex]
         node.disk.plan(.noSpace, at: node.disk.operationCount)
         try node.write()
         #expect(node.replica.archive.compacting.isSettled)
