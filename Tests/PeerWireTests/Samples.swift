@@ -50,6 +50,7 @@ struct Sample: Sendable {
         status.storage.compaction.stage = .withheld
         status.storage.compaction.isSettled = false
         status.storage.compaction.holds = 4
+        status.storage.compaction.caseHolds = 2
         status.rules = RulesInForce(.v2, since: LogIndex(4))
         status.olderClients = 3
         status.clockDifference = -5
@@ -74,6 +75,10 @@ struct Sample: Sendable {
         status.connectivity?.isChangingMembers = true
         status.connectivity?.transferStalledMilliseconds = 19
         status.watches = WatchUsage(runs: 20, watches: 21, watchLimit: 22)
+        var space: SpaceUsage = SpaceUsage()
+        (space.segmentBytes, space.indexBytes, space.treeBytes, space.otherBytes) = (23, 24, 25, 26)
+        (space.preallocatedBytes, space.fileCount, space.growthSeconds) = (27, 28, 29)
+        status.space = space
         status.members = [
             NodeStatus.Member(id: NodeID(1), address: "a:1", durable: LogIndex(6)),
             NodeStatus.Member(id: NodeID(2), address: "b:2", durable: LogIndex(10)),
@@ -159,13 +164,13 @@ struct Sample: Sendable {
         .unknown, .done(.compacting(LogIndex(9))), .done(.held), .done(.released),
         .done(.erased(3)), .unknownID, .running, .held, .closed, .full,
         .done(.user(UserID(4))), .done(.session(TokenID(5))), .done(.changed),
-        .objected(.emailTaken),
+        .objected(.emailTaken), .heldForCase(name: Array("é".utf8)),
         .erasures(
             ErasureResults(
                 index: LogIndex(7),
                 outcomes: [
                     .erased(events: 2, newest: Sequence(5)), .erased(events: 1, newest: nil), .held,
-                    .unknownID, .refused,
+                    .unknownID, .refused, .heldForCase(name: Array("é".utf8)),
                 ])),
     ]
 
@@ -312,6 +317,8 @@ struct Sample: Sendable {
         [
             .leads(NodeID(2), Term(3)), .none, .unknown, .estimate(estimate), .holds(holds),
             .sealed(through: LogIndex(8), next: Sequence(5)), .members(members), .retention(nil),
+            .caseHolds([caseHold]), .coverage(nil),
+            .coverage(CoveragePage(events: 3, next: Sequence(9))),
             .rules(RulesInForce(.v2, since: LogIndex(7)), wasSo: true),
         ]
         + ClusterReply.Reason.allCases.map { .refused($0, detail: "é") }
@@ -352,11 +359,20 @@ struct Sample: Sendable {
                 since: Timestamp(microseconds: 9))
         ], hasMore: true)
 
+    static let caseHold: CaseHoldRow = CaseHoldRow(
+        CaseHold(
+            name: Array("é".utf8),
+            scope: HoldScope(
+                application: HoldScope.Application(slug: Array("a".utf8), number: 2),
+                scriptName: Array("s".utf8), recordedUntil: Timestamp(microseconds: 7)),
+            reason: "r"), author: TokenID(8), since: Timestamp(microseconds: 9))
+
     static let actions: [ClusterCommand.Action] = [
         .transfer(to: NodeID(3)), .seal,
         .estimate(
             CompactionOrder(policy: .newerThan, keptMicroseconds: 5, sealsFirst: true), from: 6),
         .holds(after: Array("a".utf8)), .members, .retention,
+        .caseHolds, .coverage(ofCase: Array("é".utf8), from: Sequence(4)),
         .change(.add(NodeID(4), address: "é:1")), .change(.promote(NodeID(4))),
         .change(.remove(NodeID(4))), .change(.move(NodeID(4), address: "é:2")),
         .raiseRules(record: command[0].record),

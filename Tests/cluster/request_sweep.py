@@ -47,6 +47,7 @@ class Sweep:
         server.call("POST", "/v1/sinks", self.valid(self.operations["POST /v1/sinks"]) | {"name": "known"})
         server.call("POST", "/api/v1/roles/create", {"slug": "known", "application": "planox2"})
         server.call("POST", "/api/v1/applications/create", {"slug": "known"})
+        server.call("POST", "/v1/case-holds", {"name": "known", "reason": "r", "script_name": "held"})
         server.call("POST", "/api/v1/users/create", LOGIN | {"records": ["employee"]})
         self.session = sensitive(server.port, "sessions/create", LOGIN).json["data"]["token"]
 
@@ -67,7 +68,7 @@ class Sweep:
     def valid(self, operation: Operation) -> Values:
         """Values with which the request reaches the node, where it can."""
         fresh = f"new{next(self.numbers)}"
-        is_new = operation.path.endswith(("/create", "/v1/sinks", "/v1/subscriptions"))
+        is_new = operation.path.endswith(("/create", "/v1/sinks", "/v1/subscriptions", "/v1/case-holds"))
         is_deletion = operation.method == "DELETE" and not operation.path.endswith("/skipped")
         is_removal = is_deletion or operation.path.endswith(("/delete", "/revoke"))
         name = fresh if is_new or is_removal else "known"
@@ -91,6 +92,10 @@ class Sweep:
             wanted.append("lease")
         elif operation.path.endswith(("/erase", "/erasures")):
             values["unique_id"] = "0-7"
+        elif operation.path == "/v1/case-holds":
+            # It must not keep other requests from erasing.
+            values["script_name"] = "held"
+            wanted.append("script_name")
         elif is_removal:
             values["id"] = "0" * 16
         elif operation.path == "/v1/cluster/files":

@@ -90,6 +90,7 @@ def changes(box: Sandbox) -> list[Command]:
         ("hold", "add", ID, "--reason", NAME),
         ("hold", "add", f"{ID}-2", "--reason", NAME),
         ("hold", "delete", f"{ID}-2"),
+        ("hold", "add", "--case", "a case", "--script", NAME, "--reason", NAME),
         ("token", "create", "--application", "planox2", "--out", f"{NAME}.token"),
         ("sink", "create", "sink", f"http://{box.address}", "--kind", "webhook", "--search", NAME),
         ("alert", "check", "rules"),
@@ -108,6 +109,7 @@ READS: list[Command] = [
     ("search",),
     *(("report", what) for what in ("scripts", "hosts", "running")),
     ("hold", "list"),
+    ("hold", "list", "--cases"),
     ("alert", "show"),
     ("erase", "--search", MARK, "--dry-run"),
 ]

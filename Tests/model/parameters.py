@@ -115,6 +115,7 @@ PARAMETERS = {
         "buckets": number((1, 2, 7), 1, 1000),
     },
     "/v1/holds": {"after": UNIQUE_ID},
+    "/v1/case-holds/{name}": {"name": any_of("unknown", "é/1", "x" * 256), "from": SEQUENCE},
     "/v1/permissions": {
         "who": any_of("", "unknown", "shop/employee", "shop/", "a@example.com", "0" * 16, "x" * 256),
         "application": condition("application"),

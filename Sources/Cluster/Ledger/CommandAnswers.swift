@@ -90,7 +90,7 @@ extension CommandAnswer {
             return nil
         case .directory: self = .changed
         case .compact, .addHold, .removeHold, .erase, .eraseRecords, .eraseBatch, .look,
-            .setRetention:
+            .setRetention, .addCaseHold, .removeCaseHold:
             preconditionFailure("no change of the directory: \(change)")
         }
     }

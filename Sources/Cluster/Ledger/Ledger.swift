@@ -306,6 +306,9 @@ package struct Ledger {
         switch command.change {
         case .compact, .addHold, .removeHold: return applyRetention(command, at: header)
         case .erase, .eraseRecords, .eraseBatch: throw .malformed(header.index, offset: start)
+        case .addCaseHold, .removeCaseHold:
+            guard rules.version >= .v4 else { throw .malformed(header.index, offset: start) }
+            return applyRetention(command, at: header)
         case .setRetention(let setting):
             guard rules.version >= .v4 else { throw .malformed(header.index, offset: start) }
             return setRetention(setting, request: command.request, at: header)

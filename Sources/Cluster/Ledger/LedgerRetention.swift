@@ -63,6 +63,12 @@ extension Ledger {
         case .removeHold(let id):
             retention.removeHold(id, at: header)
             answers.remember(command.request, .released, at: header.index)
+        case .addCaseHold(let hold):
+            retention.add(hold, author: command.author, at: header)
+            answers.remember(command.request, .held, at: header.index)
+        case .removeCaseHold(let name):
+            retention.removeCaseHold(name, at: header)
+            answers.remember(command.request, .released, at: header.index)
         case .createToken, .revokeToken, .erase, .eraseRecords, .eraseBatch, .look, .directory,
             .setRetention:
             preconditionFailure("no command of retention: \(command.change)")

@@ -69,6 +69,7 @@ extension Ledger {
         if format >= .fourthRules { anchors.appendSection(to: &bytes) }
         if format >= .fourthRules { appendExpirySection(to: &bytes) }
         if format >= .fourthRules { retentionSetting?.append(to: &bytes) }
+        if format >= .fourthRules { retention.appendCaseSection(to: &bytes) }
     }
 
     /// Goes on from a state that `appendState` wrote, or wrote once. `archive` has tables of all
@@ -104,6 +105,7 @@ extension Ledger {
         if format >= .fourthRules { try readExpirySection(&cursor, bytes) }
         if format >= .fourthRules {
             retentionSetting = try RetentionSettingState.read(&cursor, bytes)
+            try retention.readCaseSection(&cursor, bytes)
         }
     }
 }

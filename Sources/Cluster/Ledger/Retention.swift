@@ -31,6 +31,8 @@ package struct CompactionRun: Equatable, Sendable {
     package let timeBound: Timestamp
     /// Only with the policy `expire`.
     package internal(set) var applications: [ApplicationBound] = []
+    /// The newest entry at which an expiry began again with the first segment; zero if none.
+    package internal(set) var restartedAt: LogIndex = .zero
     /// Segments that it goes over, counted from the log's first as they were sealed.
     package let segmentCount: UInt64
     /// Those that are done.
@@ -49,6 +51,7 @@ package struct OpenCompaction: Equatable, Sendable {
     package let follows: LogIndex
     /// The holds as they were at its entry.
     package internal(set) var held: [[UInt8]]
+    package internal(set) var cases: HeldScopes = .empty
     /// The users as they were at its entry, in ascending order, where others leave the segments; nil:
     /// commands about users stay as they are.
     package internal(set) var users: [UserID]?
@@ -98,6 +101,7 @@ package struct Retention: Equatable, Sendable {
     package internal(set) var version: UInt32 = 0
     /// In the order of their unique_ids' bytes.
     package internal(set) var holds: [Hold] = []
+    package internal(set) var cases: CaseHolds = CaseHolds()
     package internal(set) var erasures: ErasureTable = ErasureTable()
     package internal(set) var run: CompactionRun?
     package internal(set) var open: OpenCompaction?
@@ -226,7 +230,16 @@ package struct Retention: Equatable, Sendable {
         naming.append(Naming(mark: id.mark, index: header.index))
         guard hold(of: id.uniqueID) != nil else { return }
         holds.remove(at: place(ofHold: id.uniqueID))
+        releasedHold(at: header.index)
+    }
+
+    /// An expiry that is under way begins again. Otherwise it would keep an event's first revisions,
+    /// which it has passed, and remove the later ones.
+    mutating func releasedHold(at index: LogIndex) {
         change()
+        guard run?.policy == .expire else { return }
+        run?.doneCount = 0
+        run?.restartedAt = index
     }
 
     /// `isNamed`: whether a unique_id is the one that is erased.
@@ -254,7 +267,7 @@ package struct Retention: Equatable, Sendable {
     }
 
     /// What an open compaction would make is another thing now: it is void, unless it is done.
-    private mutating func change() {
+    mutating func change() {
         version += 1
         if let open, !open.isDone, open.compaction.erasureBound == nil { self.open = nil }
     }
@@ -289,18 +302,20 @@ package struct Retention: Equatable, Sendable {
         guard objection(to: compaction) == nil, compaction.erasureBound == nil || rules >= .v4
         else { return }
         open = makeStep(
-            compaction, at: header.index, time: header.timestamp, users: users, rules: rules)
+            compaction, at: header.index, time: header.timestamp, end: header.firstSequence,
+            users: users, rules: rules)
     }
 
-    /// The compaction that a COMPACT entry with this index and time opens.
+    /// The compaction that a COMPACT entry with this index and time opens. `end` is its sequence.
     func makeStep(
-        _ compaction: Compaction, at index: LogIndex, time: Timestamp, users: RowTable<UserRow>,
-        rules: LogRules
+        _ compaction: Compaction, at index: LogIndex, time: Timestamp, end: Sequence,
+        users: RowTable<UserRow>, rules: LogRules
     ) -> OpenCompaction {
         OpenCompaction(
             index: index, startedAt: time, compaction: compaction,
             follows: compactedThrough,
             held: compaction.erasureBound == nil ? holds.map(\.uniqueID) : [],
+            cases: compaction.isStepOfRun ? cases.scopes(before: end) : .empty,
             users: deletions.isEmpty ? nil : users.map(\.id), keepsWriters: rules >= .v3,
             settled: rules >= .v3 && !compaction.isBaseline ? previousSeal : .zero)
     }
@@ -356,7 +371,7 @@ package struct Retention: Equatable, Sendable {
             deletions.removeAll { $0 < bound }
             erasures.finish(before: bound, by: index)
             naming = naming.filter { $0.index >= bound || erasures[$0.mark]?.removedBy != index }
-        } else if open.compaction.isStepOfRun {
+        } else if open.compaction.isStepOfRun, open.index > run?.restartedAt ?? .zero {
             run?.doneCount += open.compaction.sealCount
             endRunIfComplete(at: header.timestamp)
         }

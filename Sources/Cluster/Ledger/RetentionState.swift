@@ -94,6 +94,7 @@ extension Retention {
         previousSeal = .zero
         sealedSequence = seal.nextSequence
         compactedThrough = .zero
+        cases.restore(through: seal.index)
         naming.removeAll { $0.index > seal.index }
         deletions = deletions.isEmpty ? [] : [seal.index]
         // The last event records the restore. Its sequence may have been that of an erased event.
@@ -162,7 +163,10 @@ extension CompactionRun {
         policy = try cursor.policy(bytes)
         cut = Sequence(try cursor.integer(bytes))
         timeBound = Timestamp(microseconds: try cursor.integer(bytes))
-        if policy == .expire { applications = try ApplicationBound.list(&cursor, bytes) }
+        if policy == .expire {
+            applications = try ApplicationBound.list(&cursor, bytes)
+            restartedAt = LogIndex(try cursor.counter(bytes))
+        }
         segmentCount = try cursor.integer(bytes)
         doneCount = try cursor.integer(bytes)
         needsSeal = try cursor.flag(bytes)
@@ -175,7 +179,10 @@ extension CompactionRun {
         bytes.append(littleEndian: policy.rawValue)
         bytes.append(littleEndian: cut.value)
         bytes.append(littleEndian: timeBound.microseconds)
-        if policy == .expire { ApplicationBound.append(applications, to: &bytes) }
+        if policy == .expire {
+            ApplicationBound.append(applications, to: &bytes)
+            bytes.append(littleEndian: restartedAt.value)
+        }
         bytes.append(littleEndian: segmentCount)
         bytes.append(littleEndian: doneCount)
         bytes.append(needsSeal ? 1 : 0)

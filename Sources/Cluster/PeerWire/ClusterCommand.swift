@@ -23,6 +23,10 @@ package struct ClusterCommand: Equatable, Sendable {
         case raiseRules(record: [UInt8])
         /// The retention schedule in force. Changes nothing.
         case retention
+        /// The case holds. Changes nothing.
+        case caseHolds
+        /// One page of counting the events that a case hold covers. Changes nothing.
+        case coverage(ofCase: [UInt8], from: Sequence)
 
         /// Who speaks less does not know it.
         package var spoken: PeerVersion {
@@ -31,6 +35,7 @@ package struct ClusterCommand: Equatable, Sendable {
             // A leader that does not know the newest rules raises them to its own, and calls that done.
             case .raiseRules: LogRules.newest.spoken
             case .retention: .v6
+            case .caseHolds, .coverage: .v6
             case .estimate(let order, _): order.policy == .expire ? .v6 : .v3
             case .transfer, .seal, .holds, .members: .v3
             }
@@ -61,6 +66,10 @@ package struct ClusterCommand: Equatable, Sendable {
         case 4: action = .seal
         case 5: action = .members
         case 8: action = .retention
+        case 20: action = .caseHolds
+        case 21:
+            let name: [UInt8] = try CaseHold.readName(&cursor, bytes)
+            action = .coverage(ofCase: name, from: Sequence(try cursor.integer(bytes)))
         case 6: action = .change(try MemberChange(&cursor, bytes))
         case 7:
             let record = bytes.copy(try cursor.counted(bytes))
@@ -90,6 +99,11 @@ package struct ClusterCommand: Equatable, Sendable {
         case .seal: payload.append(4)
         case .members: payload.append(5)
         case .retention: payload.append(8)
+        case .caseHolds: payload.append(20)
+        case .coverage(let name, let from):
+            payload.append(21)
+            payload.append(counted: name)
+            payload.append(littleEndian: from.value)
         case .change(let change):
             payload.append(6)
             change.append(to: &payload)
@@ -137,6 +151,9 @@ package struct ClusterReply: Equatable, Sendable {
         case sealed(through: LogIndex, next: Sequence)
         case estimate(CompactionEstimate)
         case holds(HoldsPage)
+        case caseHolds([CaseHoldRow])
+        /// nil if no case hold has the name.
+        case coverage(CoveragePage?)
         /// nil without a schedule.
         case retention(RetentionStatus.Schedule?)
         /// The members, as they are now.
@@ -179,6 +196,9 @@ package struct ClusterReply: Equatable, Sendable {
         case 4: outcome = .estimate(try CompactionEstimate(&cursor, bytes))
         case 5: outcome = .holds(try HoldsPage(&cursor, bytes))
         case 9: outcome = .retention(try RetentionStatus.Schedule.read(&cursor, bytes))
+        case 20: outcome = .caseHolds(try CaseHoldRow.list(&cursor, bytes))
+        case 21:
+            outcome = .coverage(try cursor.flag(bytes) ? try CoveragePage(&cursor, bytes) : nil)
         case 7: outcome = .members(try MemberReport(&cursor, bytes))
         case 8:
             let rules = try RulesInForce(&cursor, bytes)
@@ -210,6 +230,12 @@ package struct ClusterReply: Equatable, Sendable {
         case .holds(let page):
             payload.append(5)
             page.append(to: &payload)
+        case .caseHolds(let rows):
+            payload.append(20)
+            CaseHoldRow.append(rows, to: &payload)
+        case .coverage(let page):
+            payload += [21, page == nil ? 0 : 1]
+            page?.append(to: &payload)
         case .retention(let schedule):
             payload.append(9)
             RetentionStatus.Schedule.append(schedule, to: &payload)

@@ -65,7 +65,8 @@ package struct CommandRequest: Equatable, Sendable {
             return row.filters.count <= UInt8.max
         case .directory(.changeSink(_, .update(let update))):
             return update.filters?.count ?? 0 <= UInt8.max
-        case .createToken, .revokeToken, .directory, .setRetention: return true
+        case .createToken, .revokeToken, .directory, .setRetention, .addCaseHold, .removeCaseHold:
+            return true
         }
     }
 
@@ -121,6 +122,8 @@ package struct CommandReply: Equatable, Sendable {
         case objected(DirectoryObjection)
         /// Of an `ErasureBatch`, which only gateways of protocol 6 send.
         case erasures(ErasureResults)
+        /// A case hold covers a revision of the unique_id. From `PeerVersion.v6` on.
+        case heldForCase(name: [UInt8])
     }
 
     package let id: UInt64
@@ -151,6 +154,7 @@ package struct CommandReply: Equatable, Sendable {
             }
             outcome = .objected(objection)
         case 12: outcome = .erasures(try ErasureResults(&cursor, bytes))
+        case 13: outcome = .heldForCase(name: try CaseHold.readName(&cursor, bytes))
         default: throw ByteDefect(offset: cursor.offset)
         }
         try cursor.finish()
@@ -175,6 +179,9 @@ package struct CommandReply: Equatable, Sendable {
         case .erasures(let results):
             payload.append(12)
             results.append(to: &payload)
+        case .heldForCase(let name):
+            payload.append(13)
+            payload.append(counted: name)
         }
     }
 }

@@ -107,6 +107,8 @@ package struct CompactionStatus: Equatable, Sendable {
     /// Erased unique_ids whose bytes are in segments yet.
     package var pendingErasures: UInt32 = 0
     package var holds: UInt32 = 0
+    /// From `PeerVersion.v6` on, at the end of `NodeStatus`.
+    package var caseHolds: UInt32 = 0
 
     package init() {}
 

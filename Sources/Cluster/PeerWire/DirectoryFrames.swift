@@ -32,7 +32,7 @@ extension AppliedChange {
         case .createToken, .revokeToken, .directory:
             self.init(version: version, time: time, change: change)
         case .compact, .addHold, .removeHold, .erase, .eraseRecords, .eraseBatch, .look,
-            .setRetention:
+            .setRetention, .addCaseHold, .removeCaseHold:
             throw ByteDefect(offset: payload.lowerBound)
         }
     }

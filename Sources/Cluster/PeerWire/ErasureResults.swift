@@ -8,6 +8,7 @@ package struct ErasureResults: Equatable, Sendable {
         /// reaches all applications.
         case erased(events: UInt64, newest: Sequence?)
         case held
+        case heldForCase(name: [UInt8])
         case unknownID
         /// The author may not erase it.
         case refused
@@ -38,6 +39,7 @@ package struct ErasureResults: Equatable, Sendable {
             case 1: outcomes.append(.held)
             case 2: outcomes.append(.unknownID)
             case 3: outcomes.append(.refused)
+            case 4: outcomes.append(.heldForCase(name: try CaseHold.readName(&cursor, bytes)))
             default: throw ByteDefect(offset: cursor.offset - 1)
             }
         }
@@ -57,6 +59,9 @@ package struct ErasureResults: Equatable, Sendable {
             case .held: payload.append(1)
             case .unknownID: payload.append(2)
             case .refused: payload.append(3)
+            case .heldForCase(let name):
+                payload.append(4)
+                payload.append(counted: name)
             }
         }
     }

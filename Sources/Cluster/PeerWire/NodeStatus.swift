@@ -99,6 +99,8 @@ package struct NodeStatus: Equatable, Sendable {
     package var alteration: Alteration?
     /// nil for older nodes.
     package var watches: WatchUsage?
+    /// nil for older nodes, and while the node has not measured its files.
+    package var space: SpaceUsage?
 
     package init(node: NodeID) {
         self.node = node
@@ -176,6 +178,8 @@ package struct NodeStatus: Equatable, Sendable {
         if try cursor.flag(bytes) { watches = try WatchUsage(&cursor, bytes) }
         storage.compaction.figures.expired = try cursor.integer(bytes)
         storage.compaction.total.expired = try cursor.integer(bytes)
+        storage.compaction.caseHolds = try cursor.integer(bytes)
+        if try cursor.flag(bytes) { space = try SpaceUsage(&cursor, bytes) }
         try cursor.finish()
     }
 
@@ -231,6 +235,9 @@ package struct NodeStatus: Equatable, Sendable {
         watches?.append(to: &payload)
         payload.append(littleEndian: storage.compaction.figures.expired)
         payload.append(littleEndian: storage.compaction.total.expired)
+        payload.append(littleEndian: storage.compaction.caseHolds)
+        payload.append(space == nil ? 0 : 1)
+        space?.append(to: &payload)
     }
 }
 

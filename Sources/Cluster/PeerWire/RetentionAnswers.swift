@@ -58,6 +58,29 @@ package struct HoldsPage: Equatable, Sendable {
     }
 }
 
+/// How many stored events a case hold covers in some of the segments.
+package struct CoveragePage: Equatable, Sendable {
+    package let events: UInt64
+    /// Where the next page begins; nil after the last.
+    package let next: Sequence?
+
+    package init(events: UInt64, next: Sequence?) {
+        self.events = events
+        self.next = next
+    }
+
+    init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
+        events = try cursor.integer(bytes)
+        next = try cursor.flag(bytes) ? Sequence(try cursor.integer(bytes)) : nil
+    }
+
+    func append(to payload: inout [UInt8]) {
+        payload.append(littleEndian: events)
+        payload.append(next == nil ? 0 : 1)
+        if let next { payload.append(littleEndian: next.value) }
+    }
+}
+
 /// What a run would do to some of the archived segments.
 package struct CompactionEstimate: Equatable, Sendable {
     /// Segments of one page.

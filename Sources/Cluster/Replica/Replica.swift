@@ -102,6 +102,7 @@ package struct Replica {
         switch report {
         case .compaction(let report) where report.isOfQuestion:
             switch report {
+            case .countedCovered(let result): administration.counted(result, &turn)
             case .searched(.oldest, _, _): oldestEvent.receive(report, now: turn.now)
             case .searched, .listedRuns: administration.compactions.scheduled.receive(report, log)
             default:
@@ -185,7 +186,8 @@ package struct Replica {
     package mutating func command(
         _ request: CommandRequest, from client: ClientID, _ turn: inout Turn
     ) {
-        administration.take(.command(request), from: client, &log, &turn)
+        let version: PeerVersion = clients.first { $0.id == client }?.version ?? .newest
+        administration.take(.command(request), from: client, speaking: version, &log, &turn)
         heed(&turn)
     }
 
@@ -260,11 +262,11 @@ package struct Replica {
         signing.advance(log, &turn)
         tree.hasSigner = signing.hasSigner(log)
         oldestEvent.advance(log, &turn)
+        if archive.isSettled { archive.compression.advance(&log, &turn) }
         archive.compact(log, &turn)
         administration.compactions.note(archive.report(log), of: log.identity.nodeID)
         administration.compactions.advance(&log, &turn)
         archive.repair(&log, &turn)
-        if archive.isSettled { archive.compression.advance(&log, &turn) }
         archive.sendFetches(log, &turn)
         if !archive.isSwapping {
             tree.grow(log, &turn)

@@ -107,6 +107,9 @@ package struct DirectoryCommand: Equatable, Sendable {
         case directory(DirectoryChange)
         /// nil clears the setting. From `LogRules.v4` on.
         case setRetention(RetentionSetting?)
+        /// From `LogRules.v4` on.
+        case addCaseHold(CaseHold)
+        case removeCaseHold(name: [UInt8])
     }
 
     /// Names the request: repeating it changes nothing and gets the first answer.
@@ -206,6 +209,8 @@ extension DirectoryCommand.Change {
         case 50:
             self = .setRetention(
                 try cursor.flag(bytes) ? try RetentionSetting(&cursor, bytes) : nil)
+        case 51: self = .addCaseHold(try CaseHold(&cursor, bytes))
+        case 52: self = .removeCaseHold(name: try CaseHold.readName(&cursor, bytes))
         case 25:
             let uniqueID = try cursor.counted(bytes)
             guard uniqueID.count <= Limits.shortStringBytes else {
@@ -260,6 +265,12 @@ extension DirectoryCommand.Change {
         case .setRetention(let setting):
             bytes += [50, setting == nil ? 0 : 1]
             setting?.append(to: &bytes)
+        case .addCaseHold(let hold):
+            bytes.append(51)
+            hold.append(to: &bytes)
+        case .removeCaseHold(let name):
+            bytes.append(52)
+            bytes.append(counted: name)
         case .look(let uniqueID):
             bytes.append(25)
             bytes.append(counted: uniqueID)

@@ -327,7 +327,7 @@ package struct ClusterClient {
             commands[place].node = nil
             update(node) { $0.isRefusing = true }
         case .refused, .unknownToken, .unknownID, .running, .held, .closed, .full, .objected,
-            .erasures:
+            .erasures, .heldForCase:
             // Whom it was sent to since may do it: what was in its way goes by.
             guard commands[place].node == node else { return }
             fallthrough

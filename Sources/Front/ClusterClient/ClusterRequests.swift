@@ -39,7 +39,8 @@ extension ClusterClient {
         case .refused where requests[place].node != node:
             // Whom it was sent to since may do it.
             return
-        case .leads, .estimate, .holds, .retention, .sealed, .members, .rules, .refused:
+        case .leads, .estimate, .holds, .retention, .sealed, .members, .rules, .refused,
+            .caseHolds, .coverage:
             let request = requests.remove(at: place)
             deliveries.append(
                 .cluster(request.exchange, reply.outcome, wasSo: !request.mayBeBegun))

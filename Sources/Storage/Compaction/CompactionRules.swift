@@ -17,6 +17,7 @@ package struct CompactionRules: Equatable, Sendable {
     /// Events recorded at or after this time stay.
     package var timeBound: Timestamp
     package var held: HeldIDs
+    package var cases: HeldScopes = .empty
     package var erased: ErasedEvents
     /// The users of the directory at the COMPACT entry: commands lose what describes others. nil:
     /// all stay as they are.
@@ -182,6 +183,8 @@ package struct SupersededBits: Equatable, Sendable {
     package var continued: [Sequence: Timestamp] = [:]
     /// Revisions that stay because a hold covers another one of their unique_id.
     package var pinned: Set<Sequence> = []
+    /// The same by unique_id, where the covered revision is at or above the cut.
+    package var pinnedIDs: Set<[UInt8]> = []
 
     package init(first: Sequence = .zero, words: [UInt64]) {
         self.first = first

@@ -85,7 +85,16 @@ struct RecordFates {
         _ record: RecordView, _ bytes: Span<UInt8>, _ sequence: Sequence, _ recordedAt: Timestamp
     ) -> Bool {
         guard !PlantedBug.holdIgnored.isPlanted else { return false }
-        return rules.held.contains(bytes, record.uniqueID) || superseded.pinned.contains(sequence)
+        if rules.held.contains(bytes, record.uniqueID) || superseded.pinned.contains(sequence) {
+            return true
+        }
+        // `pinned` has these too, but their safety should not depend on the index.
+        for scope in rules.cases.scopes
+        where scope.covers(record, in: bytes, recordedAt: recordedAt) {
+            return true
+        }
+        return !superseded.pinnedIDs.isEmpty
+            && superseded.pinnedIDs.contains(bytes.copy(record.uniqueID))
     }
 
     private func expiry(
@@ -113,7 +122,7 @@ struct RecordFates {
                 ofOwner: authorship?.foreignOwner, writer: authorship?.writer.application ?? [])
             let stays: Bool =
                 recordedAt >= bound || continues(sequence, past: bound)
-                || superseded.pinned.contains(sequence)
+                || superseded.pinned.contains(sequence) || superseded.pinnedIDs.contains(uniqueID)
                 || rules.held.contains(uniqueID.span, 0..<uniqueID.count)
             return stays ? .stays : gone
         }

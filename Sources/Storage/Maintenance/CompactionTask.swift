@@ -10,13 +10,16 @@ import TreeFiles
 /// The parts of a compaction that are work on files; each is bounded by the segments
 /// of one step (`ReplicaSettings.compactionSegments`).
 package enum CompactionTask: Equatable, Sendable {
-    /// Makes the outputs of these inputs, beside them.
-    case make([CompactionInput], rules: CompactionRules)
+    /// Makes the outputs of these inputs, beside them. `tail` continues the manifest as far as case
+    /// holds have to be checked.
+    case make([CompactionInput], rules: CompactionRules, tail: [SegmentDescriptor] = [])
     /// Says what would become of the segment at this place of the manifest, which `tail` continues.
     /// Writes nothing.
     case plan(place: Int, rules: CompactionRules, tail: [SegmentDescriptor] = [])
     /// Looks for the next audit event. Writes nothing.
     case findEvent(EventSearch)
+    /// Counts what a case hold covers. Writes nothing.
+    case countCovered(CoverageCount)
     /// Lists what began and ended runs in the segment with this entry. Writes nothing.
     case listRuns(around: LogIndex, tail: [SegmentDescriptor])
     /// Says whether commands in the segment at this place of the manifest describe a user who is not
@@ -56,6 +59,7 @@ package enum CompactionTaskReport: Equatable, Sendable {
     /// The segment is damaged.
     case unplanned(ReadFailure)
     case searched(EventSearch.Purpose, from: Sequence, EventSearch.Result)
+    case countedCovered(CoverageCount.Result)
     /// In log order; nil if the segment, which begins at `firstIndex`, cannot be read.
     case listedRuns(around: LogIndex, firstIndex: LogIndex, [RunEntry]?)
     /// Whether the segment at this place has to be compacted, as one that is damaged may have.
@@ -74,7 +78,9 @@ package enum CompactionTaskReport: Equatable, Sendable {
     /// It is for a leader that asked what segments hold, and not of a compaction.
     package var isOfQuestion: Bool {
         switch self {
-        case .planning, .planned, .unplanned, .lookedForUsers, .searched, .listedRuns: true
+        case .planning, .planned, .unplanned, .lookedForUsers, .searched, .listedRuns,
+            .countedCovered:
+            true
         default: false
         }
     }
@@ -85,10 +91,12 @@ extension Maintainer {
         _ task: CompactionTask
     ) throws(ReadFailure) -> CompactionTaskReport {
         switch task {
-        case .make(let inputs, let rules):
+        case .make(let inputs, let rules, let tail):
             let superseded: SupersededBits?
-            do { superseded = try supersededBits(for: rules, of: inputs.map(\.segment)) } catch {
-                guard manifest.segments.contains(where: { error.isDamage(of: $0.file) }) else {
+            do {
+                superseded = try supersededBits(for: rules, of: inputs.map(\.segment), tail: tail)
+            } catch {
+                guard segments(with: tail).contains(where: { error.isDamage(of: $0.file) }) else {
                     throw error
                 }
                 return .failed(compaction: rules.compaction, error)
@@ -97,14 +105,19 @@ extension Maintainer {
             return try make(inputs, rules, superseded)
         case .plan(let place, let rules, let tail):
             do {
-                guard let bits = try estimatedBits(for: rules, at: place, tail: tail) else { return .planning }
+                guard let bits = try estimatedBits(for: rules, at: place, tail: tail) else {
+                    return .planning
+                }
                 return try plan(place, rules, bits, tail: tail)
             } catch {
-                guard segments(with: tail).contains(where: { error.isDamage(of: $0.file) }) else { throw error }
+                guard segments(with: tail).contains(where: { error.isDamage(of: $0.file) }) else {
+                    throw error
+                }
                 return .unplanned(error)
             }
         case .findEvent(let search):
             return .searched(search.purpose, from: search.from, findEvent(search))
+        case .countCovered(let page): return .countedCovered(count(page))
         case .listRuns(let index, let tail): return listRuns(around: index, tail: tail)
         case .lookForUsers(let place, let version, let knownUsers, let marks):
             return .lookedForUsers(
@@ -271,8 +284,10 @@ extension Maintainer {
     /// The files of this manifest's segments that `outputs` replace.
     private func replaced(by outputs: [SegmentDescriptor]) -> [String] {
         var files: [String] = []
-        for (place, output) in outputs.enumerated() where place == 0 || outputs[place - 1] != output {
-            let inputs: Range<Int> = manifest.places(overlapping: output.firstIndex...output.lastIndex)
+        for (place, output) in outputs.enumerated() where place == 0 || outputs[place - 1] != output
+        {
+            let inputs: Range<Int> = manifest.places(
+                overlapping: output.firstIndex...output.lastIndex)
             for input in manifest.segments[inputs] where input.file != output.file {
                 files += [input.file, input.places]
             }

@@ -13,10 +13,12 @@ struct SupersededSearch {
         let cut: Sequence
         /// Of an expiry: the cluster's and those of applications, in ascending order.
         let timeBounds: [Timestamp]
+        let holdsChangedAt: LogIndex
 
         init(_ rules: CompactionRules) {
             policy = rules.policy
             cut = rules.cut
+            holdsChangedAt = rules.cases.changedAt
             let all: [Timestamp] = [rules.timeBound] + rules.expiry.applications.map(\.timeBound)
             timeBounds =
                 policy == .expire
@@ -25,6 +27,10 @@ struct SupersededSearch {
     }
 
     enum Stage {
+        /// The next pass over the index has yet to begin.
+        case waiting
+        /// Not for an expiry, whose own pass finds them.
+        case findingPinned(ContinuedPass)
         case findingSuperseded(SupersededPass)
         case findingContinued(ContinuedPass)
         case superseded(SequenceBits)
@@ -32,12 +38,15 @@ struct SupersededSearch {
     }
 
     let question: Question
-    var stage: Stage
+    var stage: Stage = .waiting
+    var coverage: CoverageScan = CoverageScan()
+    /// The result of `findingPinned`.
+    var pinned: SequenceBits?
 
     var isPassing: Bool {
         switch stage {
-        case .findingSuperseded, .findingContinued: true
-        case .superseded, .continued: false
+        case .findingPinned, .findingSuperseded, .findingContinued: true
+        case .waiting, .superseded, .continued: false
         }
     }
 
@@ -55,33 +64,40 @@ struct SupersededSearch {
             stage = .superseded(SequenceBits())
             let found: ContinuedPass.Result? = try pass.step(byteBudget: byteBudget, disk: disk)
             stage = found.map { .continued($0) } ?? .findingContinued(pass)
-        case .superseded, .continued: break
+        case .findingPinned(var pass):
+            stage = .waiting
+            pinned = try pass.step(byteBudget: byteBudget, disk: disk)?.pinned
+            if pinned == nil { stage = .findingPinned(pass) }
+        case .waiting, .superseded, .continued: break
         }
     }
 
     /// The result for the events in `range`; nil while the pass is under way.
     func bits(in range: Range<Sequence>) -> SupersededBits? {
+        var bits: SupersededBits
         switch stage {
-        case .findingSuperseded, .findingContinued: return nil
+        case .waiting, .findingPinned, .findingSuperseded, .findingContinued: return nil
         case .superseded(let found):
             let (first, words): (Sequence, [UInt64]) = found.bitmap(of: range)
-            return SupersededBits(first: first, words: words)
+            bits = SupersededBits(first: first, words: words)
+            bits.pinned = Set(pinned?.elements(in: range) ?? [])
         case .continued(let found):
-            var bits: SupersededBits = SupersededBits(words: [])
+            bits = SupersededBits(words: [])
             bits.continued = found.continued(in: range)
             bits.pinned = Set(found.pinned.elements(in: range))
-            return bits
         }
+        bits.pinnedIDs = coverage.revisedIDs
+        return bits
     }
 }
 
 extension Maintainer {
     /// What the index says about the events of `inputs`; nil when that takes another step.
     mutating func supersededBits(
-        for rules: CompactionRules, of inputs: [SegmentDescriptor]
+        for rules: CompactionRules, of inputs: [SegmentDescriptor], tail: [SegmentDescriptor]
     ) throws(ReadFailure) -> SupersededBits? {
         var search: SupersededSearch? = superseded.take()
-        let bits: SupersededBits? = try advance(&search, for: rules, of: inputs, tail: [])
+        let bits: SupersededBits? = try advance(&search, for: rules, of: inputs, tail: tail)
         superseded = search
         try removeTables()
         return bits
@@ -103,24 +119,31 @@ extension Maintainer {
         _ search: inout SupersededSearch?, for rules: CompactionRules,
         of inputs: [SegmentDescriptor], tail: [SegmentDescriptor]
     ) throws(ReadFailure) -> SupersededBits? {
-        guard rules.policy == .latest || rules.policy == .expire, let first = inputs.first,
-            let last = inputs.last
+        guard rules.policy == .latest || rules.policy == .expire || !rules.cases.isEmpty,
+            let first = inputs.first, let last = inputs.last
         else { return SupersededBits(words: []) }
         let question: SupersededSearch.Question = SupersededSearch.Question(rules)
-        if search?.question != question {
-            search = SupersededSearch(question: question, stage: try begin(question, tail: tail))
-        }
+        var current: SupersededSearch = search.take() ?? SupersededSearch(question: question)
+        if current.question != question { current = SupersededSearch(question: question) }
+        defer { search = current }
+        try advance(&current.coverage, for: rules, tail: tail)
+        guard current.coverage.next >= rules.cases.end else { return nil }
+        if case .waiting = current.stage { current.stage = try nextStage(of: current, tail: tail) }
         do throws(IndexFailure) {
-            try search?.step(byteBudget: supersededStepBytes, disk: disk)
+            try current.step(byteBudget: supersededStepBytes, disk: disk)
         } catch {
             throw try discarding(error)
         }
-        return search?.bits(in: first.firstSequence..<last.nextSequence)
+        return current.bits(in: first.firstSequence..<last.nextSequence)
     }
 
-    private func begin(
-        _ question: SupersededSearch.Question, tail: [SegmentDescriptor]
+    private func nextStage(
+        of search: SupersededSearch, tail: [SegmentDescriptor]
     ) throws(ReadFailure) -> SupersededSearch.Stage {
+        let question: SupersededSearch.Question = search.question
+        let covered: SequenceBits = search.coverage.covered
+        let needsPinned: Bool = search.pinned == nil && !covered.isEmpty
+        if question.policy == .newerThan, !needsPinned { return .superseded(SequenceBits()) }
         let tailRows: SegmentRows? = try rows(of: tail, before: question.cut)
         let wanted: Sequence = PlantedBug.cutIgnored.isPlanted ? tables.nextSequence : question.cut
         let cut: Sequence = tailRows == nil ? min(wanted, tables.nextSequence) : question.cut
@@ -130,12 +153,13 @@ extension Maintainer {
             bounds.append(ContinuedPass.Bound(time: time, sequence: sequence))
         }
         do throws(IndexFailure) {
-            guard question.policy == .expire else {
+            guard question.policy == .expire || needsPinned else {
                 return .findingSuperseded(
                     try SupersededPass(tables, tail: tailRows, cut: cut, disk: disk))
             }
-            return .findingContinued(
-                try ContinuedPass(tables, tail: tailRows, cut: cut, bounds: bounds, disk: disk))
+            let pass: ContinuedPass = try ContinuedPass(
+                tables, tail: tailRows, cut: cut, bounds: bounds, covered: covered, disk: disk)
+            return question.policy == .expire ? .findingContinued(pass) : .findingPinned(pass)
         } catch {
             throw try discarding(error)
         }

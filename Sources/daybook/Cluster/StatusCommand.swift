@@ -7,15 +7,25 @@ enum StatusCommand {
     static let commands: [Command] = [
         Command(
             words: ["status"], summary: "show the nodes and whether the cluster accepts events",
-            details: "Exits with 3 if the cluster accepts no events.",
-            flags: Flag.connection + [.json],
+            details: """
+                Exits with 3 if the cluster accepts no events. --space reads the whole log once
+                for each policy, changes nothing, and requires an administrator token.
+                """,
+            flags: Flag.connection + [
+                .toggle("space", "also show what each retention policy would free"),
+                .value(
+                    "days", "DAYS", "the days that --space keeps (default: the schedule's, or 90)"),
+                .json,
+            ],
             examples: [
                 "daybook status --token-file admin-token",
                 "daybook status --to http://gateway:7400 --json",
+                "daybook status --space --days 365",
             ], run: run)
     ]
 
     static func run(_ arguments: Arguments) throws -> ExitCode {
+        let days: String? = try PolicySavings.days(arguments)
         let survey = try ClusterSurvey(arguments, until: \.serves)
         for report in survey.reports where report.endpoint.url != survey.best.endpoint.url {
             let line = "warning: \(report.endpoint.url): \(LinkText.noService(report.view))"
@@ -23,8 +33,17 @@ enum StatusCommand {
         }
         let body = survey.best.answer.bytes
         let (text, serves) = try describe(body, survey.best.view)
-        StandardStream.output.write(
-            arguments.isSet("json") ? body + (body.last == 0x0A ? [] : [0x0A]) : Array(text.utf8))
+        let isJSON: Bool = arguments.isSet("json")
+        if !isJSON { StandardStream.output.write(text) }
+        // A cluster with full disks still has a leader for dry runs.
+        if arguments.isSet("space"), survey.best.view.serves {
+            let savings: PolicySavings = try PolicySavings(
+                days: days, survey.best.answer, survey.best.client)
+            StandardStream.output.write(
+                isJSON ? savings.json(appendedTo: body) : Array(savings.text.utf8))
+        } else if isJSON {
+            StandardStream.output.write(body + (body.last == 0x0A ? [] : [0x0A]))
+        }
         return serves ? .done : .notReady
     }
 
@@ -65,7 +84,7 @@ enum StatusCommand {
             + damage(answer) + trees(answer) + SigningFindings.lines(answer, view)
             + mail(answer) + sinks(answer) + AccessLines.text(answer) + doubts(answer)
             + clocks(answer)
-            + moved(answer) + certificates(answer)
+            + moved(answer) + certificates(answer) + SpaceLines.text(answer)
             + table.text()
         return (text, serves)
     }
@@ -85,6 +104,9 @@ enum StatusCommand {
         }
         if case let count = answer.text("holds", log), count != "0" {
             parts.append(count == "1" ? "1 legal hold" : "\(count) legal holds")
+        }
+        if let count = UInt64(answer.text("case_holds", log)), count > 0 {
+            parts.append(Counted.text(count, "case hold"))
         }
         return parts.isEmpty ? "" : Printable.text(parts.joined(separator: "; ")) + "\n"
     }

@@ -305,6 +305,10 @@ enum AccessCases {
             route: "POST /v1/holds",
             body: "{\"unique_id\":\"\(AccessEvents.ofToken)\",\"reason\":\"r\"}"),
         AccessCase(route: "DELETE /v1/holds/", path: AccessEvents.ofToken),
+        AccessCase(route: "GET /v1/case-holds"),
+        AccessCase(route: "POST /v1/case-holds", body: "{\"name\":\"a\",\"reason\":\"r\"}"),
+        AccessCase(route: "GET /v1/case-holds/", path: "a"),
+        AccessCase(route: "DELETE /v1/case-holds/", path: "a"),
         erasure("POST /v1/erasures", "an event of planox2", AccessEvents.ofToken),
         erasure("POST /v1/erasures", "an event of planoorder", AccessEvents.ofOtherToken),
         AccessCase(

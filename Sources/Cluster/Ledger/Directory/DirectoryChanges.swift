@@ -13,7 +13,7 @@ extension Directory {
             case .revokeToken(let id): revoke(id, at: time)
             case .directory(let change): apply(change, at: time)
             case .compact, .addHold, .removeHold, .erase, .eraseRecords, .eraseBatch, .look,
-                .setRetention:
+                .setRetention, .addCaseHold, .removeCaseHold:
                 preconditionFailure("no change of the directory: \(change)")
             }
         if fits { version += 1 }

@@ -77,7 +77,8 @@ extension Directory {
             let there = self.authority(of: author, application: row.application)
             guard there?.permits("tokens", "revoke") ?? false else { throw .beyondAuthor }
         case .look: guard knowsOwners else { throw .permission }
-        case .compact, .addHold, .removeHold, .erase, .eraseRecords, .eraseBatch, .setRetention:
+        case .compact, .addHold, .removeHold, .erase, .eraseRecords, .eraseBatch, .setRetention,
+            .addCaseHold, .removeCaseHold:
             break
         }
     }
@@ -238,8 +239,8 @@ extension DirectoryCommand.Change {
         case .createToken: ("tokens", "create")
         case .revokeToken: ("tokens", "revoke")
         case .compact, .setRetention: ("compactions", "create")
-        case .addHold: ("holds", "create")
-        case .removeHold: ("holds", "delete")
+        case .addHold, .addCaseHold: ("holds", "create")
+        case .removeHold, .removeCaseHold: ("holds", "delete")
         case .erase, .eraseRecords, .eraseBatch: ("audit_events_fmp", "erase")
         // The gateway has judged what is looked at.
         case .look: nil

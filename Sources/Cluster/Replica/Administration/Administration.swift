@@ -33,6 +33,8 @@ struct Administration {
             case handsOver
             /// The maintainer looks at segments for it.
             case estimates
+            /// The maintainer counts what a case hold covers.
+            case counts
             case erasing(ErasureProgress)
             case refused(CommandReply.Outcome)
         }
@@ -42,6 +44,10 @@ struct Administration {
         /// nil once a majority has confirmed that this node led after the request came.
         var ticket: ReadTicket?
         var stage = Stage.arrived
+        /// Of a single erasure.
+        var coverage: CoverageCheck = CoverageCheck()
+        /// Of the gateway.
+        var version: PeerVersion = .newest
     }
 
     enum Answer {
@@ -55,6 +61,8 @@ struct Administration {
     var estimate: RunningEstimate?
     /// Plans that the maintainer makes and nobody waits for any more.
     var givenUpPlans = 0
+    /// Whether the maintainer has a page to count, even if its request is gone.
+    var isCounting: Bool = false
     var compactions = CompactionLead()
 
     /// When a request that waits is refused.
@@ -67,14 +75,15 @@ struct Administration {
     // MARK: Requests that come
 
     mutating func take(
-        _ wish: Request.Wish, from client: ClientID, _ log: inout ReplicatedLog, _ turn: inout Turn
+        _ wish: Request.Wish, from client: ClientID, speaking version: PeerVersion = .newest,
+        _ log: inout ReplicatedLog, _ turn: inout Turn
     ) {
         let request = Request(client: client, wish: wish)
         guard log.serves || wish.isForWhoHandsOver && log.consensus.transferTarget != nil,
             requests.count < Self.limit, !wish.isEstimate || estimateCount < Self.estimateLimit,
             let ticket = log.requestRead(&turn)
         else { return answer(request, with: .none, &turn) }
-        requests.append(Request(client: client, wish: wish, ticket: ticket))
+        requests.append(Request(client: client, wish: wish, ticket: ticket, version: version))
         // Behind it: where one node is the majority, the read is confirmed at once.
         log.carryOut(&turn)
     }
@@ -151,7 +160,7 @@ struct Administration {
         case .proposed(let index, let known):
             guard index <= log.ledger.applied else { return nil }
             return known.map { .cluster($0) } ?? result(of: request.wish, at: index, log, turn.now)
-        case .handsOver, .estimates: return nil
+        case .handsOver, .estimates, .counts: return nil
         case .erasing(let progress): return advance(progress, of: &request, &log, &turn)
         case .refused(let result): return request.ticket == nil ? .command(result) : nil
         }
@@ -215,6 +224,9 @@ struct Administration {
         case .estimate(let order, let place):
             return beginEstimate(order, from: place, &stage, log, &turn)
         case .holds(let uniqueID): return .holds(log.holds(after: uniqueID))
+        case .caseHolds: return .caseHolds(log.ledger.retention.cases.rows)
+        case .coverage(let name, let from):
+            return beginCount(ofCase: name, from: from, &stage, log, &turn)
         case .retention: return .retention(compactions.scheduled.status(log))
         case .raiseRules(let record):
             return raiseRules(record, &stage, olderClients: olderClients, &log, &turn)
@@ -235,7 +247,8 @@ struct Administration {
 
     private func answer(_ request: Request, with answer: Answer, _ turn: inout Turn) {
         switch (request.wish, answer) {
-        case (.command(let command), .command(let result)):
+        case (.command(let command), .command(var result)):
+            if case .heldForCase = result, request.version < .v6 { result = .held }
             turn.send(to: .client(request.client)) { bytes in
                 Frame.append(.commandAnswer, to: &bytes) { payload in
                     CommandReply(id: command.id, outcome: result).append(to: &payload)
@@ -275,7 +288,7 @@ extension Administration.Request {
     fileprivate var isBegun: Bool {
         switch stage {
         case .proposed, .handsOver, .erasing: true
-        case .arrived, .waits, .estimates, .refused: false
+        case .arrived, .waits, .estimates, .counts, .refused: false
         }
     }
 }

@@ -13,7 +13,7 @@ extension Administration {
         _ command: CommandRequest, _ request: inout Request, _ log: inout ReplicatedLog,
         _ turn: inout Turn
     ) -> Answer? {
-        guard let result = log.refusal(of: command, &turn) else {
+        guard let result = log.refusal(of: command, &request.coverage, &turn) else {
             if case .eraseBatch(let batch) = command.command.change {
                 request.stage = .erasing(ErasureProgress(batch, of: command, log.ledger))
                 turn.wantsTurn = true
@@ -27,6 +27,7 @@ extension Administration {
         }
         // The index is opened anew, and then the command is judged.
         guard turn.failure == nil else { return nil }
+        if request.coverage.takeUnfinished() { return nil }
         // What was done is in every later leader's log. Of the rest another leader may know better, until a
         // majority has confirmed that there was none when the command came.
         if case .done = result { return .command(result) }
@@ -83,10 +84,9 @@ extension ReplicatedLog {
     }
 
     /// Why the command is not proposed, or its answer when it was proposed before.
-    fileprivate mutating func refusal(of request: CommandRequest, _ turn: inout Turn)
-        -> CommandReply
-        .Outcome?
-    {
+    fileprivate mutating func refusal(
+        of request: CommandRequest, _ coverage: inout CoverageCheck, _ turn: inout Turn
+    ) -> CommandReply.Outcome? {
         if !request.command.isBatch, let known = ledger.answers.answer(to: request.command.request)
         {
             return .done(known.answer)
@@ -136,14 +136,20 @@ extension ReplicatedLog {
             return isKnown || ledger.retention.holds.count < Retention.holdLimit ? nil : .full
         case .removeHold(let id):
             return ledger.retention.hold(of: id.uniqueID) == nil ? .unknownID : nil
-        case .erase(let id, _): return refusal(ofErasing: id, request, checksOwner: true, &turn)
+        case .addCaseHold(let hold): return refusal(ofAdding: hold)
+        case .removeCaseHold(let name):
+            return ledger.retention.cases[name] == nil ? .unknownID : nil
+        case .erase(let id, _):
+            return refusal(ofErasing: id, request, checksOwner: true, &coverage, &turn)
         case .eraseBatch: return ledger.rules.version >= .v4 ? nil : .refused
         }
     }
 
-    /// Why the erasure of `id` is not proposed, or its result if it was erased before.
+    /// Why the erasure of `id` is not proposed, or its result if it was erased before. The result does
+    /// not count while `coverage` is unfinished.
     mutating func refusal(
-        ofErasing id: [UInt8], _ request: CommandRequest, checksOwner: Bool, _ turn: inout Turn
+        ofErasing id: [UInt8], _ request: CommandRequest, checksOwner: Bool,
+        _ coverage: inout CoverageCheck, _ turn: inout Turn
     ) -> CommandReply.Outcome? {
         if let erased = ledger.erased(id) { return .done(.erased(UInt64(erased.sequences.count))) }
         let key = ledger.index.key(id.span, 0..<id.count)
@@ -155,6 +161,11 @@ extension ReplicatedLog {
                 guard mayErase else { return .refused }
             }
             if ledger.retention.hold(of: id) != nil { return .held }
+            switch try coverage.advance(key, &self, &turn) {
+            case .free: break
+            case .covered(let name): return .heldForCase(name: name)
+            case .undecided: return CommandReply.Outcome.none
+            }
             // Each node continues a full list from its index, so they have to agree on its rows.
             if listedEvents(of: id, &turn).count == Erasure.eventLimit,
                 !hasCompacted || ledger.retention.open?.compaction.expiry != nil
@@ -176,7 +187,8 @@ extension ReplicatedLog {
         var body = request.record
         var payload: [UInt8] = []
         switch command.change {
-        case .createToken, .revokeToken, .compact, .directory, .setRetention:
+        case .createToken, .revokeToken, .compact, .directory, .setRetention, .addCaseHold,
+            .removeCaseHold:
             command.append(to: &payload)
         case .addHold(let id, let reason):
             let named = NamedID(mark: ledger.mark(of: id.uniqueID), uniqueID: id.uniqueID)

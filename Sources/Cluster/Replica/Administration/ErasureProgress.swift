@@ -25,6 +25,8 @@ struct ErasureProgress {
     private var remaining: [Int]
     /// Why a unique_id was not erased, by its offset.
     private var refusals: [Int: ErasureResults.Outcome] = [:]
+    /// Of the next unique_id.
+    private var coverage: CoverageCheck = CoverageCheck()
     /// The newest entry that was proposed for the batch.
     private(set) var lastEntry: LogIndex?
 
@@ -33,7 +35,7 @@ struct ErasureProgress {
         self.batch = batch
         remaining = batch.uniqueIDs.indices.reversed()
         reachesAll = Self.reachesAll(request, ledger)
-        guard readsOwners(ledger) else { return }
+        guard readsOwners(ledger) || !ledger.retention.cases.isEmpty else { return }
         // In the order of the log, neighbours share the read of their entry.
         let sequences: [Sequence] = batch.uniqueIDs.map { id in
             let key: RevisionKey = ledger.index.key(id.span, 0..<id.count)
@@ -62,8 +64,9 @@ struct ErasureProgress {
         var isReadable: Bool = true
         while let offset = remaining.last {
             isReadable = propose(offset, &proposed, &log, &turn)
-            guard isReadable, turn.failure == nil else { break }
+            guard isReadable, turn.failure == nil, !coverage.takeUnfinished() else { break }
             remaining.removeLast()
+            coverage = CoverageCheck()
             log.lookupCount += Self.lookupsPerID
             guard log.hasLookups, log.bytesReadInTurn < log.settings.readBytesPerTurn,
                 log.catalogue.activeSegmentByteCount < log.settings.segmentBytes
@@ -102,9 +105,9 @@ struct ErasureProgress {
                 change: .erase(uniqueID: id, reason: batch.reason)))
         let checksOwner: Bool = readsOwners(log.ledger)
         let refusal: CommandReply.Outcome? = log.refusal(
-            ofErasing: id, single, checksOwner: checksOwner, &turn)
+            ofErasing: id, single, checksOwner: checksOwner, &coverage, &turn)
         // The index is opened anew, and then this unique_id is validated again.
-        guard turn.failure == nil else { return true }
+        guard turn.failure == nil, !coverage.isUnfinished else { return true }
         guard let refusal else {
             lastEntry = log.propose(single, &turn)
             proposed.insert(id)
@@ -114,6 +117,7 @@ struct ErasureProgress {
         case .done: break
         case .none: return false
         case .held: refusals[offset] = .held
+        case .heldForCase(let name): refusals[offset] = .heldForCase(name: name)
         case .unknownID: refusals[offset] = .unknownID
         default: refusals[offset] = .refused
         }

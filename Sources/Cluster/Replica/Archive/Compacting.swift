@@ -46,6 +46,16 @@ struct Compacting {
         /// The run that it is a step of; nil for erasures.
         var run: LogIndex?
 
+        mutating func add(_ output: MadeSegment) {
+            outputs += repeatElement(output.descriptor, count: output.inputCount)
+            tally += output.tally
+            // An expiry can change the range, and drops the records that its own replaces.
+            let needsRecord: Bool =
+                output.tally.compacted + output.tally.erased > 0 || open.compaction.isBaseline
+                || open.compaction.expiry != nil && output.tally.changes
+            if let range = output.removals, needsRecord { removals.append(range) }
+        }
+
         /// What to tell the leader; nil while there is nothing to tell.
         func stage(under rules: LogRules) -> CompactionReport.Stage? {
             switch phase {
@@ -144,6 +154,7 @@ extension CompactionRules {
             erased: ErasedEvents(erased.map { .init(mark: $0.mark, sequences: $0.sequences) }),
             knownUsers: step.users.map { Set($0) }, keepsWriters: step.keepsWriters,
             settled: step.settled)
+        cases = step.cases
         quotesErasedBefore = earlier.last { RecordErasure.isMark($0.mark) }?.index ?? .zero
     }
 }
@@ -210,6 +221,8 @@ extension Archive {
             compacting.parts[0].phase = .swapped
             return
         }
+        // Uncompressed outputs of several steps would take the last room.
+        if log.disks.own.isLow, isSettled, compression.hasPendingOutputs(now: turn.now) { return }
         // Outputs that are being fetched meanwhile have the names of those that it would make.
         guard part.damagedInputs.isEmpty || isSettled,
             !part.damagedInputs.contains(where: log.damaged.contains)
@@ -217,7 +230,8 @@ extension Archive {
         // Behind the cut of the newest SEAL the index has no tables yet.
         guard inputs(of: part, log) != nil,
             log.catalogue.archive.compactedThrough >= part.open.follows,
-            part.open.compaction.cut <= log.catalogue.archive.nextSequence
+            part.open.compaction.cut <= log.catalogue.archive.nextSequence,
+            part.open.cases.isEmpty || part.open.index <= log.lastReadableIndex
         else { return }
         let difference = turn.wall.microseconds - part.open.startedAt.microseconds
         if CompactionPolicy(rawValue: part.open.compaction.policy)?.isByAge == true,
@@ -261,6 +275,8 @@ extension Archive {
         // Which inputs an expiry merges must not depend on this node's settings.
         let count: Int = rules.policy == .expire ? inputs.count : log.settings.compactionSegments
         let next = inputs.dropFirst(part.outputs.count).prefix(count)
+        let tail: [SegmentDescriptor] =
+            rules.cases.isEmpty ? [] : log.tailSegments(through: part.open.index)
         compacting.parts[0].phase = .making
         turn.maintenance.append(
             .compaction(
@@ -268,7 +284,7 @@ extension Archive {
                     next.map { place in
                         CompactionInput(
                             segments[place], after: place > 0 ? segments[place - 1] : nil)
-                    }, rules: rules)))
+                    }, rules: rules, tail: tail)))
     }
 
     private mutating func swap(_ log: ReplicatedLog, _ turn: inout Turn) {
@@ -334,17 +350,7 @@ extension Archive {
             guard let part = compacting.parts.first, part.open.index == index,
                 part.phase == .making
             else { return }
-            for output in made {
-                compacting.parts[0].outputs += repeatElement(
-                    output.descriptor, count: output.inputCount)
-                compacting.parts[0].tally += output.tally
-                // An expiry can change the range, and lets go of the records that it replaces.
-                let isExpired: Bool = part.open.compaction.expiry != nil && output.tally.changes
-                let hasNewStubs: Bool = output.tally.compacted + output.tally.erased > 0 || isExpired
-                if let range = output.removals, hasNewStubs || part.open.compaction.isBaseline {
-                    compacting.parts[0].removals.append(range)
-                }
-            }
+            for output in made { compacting.parts[0].add(output) }
             if compacting.parts[0].outputs.count < part.open.compaction.inputs.count {
                 makeOutputs(log, &turn)
             } else {
@@ -388,7 +394,8 @@ extension Archive {
         case .swept:
             compacting.isSweeping = false
             turn.hasNews = true
-        case .lookedForUsers, .planning, .planned, .unplanned, .searched, .listedRuns:
+        case .lookedForUsers, .planning, .planned, .unplanned, .searched, .listedRuns,
+            .countedCovered:
             preconditionFailure("\(report) is for the leader's questions")
         }
     }

@@ -59,6 +59,7 @@ extension Archive {
         status.pendingErasures = UInt32(
             clamping: retention.erasures.pendingCount + retention.deletions.count)
         status.holds = UInt32(retention.holds.count)
+        status.caseHolds = UInt32(retention.cases.rows.count)
         return status
     }
 }

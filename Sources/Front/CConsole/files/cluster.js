@@ -3,6 +3,7 @@
 import { ask, session } from "./api.js";
 import { find, make, plural } from "./dom.js";
 import { doNotAnswer, notice, unreached } from "./outage.js";
+import { spaceSection } from "./space.js";
 import { moment, whole } from "./time.js";
 
 /** @typedef {import("./api.js").Row} Row @typedef {{ state: string, text: string, command?: string, otherwise?: string[], href?: string, runbook?: string }} Task */
@@ -25,19 +26,22 @@ export function showHealth(cluster) {
 export async function showCluster(signal) {
   document.title = "Cluster – Daybook";
   const settings = await ask("/console/settings.json", { signal });
+  const space = spaceSection(signal);
   for (let isFirst = true; ; isFirst = false) {
     // A command that is being selected stays.
     const isWanted = isFirst || (!document.hidden && getSelection()?.isCollapsed !== false);
-    if (isWanted && session.token) draw(await ask("/v1/cluster", { signal }), settings.cluster);
+    if (isWanted && session.token) draw(await ask("/v1/cluster", { signal }), settings.cluster, space);
     await new Promise((done) => { setTimeout(done, 5000); });
     if (signal.aborted) return;
   }
 }
 
-/** @param {Row} cluster @param {string | undefined} publicID */
-function draw(cluster, publicID) {
+/** @param {Row} cluster @param {string | undefined} publicID @param {{ element: HTMLElement, update: (status: Row) => void }} space */
+function draw(cluster, publicID, space) {
   const silent = cluster.nodes.filter((/** @type {Row} */ node) => !node.reachable);
   const found = tasks(cluster);
+  const focused = /** @type {HTMLElement} */ (document.activeElement);
+  space.update(cluster);
   find("main").replaceChildren(make("h1", null, sentence(cluster, silent)),
     make("p", { class: "lead" }, outlook(cluster)),
     make("div", { class: "cards" }, cluster.nodes.map((/** @type {Row} */ node) => card(node, cluster))),
@@ -47,8 +51,10 @@ function draw(cluster, publicID) {
           task.runbook && make("small", null, `Runbook: docs/guides/runbooks.md#${task.runbook}`)))))
       : make("p", { class: "soft" }, "Nothing.")),
     cluster.retention ? make("section", null, make("h2", null, "Retention"), make("p", null, retention(cluster.retention))) : "",
+    space.element,
     make("p", { class: "soft foot" }, `Version ${cluster.version}, ${cluster.next_sequence.toLocaleString("en")} entries recorded. `,
       upkeep(cluster), publicID && make("small", null, `Public ID ${publicID}`)));
+  if (space.element.contains(focused)) focused.focus({ preventScroll: true });
   showHealth(cluster);
 }
 
@@ -71,9 +77,10 @@ function retention({ policy, every_seconds: seconds, source, period_count: perio
  * @param {Row} cluster
  */
 function upkeep({ compaction, upgrade }) {
-  const { run, pending_erasures: erasures, holds } = compaction ?? {};
+  const { run, pending_erasures: erasures, holds, case_holds: cases } = compaction ?? {};
   return [run && `A compaction has done ${run.done_segments} of ${plural(run.segments, "segment")}.`, erasures && `${plural(erasures, "erasure")} not yet in the files.`,
-    holds && `${plural(holds, "hold")} in force.`, upgrade?.rules < upgrade?.newest_rules && upgrade.waits_for.length && `The upgrade waits: ${upgrade.waits_for.join("; ")}.`].filter(Boolean).join(" ");
+    holds && `${plural(holds, "hold")} in force.`, cases && `${plural(cases, "case hold")} in force.`,
+    upgrade?.rules < upgrade?.newest_rules && upgrade.waits_for.length && `The upgrade waits: ${upgrade.waits_for.join("; ")}.`].filter(Boolean).join(" ");
 }
 
 /** @param {Row} node */

@@ -5,7 +5,8 @@ extension Router {
         ErasureRoutes.all, TokenRoutes.all, SessionRoutes.all, UserRoutes.all,
         ApplicationRoutes.all, RoleRoutes.all, DeploymentRoutes.all, AlertRoutes.all,
         SubscriptionRoutes.all, SinkRoutes.all, PermissionRoutes.all, ClusterRoutes.all,
-        MemberRoutes.all, RetentionRoutes.all, RetentionSettingRoutes.all, ProofRoutes.all,
+        MemberRoutes.all, RetentionRoutes.all, RetentionSettingRoutes.all, CaseHoldRoutes.all,
+        ProofRoutes.all,
         HealthRoutes.all,
     ])
 }

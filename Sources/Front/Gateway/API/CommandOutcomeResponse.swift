@@ -17,6 +17,11 @@ package enum CommandOutcomeResponse {
         {
             isNative ? .problem(status, slug, detail, requestID) : refuse(refusal)
         }
+        if let problem = CaseHoldJSON.problem(
+            outcome, of: command.command.change, requestID: requestID)
+        {
+            return problem
+        }
         switch outcome {
         case .done(let reply):
             return isNative
@@ -37,6 +42,11 @@ package enum CommandOutcomeResponse {
             return fail(
                 409, "held", "It is under a legal hold, which has to be removed first.",
                 or: uniqueIDError(.notAllowed, "it is under a legal hold"))
+        case .heldForCase(let name):
+            let text: String = String(decoding: name, as: UTF8.self)
+            return fail(
+                409, "held", CaseHoldJSON.heldDetail(name),
+                or: uniqueIDError(.notAllowed, "it is under a legal hold for case \(text)"))
         case .closed:
             return fail(
                 409, "erased", "It was erased.", or: uniqueIDError(.notAllowed, "it was erased"))

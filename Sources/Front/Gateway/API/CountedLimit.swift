@@ -48,6 +48,9 @@ struct CountedLimit: Sendable {
     static let holds: CountedLimit = CountedLimit(
         noun: "legal holds", limit: Retention.holdLimit,
         remedy: "remove those that have ended with `daybook hold delete UNIQUE_ID`")
+    static let caseHolds: CountedLimit = CountedLimit(
+        noun: "case holds", limit: CaseHold.limit,
+        remedy: "release those that have ended with `daybook hold delete --case NAME`")
     static let watchedRuns: CountedLimit = CountedLimit(
         noun: "watched runs", limit: MailLimits.watchedRuns,
         remedy: "post the missing stop_times, or shorten or narrow the `no stop_time` rules, "

@@ -27,7 +27,7 @@ struct CommandCheck {
                 mayBeThere[command.request] = true
             case .command(.refused), .command(.unknownToken), .command(.none),
                 .command(.unknownID), .command(.running), .command(.held), .command(.closed),
-                .command(.full):
+                .command(.full), .command(.heldForCase):
                 break
             default: mayBeThere[command.request] = true
             }

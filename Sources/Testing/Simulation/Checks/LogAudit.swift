@@ -31,6 +31,11 @@ package struct LogAudit {
         package var isForeign: Bool { foreignOwner != nil }
         package var foreignOwner: UInt16?
         package var application: [UInt8] = []
+        /// Empty of what is not whole.
+        var scriptName: [UInt8] {
+            let view: RecordView? = try? RecordView(decoding: draft.span, at: 0, end: draft.count)
+            return view.map { Array(draft[$0.scriptName]) } ?? []
+        }
         /// In a pruned run: it has no leaf, time or entry of its own.
         package var isPruned: Bool = false
         package var remains = Remains.whole
@@ -204,6 +209,9 @@ package struct LogAudit {
         case .erase:
             guard case .erase(let erasure) = try ControlPayload(.erase, &cursor, bytes) else {
                 throw Violation("entry \(header.index) is no erasure")
+            }
+            guard !retention.cases.heldIDs(in: rows, retention).contains(erasure.uniqueID) else {
+                throw Violation("entry \(header.index) erases an event that a case hold covers")
             }
             let command = DirectoryCommand(
                 request: erasure.request, author: erasure.author,

@@ -19,6 +19,8 @@ package struct RetentionModel {
         let timeBound: Timestamp
         let segmentCount: Int
         var doneCount = 0
+        /// The step that was open when a released hold made an expiry begin again.
+        var uncounted: LogIndex?
     }
 
     fileprivate struct Open {
@@ -53,6 +55,7 @@ package struct RetentionModel {
     private var lastSeal = LogIndex.zero
     private var version: UInt32 = 0
     private var held: Set<[UInt8]> = []
+    private(set) var cases: CaseHoldModel = CaseHoldModel()
     private var run: Run?
     private var highestBound = Int64.min
     /// What `highestBound` returns to if the run under way is abandoned.
@@ -150,7 +153,14 @@ package struct RetentionModel {
             guard erased[id.uniqueID] == nil else { return }
             if held.insert(id.uniqueID).inserted { change() }
         case .removeHold(let id):
-            if held.remove(id.uniqueID) != nil { change() }
+            guard held.remove(id.uniqueID) != nil else { return }
+            release()
+        case .addCaseHold(let hold):
+            guard cases.scopes[hold.name] == nil else { return }
+            cases.scopes[hold.name] = hold.scope
+            change()
+        case .removeCaseHold(let name):
+            if cases.scopes.removeValue(forKey: name) != nil { release() }
         case .erase(let uniqueID, _):
             guard erased[uniqueID] == nil, let marks else { return }
             erased[uniqueID] = Erased(index: header.index, mark: marks.mark(of: uniqueID))
@@ -164,7 +174,7 @@ package struct RetentionModel {
         ranges: [RemovalRange] = []
     ) {
         switch payload {
-        case .compact(let compaction): begin(compaction, at: header)
+        case .compact(let compaction): begin(compaction, at: header, rows: rows)
         case .compactDone(let index, let outputs, _):
             guard let open, open.index == index, !open.isDone,
                 outputs.count == open.compaction.inputs.count
@@ -193,6 +203,14 @@ package struct RetentionModel {
             rules = version
         case .seal, .membership, .erase, .checkpoint, .anchor: break
         }
+    }
+
+    private mutating func release() {
+        change()
+        guard run?.policy == .expire else { return }
+        let step: LogIndex? = open?.index
+        run?.doneCount = 0
+        run?.uncounted = step
     }
 
     private mutating func change() {
@@ -233,11 +251,15 @@ package struct RetentionModel {
             segmentCount: count)
     }
 
-    private mutating func begin(_ compaction: Records.Compaction, at header: EntryHeader) {
+    private mutating func begin(
+        _ compaction: Records.Compaction, at header: EntryHeader, rows: [LogAudit.Row]
+    ) {
         guard open == nil, compaction.erasureBound != nil || compaction.policyVersion == version
         else { return }
+        let covered: Set<[UInt8]> = cases.heldIDs(in: rows, cut: compaction.cut, self)
         let next = Open(
-            index: header.index, compaction: compaction, held: held, term: header.term,
+            index: header.index, compaction: compaction, held: held.union(covered),
+            term: header.term,
             keepsWriters: rules >= .v3)
         guard next.isErasure == isErasing else { return }
         if compaction.isStepOfRun {
@@ -327,7 +349,7 @@ package struct RetentionModel {
             }
             return
         }
-        guard open.compaction.isStepOfRun else { return }
+        guard open.compaction.isStepOfRun, open.index != run?.uncounted else { return }
         run?.doneCount += Int(open.compaction.sealCount)
         if let run, run.doneCount == run.segmentCount { self.run = nil }
     }

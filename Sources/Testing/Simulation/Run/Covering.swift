@@ -89,7 +89,7 @@ extension Simulation {
             for row in rows where row.kind != .whole {
                 statistics.cover(row.kind == .erased ? .erasedRowRead : .compactedRowRead)
             }
-        case .command(.held):
+        case .command(.held), .command(.heldForCase):
             if case .command(let command) = request, case .erase = command.change {
                 statistics.cover(.eraseRefusedByHold)
             }

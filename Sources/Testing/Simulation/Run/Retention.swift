@@ -19,6 +19,7 @@ extension Simulation {
     }
 
     private func drawRetentionChange() -> DirectoryCommand.Change {
+        if options.expires, workload.random.chance(15) { return drawCaseHold() }
         switch workload.random.below(100) {
         case 0..<45: return .compact(drawOrder())
         case 45..<60:
@@ -37,6 +38,25 @@ extension Simulation {
             return .eraseBatch(ErasureBatch(uniqueIDs: ids, reason: "simulated"))
         default: return .erase(uniqueID: workload.idToErase(), reason: "simulated")
         }
+    }
+
+    /// Periods are short, so that most events can still be removed.
+    private func drawCaseHold() -> DirectoryCommand.Change {
+        let name: [UInt8] = Array(workload.random.pick(["first", "second"]).utf8)
+        guard workload.random.chance(65) else { return .removeCaseHold(name: name) }
+        let since: Timestamp = Timestamp(
+            microseconds: Self.wallAtStart + Int64(now.nanoseconds / 1_000) - 4_000_000
+        ).advanced(byMicroseconds: workload.random.below(6_000_000))
+        let application: HoldScope.Application = HoldScope.Application(
+            slug: Array("planoorder".utf8), number: 2)
+        let scripts: [String?] = [nil, nil, "simulated", "simulated", "another"]
+        let scope: HoldScope = HoldScope(
+            application: workload.random.chance(50) ? application : nil,
+            scriptName: workload.random.pick(scripts).map { Array($0.utf8) },
+            recordedSince: workload.random.chance(90) ? since : nil,
+            recordedUntil: workload.random.chance(90)
+                ? since.advanced(byMicroseconds: 1 + workload.random.below(1_500_000)) : nil)
+        return .addCaseHold(CaseHold(name: name, scope: scope, reason: "simulated"))
     }
 
     private func drawOrder() -> CompactionOrder {

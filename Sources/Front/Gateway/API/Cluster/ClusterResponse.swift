@@ -39,6 +39,8 @@ package enum ClusterResponse {
             }
         case .estimate(let estimate): return RetentionJSON.response(estimate)
         case .holds(let page): return RetentionJSON.response(page)
+        case .caseHolds(let rows): return CaseHoldJSON.response(rows)
+        case .coverage(let page): return CaseHoldJSON.response(page, requestID: requestID)
         case .retention(let schedule): return RetentionStatusEncoder.response(schedule)
         case .members(let report): return json(MemberJSON.report(report))
         case .refused(.notAllowed, let detail):

@@ -57,6 +57,7 @@ enum LimitStatus {
             (.applications, directory.applications.count), (.roles, directory.roles.count),
             (.subscriptions, directory.subscriptions.count), (.sinks, directory.sinkIDs.count),
             (.holds, leader.map { Int($0.storage.compaction.holds) }),
+            (.caseHolds, leader.map { Int($0.storage.compaction.caseHolds) }),
             (.watchedRuns, leader?.watches?.runs),
         ]
         guard let usage = leader?.watches else { return tokens + others }

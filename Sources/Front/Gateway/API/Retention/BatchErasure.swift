@@ -20,7 +20,7 @@ enum BatchErasure {
                     .required(
                         "outcome", .words(["erased", "held", "not-found", "permission-denied"])),
                     .optional("events", .integer()), .optional("sequence", .integer()),
-                    .optional("detail", .text()),
+                    .optional("detail", .text()), .optional("case", .text()),
                 ]))),
     ])
 
@@ -93,6 +93,7 @@ enum BatchErasure {
             switch outcome {
             case .erased: ("erased", nil)
             case .held: ("held", "It is under a legal hold, which has to be removed first.")
+            case .heldForCase(let name): ("held", CaseHoldJSON.heldDetail(name))
             case .unknownID: ("not-found", "No event has this unique_id.")
             case .refused: ("permission-denied", "This credential may not erase it.")
             }
@@ -100,6 +101,9 @@ enum BatchErasure {
         object.member("unique_id", String(decoding: uniqueID, as: UTF8.self), to: &body)
         object.member("outcome", slug, to: &body)
         if let detail { object.member("detail", detail, to: &body) }
+        if case .heldForCase(let name) = outcome {
+            object.member("case", String(decoding: name, as: UTF8.self), to: &body)
+        }
         if case .erased(let events, let newest) = outcome {
             object.member("events", events, to: &body)
             if let newest { object.member("sequence", newest.value, to: &body) }

@@ -30,6 +30,7 @@ enum CompactionJSON {
         object.member("done_through", status.doneThrough.value, to: &output)
         object.member("pending_erasures", UInt64(status.pendingErasures), to: &output)
         object.member("holds", UInt64(status.holds), to: &output)
+        object.member("case_holds", UInt64(status.caseHolds), to: &output)
         object.close(to: &output)
     }
 

@@ -12,7 +12,7 @@ package enum ParameterName: UInt8, CaseIterable, Sendable {
         pageSeconds
     case lease, sequence, recordReads, batch, withoutNotes, administration, by, every
     case everySeconds, periods, confirm
-    case uniqueIDs
+    case uniqueIDs, recordedSince, recordedUntil
 
     /// The name on the wire.
     package var text: String { Self.texts[Int(rawValue)] }
@@ -30,6 +30,6 @@ package enum ParameterName: UInt8, CaseIterable, Sendable {
         "lease", "sequence", "record_reads", "batch", "without_notes", "administration", "by",
         "every",
         "every_seconds", "periods", "confirm",
-        "unique_ids",
+        "unique_ids", "recorded_since", "recorded_until",
     ]
 }
