@@ -134,7 +134,9 @@ let package = Package(
         module("Consensus", imports: ["BugZoo", "Bytes", "Records"]),
         module("Ledger", imports: ["BugZoo", "Bytes", "Crypto", "Records", "Transparency"]),
         module("SegmentLog", imports: ["BugZoo", "Bytes", "Compression", "Crypto", "Records"]),
-        module("Compaction", imports: ["BugZoo", "Bytes", "Crypto", "Records", "SegmentLog", "Transparency"]),
+        module(
+            "Compaction",
+            imports: ["BugZoo", "Bytes", "Crypto", "Records", "SegmentLog", "Transparency"]),
         module("RevisionTables", imports: ["BugZoo", "Bytes", "Records", "SegmentLog"]),
         module(
             "TreeFiles",

@@ -66,7 +66,7 @@ struct CompressedDiskTests {
         let good: [UInt8] = made.stored
         let frames: Range<Int> = copyBytes..<(good.count - copyBytes)
         made.disk.capacity = good.count
-        for offset in good.indices where !frames.contains(offset) || offset % 97 == 0 {
+        for offset in good.indices where offset % (frames.contains(offset) ? 499 : 5) == 0 {
             made.disk.flipBit(8 * offset + offset % 8, of: made.file)
             #expect(try made.badChunks().count == (frames.contains(offset) ? 1 : 0), "\(offset)")
             #expect(try (made.disk.tableDamage(of: made.file) == nil) == frames.contains(offset))

@@ -19,7 +19,7 @@ import Testing
                 header: SegmentHeader(clusterID: cluster, after: before), seal: seal.header,
                 byteCount: 120, digest: .zero, stateTable: .zero),
             runs: [.init(firstIndex: seal.header.index, term: term)])
-        try disk.replace(
+        disk.replace(
             FileName.state(seal.header.index), with: [0, 0, 0, 0, 0, 0, 0, 0, stateFormat, 0, 0, 0])
     }
 
@@ -69,7 +69,7 @@ import Testing
             bytes[offset] ^= 1
         }
         bytes[100] ^= 1
-        try disk.replace(FileName.manifest(0), with: bytes)
+        disk.replace(FileName.manifest(0), with: bytes)
         _ = try store(1, &manifest, &writer, stateFormat: 7)
         #expect(copy() == manifest.encoded(SHA256()))
     }

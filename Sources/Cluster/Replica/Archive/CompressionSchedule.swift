@@ -8,7 +8,8 @@ import SegmentLog
 // Invariants:
 // - nothing is compressed before the applied log has rules 4
 // - one task is with the maintainer at a time
-// - a task begins only if the whole segment fits on the disk once more, beside what the log needs
+// - a task begins only if the whole segment fits on the disk once more, beside what the log needs;
+//   but outputs of compactions are always tried, because they took the room of smaller files
 
 /// Decides when which archived segment is compressed, and keeps `ReplicatedLog.storedSizes`.
 struct CompressionSchedule {
@@ -49,6 +50,9 @@ struct CompressionSchedule {
         return others.isEmpty ? Instant(nanoseconds: .max) : max(pausedUntil, noRoomUntil)
     }
 
+    /// Whether outputs of a compaction are about to be compressed. False while that failed for lack of room.
+    func hasPendingOutputs(now: Instant) -> Bool { !outputs.isEmpty && now >= noRoomUntil }
+
     /// Hands the next task to the maintainer, if one is due.
     mutating func advance(_ log: inout ReplicatedLog, _ turn: inout Turn) {
         guard let uncompressedCount = log.settings.uncompressedSegments,
@@ -62,8 +66,8 @@ struct CompressionSchedule {
         } else {
             let batch: [SegmentDescriptor] = Array(
                 (outputs.isEmpty ? others : outputs).prefix(Self.batchCount))
-            guard log.hasRoomToCompress(batch.map(\.byteCount).max() ?? 0) else {
-                noRoomUntil = turn.now.advanced(byNanoseconds: Self.pauseLimitNanoseconds)
+            if outputs.isEmpty, !log.hasRoomToCompress(batch.map(\.byteCount).max() ?? 0) {
+                pausedUntil = turn.now.advanced(byNanoseconds: Self.pauseLimitNanoseconds)
                 return
             }
             task = .compress(batch, limit: outputs.isEmpty ? 1 : log.settings.compactionSegments)
