@@ -19,7 +19,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from playwright.sync_api import Browser, Page, expect, sync_playwright
-from support import console_access, console_exports, console_sinks, console_states, harness
+from support import console_access, console_exports, console_sinks, console_space, console_states, harness
 from support.console_states import accessible, go_live
 from support.harness import BINARY, Cluster, Suite, until
 from support.ports import allocate
@@ -417,6 +417,7 @@ def main() -> int:
         fill(cluster)
         for part in (let_in, search, look, console_states.walk, follow, govern, walk, console_sinks.walk, fail):
             part(suite, console)
+        console_space.walk(suite, console)
         console_access.walk(suite, console)
         console_exports.walk(suite, console)
         with suite.check("the page names all its modules, so that they load side by side"):

@@ -5,6 +5,7 @@ import time
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from functools import partial
+from pathlib import Path
 
 import limit_stored as stored
 from limit_client import Request
@@ -136,6 +137,17 @@ def fill(kind: type[stored.Limit], run: Run) -> None:
             run.result.past_limit = limit.exceed()
 
 
+def uncompressed_bytes(directory: Path) -> int:
+    """Of a node's sealed segments. The status has their compressed size."""
+    total: int = 0
+    for path in sorted(directory.glob("0*.segment"))[:-1]:
+        with path.open("rb") as file:
+            header: bytes = file.read(20)
+        is_compressed: bool = int.from_bytes(header[8:12], "little") == 256
+        total += int.from_bytes(header[16:], "little") if is_compressed else path.stat().st_size
+    return total
+
+
 def erasure(run: Run) -> None:
     """One command erases all events of some segments."""
     servers, items = run.servers, range(run.scaled(100_000))
@@ -144,7 +156,7 @@ def erasure(run: Run) -> None:
     limit.prepare(items)
     servers.client.call(Request("POST", "/v1/cluster/seal"))
     servers.settle()
-    affected = sum(node["log_bytes"] for node in servers.status()["nodes"])
+    affected = sum(uncompressed_bytes(Path(servers.cluster.data(node))) for node in servers.cluster.nodes)
     before = {name: servers.written_bytes(thread) for name, thread in WRITERS.items()}
     began = time.monotonic()
     level.total_s = servers.cpu_seconds_of(lambda: limit.add(items))

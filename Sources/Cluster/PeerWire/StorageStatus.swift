@@ -37,7 +37,7 @@ package struct DiskSpace: Equatable, Sendable {
 /// What a node says of its files to gateways.
 package struct StorageStatus: Equatable, Sendable {
     package var disk = DiskSpace.unknown
-    /// Bytes that the log grew in a day at the rate of the last hour, or since the start.
+    /// Bytes that new entries add to the disk in a day; 0 if unknown.
     package var bytesPerDay: UInt64 = 0
     package var segments: UInt32 = 0
     /// The last entry of the archive.

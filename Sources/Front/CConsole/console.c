@@ -60,6 +60,9 @@ static const unsigned char rows_js[] = {
 static const unsigned char session_js[] = {
 #embed "files/session.js"
 };
+static const unsigned char space_js[] = {
+#embed "files/space.js"
+};
 static const unsigned char style_css[] = {
 #embed "files/style.css"
 };
@@ -92,6 +95,7 @@ static const struct daybook_console_file files[] = {
     FILE_OF(query_js, "query.js"),
     FILE_OF(rows_js, "rows.js"),
     FILE_OF(session_js, "session.js"),
+    FILE_OF(space_js, "space.js"),
     FILE_OF(style_css, "style.css"),
     FILE_OF(sums_js, "sums.js"),
     FILE_OF(tail_js, "tail.js"),

@@ -48,6 +48,7 @@ package final class NodeServer {
         case failed(DiskError)
         case maintained(Result<MaintenanceReport, ReadFailure>)
         case read(ReaderThread.Result)
+        case surveyed(SpaceSurvey.Result?)
         case stop
     }
 
@@ -67,6 +68,7 @@ package final class NodeServer {
     let logThread: LogThread
     let reader: ReaderThread
     let maintenance: MaintenanceThread
+    private let space: SpaceThread
     private let clientWrites = ClientWrites()
     var replica: Replica
     var turn = Turn()
@@ -137,6 +139,7 @@ package final class NodeServer {
             index: index, clients: clientWrites
         ) { inbox.put(.maintained($0)) }
         reader = try ReaderThread(directory: configuration.directory) { inbox.put(.read($0)) }
+        space = try SpaceThread(directory: configuration.directory) { inbox.put(.surveyed($0)) }
         let own = replica.members.first { $0.id == recovered.identity.nodeID }
         let address =
             configuration.inProcess
@@ -239,6 +242,7 @@ package final class NodeServer {
         diskDeadline = now.advanced(byNanoseconds: 1_000_000_000)
         let room = try disk.room()
         replica.measured(free: room.free, total: room.total, &turn)
+        if space.isDue(now: now) { space.start(read { $0.spaceSurvey(at: Self.wall) }, now: now) }
         replica.certificateEnd = connections.security.certificates.first?.end ?? 0
         monitor?.note(read { $0.status(now: now) }, now: now)
         Supervisor.present.beat(Self.loopName, now: now.nanoseconds)
@@ -293,6 +297,9 @@ package final class NodeServer {
         case .read(.crashed(let read)): connections.reportCrash(in: read)
         case .read(.failed(let failed)): replica.readFailed(failed, &turn)
         case .read(.found(let finding)): replica.noteFetch(finding, &turn)
+        case .surveyed(let result):
+            space.finish(now: now)
+            replica.surveyed(result)
         case .stop: prepareStop(now: now)
         }
     }

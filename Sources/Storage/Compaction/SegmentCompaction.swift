@@ -22,6 +22,7 @@ package struct SegmentCompaction<D: Disk> {
         package let descriptor: SegmentDescriptor
         /// What stands beside the output, nil where nothing changed.
         package let written: (digests: ChunkDigests, catalogue: SegmentCatalogue)?
+        /// With the bytes on this node's disk, as `planStored` counts them.
         package let tally: SegmentTally
         package let removals: RemovalBitmaps
         /// The leaf hashes of what was written.
@@ -93,24 +94,34 @@ package struct SegmentCompaction<D: Disk> {
         try read(into: &search, checksDigest: true) { search throws(ReadFailure) in
             !search.changes
         }
+        let savedBytes: Int = try savedByteCount()
         guard search.changes else {
+            var tally: SegmentTally = try search.finish()
+            tally.inputBytes -= savedBytes
             return Output(
-                descriptor: input, written: nil, tally: try search.finish(),
+                descriptor: input, written: nil, tally: tally,
                 removals: search.removals, leaves: [])
         }
         let file = FileName.segment(input.firstIndex, generation: rules.generation)
         try begin(file)
         var compactor = compactor(.run)
+        // The output of compressed inputs is compressed after the swap.
+        var size: CompressedSize? = savedBytes > 0 ? CompressedSize() : nil
         try read(into: &compactor, checksDigest: true) { compactor throws(ReadFailure) in
-            if compactor.output.count >= Self.pieceBytes { try write(&compactor, to: file) }
+            guard compactor.output.count >= Self.pieceBytes else { return true }
+            size?.append(compactor.output)
+            try write(&compactor, to: file)
             return true
         }
+        size?.append(compactor.output)
         if !compactor.output.isEmpty { try write(&compactor, to: file) }
-        let tally = try compactor.finish()
+        var tally: SegmentTally = try compactor.finish()
         let digests = compactor.digests()
         precondition(
             digests.byteCount == tally.outputBytes,
             "\(file) has \(digests.byteCount) bytes instead of \(tally.outputBytes)")
+        tally.inputBytes -= savedBytes
+        tally.outputBytes = size?.storedByteCount ?? tally.outputBytes
         if recycled != nil {
             do {
                 try disk.cutUnsynced(file, byteCount: digests.byteCount)
@@ -120,6 +131,17 @@ package struct SegmentCompaction<D: Disk> {
             descriptor: compactor.descriptor(digests),
             written: (digests, compactor.catalogue), tally: tally, removals: compactor.removals,
             leaves: compactor.leaves.hashes)
+    }
+
+    /// What compression saves of the inputs.
+    private func savedByteCount() throws(ReadFailure) -> Int {
+        var saved: Int = 0
+        for segment in [input] + merged {
+            let stored: Int?
+            do { stored = try disk.storedByteCount(of: segment.file) } catch { throw .disk(error) }
+            saved += max(segment.byteCount - (stored ?? segment.byteCount), 0)
+        }
+        return saved
     }
 
     private func begin(_ file: String) throws(ReadFailure) {
@@ -142,7 +164,8 @@ package struct SegmentCompaction<D: Disk> {
     }
 
     private func compactor(_ mode: Compactor.Mode) -> Compactor {
-        Compactor(input, merging: merged, after: before, rules: rules, superseded: superseded, mode: mode)
+        Compactor(
+            input, merging: merged, after: before, rules: rules, superseded: superseded, mode: mode)
     }
 
     /// Brings the files to `compactor`, piece by piece, as long as `goOn` says so behind each.

@@ -103,7 +103,11 @@ extension ClusterExamination {
             let (free, watermark) = (
                 number("disk_free_bytes", node), number("disk_watermark_bytes", node)
             )
-            let bytesPerDay = Double(number("log_bytes", node)) / events * rate
+            // A node's own figure knows of compression, expired events, index and tree.
+            let measured: Double? = answer.member("space", node).flatMap {
+                Double(answer.text("bytes_per_day", $0))
+            }
+            let bytesPerDay: Double = measured ?? Double(number("log_bytes", node)) / events * rate
             guard bytesPerDay > 0, number("disk_total_bytes", node) > 0 else { continue }
             let days = Double(free - min(free, watermark)) / bytesPerDay
             guard days <= Double(Self.daysLeft) else { continue }

@@ -31,11 +31,7 @@ enum CompactCommand {
         let kind: CompactionPolicy = try parse(policy: policy)
         let client = try HTTPClient(arguments)
         if arguments.isSet("dry-run") {
-            let total: EstimateSum = try CompactionPreview.fetch("/v1/compactions", client) {
-                object, body in
-                object.member("policy", policy, to: &body)
-                object.member("dry_run", true, to: &body)
-            }
+            let total: EstimateSum = try CompactionPreview.fetch(policy: policy, client)
             StandardStream.output.write(arguments.isSet("json") ? total.json(policy) : total.text)
             CompactionPreview.warn(kind, client)
             return .done

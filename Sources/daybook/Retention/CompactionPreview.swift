@@ -8,6 +8,13 @@ enum CompactionPreview {
     private static let priceOfExpiry: String =
         "an expired event leaves no unique_id behind: if it is posted again, it is recorded as new"
 
+    static func fetch(policy: String, _ client: HTTPClient) throws -> EstimateSum {
+        try fetch("/v1/compactions", client) { object, body in
+            object.member("policy", policy, to: &body)
+            object.member("dry_run", true, to: &body)
+        }
+    }
+
     /// Requests one page after the other. `members` writes the parameters except `from`.
     static func fetch(
         _ target: String, _ client: HTTPClient,
@@ -50,6 +57,8 @@ struct EstimateSum {
     private var rows: [String] = []
     private(set) var kept: UInt64 = 0
     private(set) var gone: UInt64 = 0
+    /// Those of `gone` that expire.
+    private(set) var expired: UInt64 = 0
     private(set) var before: UInt64 = 0
     private(set) var after: UInt64 = 0
     private var table = Table([
@@ -69,6 +78,7 @@ struct EstimateSum {
                 .saturatingAdd(number("events_expired"))
             kept = kept.saturatingAdd(number("events_kept"))
             gone = gone.saturatingAdd(goes)
+            expired = expired.saturatingAdd(number("events_expired"))
             before = before.saturatingAdd(number("bytes_before"))
             after = after.saturatingAdd(number("bytes_after"))
             table.append([

@@ -11,11 +11,6 @@ import SegmentLog
 struct DiskWatch {
     /// How often peers are told.
     static let periodNanoseconds: UInt64 = 1_000_000_000
-    /// Growth is measured over this many samples of five minutes at most, and over an hour at least: a burst says
-    /// nothing of a day.
-    static let samples = 72
-    static let sampleNanoseconds: UInt64 = 300_000_000_000
-    static let leastSeconds: UInt64 = 3_600
 
     var own = DiskSpace.unknown
     /// Bytes of the log that were on it when that was measured.
@@ -23,29 +18,12 @@ struct DiskWatch {
     /// What peers said last, and when.
     var peers: [(id: NodeID, disk: DiskSpace, heard: Instant)] = []
     var healthDeadline = Instant.zero
-    /// Bytes of the log, five minutes apart.
-    private var growth: [(time: Instant, byteCount: UInt64)] = []
+    /// What this node's files take; nil until they are measured.
+    var space: SpaceSurvey.Result?
 
     mutating func note(_ disk: DiskSpace, of peer: NodeID, now: Instant) {
         peers.removeAll { $0.id == peer }
         peers.append((peer, disk, now))
-    }
-
-    mutating func sample(_ byteCount: UInt64, now: Instant) {
-        if let last = growth.last, now.nanoseconds(since: last.time) < Self.sampleNanoseconds {
-            return
-        }
-        growth.append((now, byteCount))
-        if growth.count > Self.samples { growth.removeFirst() }
-    }
-
-    /// Bytes in a day at the rate since the oldest sample; 0 while that is not known.
-    func bytesPerDay(_ byteCount: UInt64, now: Instant) -> UInt64 {
-        guard let oldest = growth.first, byteCount > oldest.byteCount else { return 0 }
-        let seconds = now.nanoseconds(since: oldest.time) / 1_000_000_000
-        guard seconds >= Self.leastSeconds else { return 0 }
-        return UInt64(
-            clamping: UInt128(byteCount - oldest.byteCount) * 86_400 / UInt128(seconds))
     }
 
     /// Whether a peer said so lately.
@@ -66,7 +44,6 @@ extension Replica {
             log.catalogue.byteCount
             - log.consensus.log.byteCount(
                 after: log.consensus.durablePosition.index, through: log.catalogue.lastIndex)
-        log.disks.sample(UInt64(log.catalogue.byteCount), now: turn.now)
         if log.disks.own.isLow != wasLow {
             turn.notices.append(.diskLow(log.disks.own.isLow, free: free))
             turn.hasNews = true

@@ -93,9 +93,10 @@ extension Replica {
         status.nextSequence = log.ledger.nextSequence
         status.heardMilliseconds = heardMilliseconds(now: now)
         status.staleMilliseconds = staleMilliseconds(now: now)
-        status.logBytes = UInt64(log.catalogue.byteCount)
+        status.logBytes = UInt64(clamping: log.catalogue.byteCount - log.storedSizes.savedByteCount)
         status.storage.disk = log.disks.own
-        status.storage.bytesPerDay = log.disks.bytesPerDay(status.logBytes, now: now)
+        status.storage.bytesPerDay = log.disks.space?.bytesPerDay ?? 0
+        status.space = log.disks.space?.usage
         status.storage.segments = UInt32(log.catalogue.segmentCount)
         status.storage.archivedThrough = log.catalogue.archive.lastIndex
         status.storage.care = care

@@ -9,6 +9,7 @@ enum NodeMetrics {
         appendLog(to: &text)
         appendSigning(to: &text)
         appendFiles(to: &text)
+        appendSpace(to: &text)
         appendCare(to: &text)
         appendTakeover(to: &text)
         appendCompaction(to: &text)
@@ -26,7 +27,7 @@ enum NodeMetrics {
             "Handovers begun because the node's clock was wrong.", type: "counter"
         ) { UInt64($0.handovers.forClock) }
         text.status("daybook_node_commit_index", "The node's commit index.") { $0.commit.value }
-        text.status("daybook_node_log_bytes", "Bytes of the node's log.") { $0.logBytes }
+        text.status("daybook_node_log_bytes", "Bytes of its segments, as stored.") { $0.logBytes }
         text.status(
             "daybook_node_log_ahead_seconds", "How far the log's time is ahead of the node's clock."
         ) { ($0.logAhead ?? 0) / 1_000_000 }
@@ -72,9 +73,23 @@ enum NodeMetrics {
         text.metric("daybook_node_disk_low", "1 while less is free than the watermark.") {
             $0.disk.isLow ? 1 : 0
         }
-        text.metric("daybook_node_log_growth_bytes_per_day", "At the rate of the last hours.") {
+        text.metric("daybook_node_log_growth_bytes_per_day", "Added to its disk; 0 if unknown.") {
             $0.bytesPerDay
         }
+    }
+
+    /// Nodes that do not report it get no samples.
+    private static func appendSpace(to text: inout NodeText) {
+        text.exposition.metric("daybook_node_disk_used_bytes", "gauge", "Its files, by part.")
+        for status in text.nodes {
+            for part in status.space?.parts ?? [] {
+                text.exposition.sample(
+                    "{node=\"\(status.node)\",part=\"\(part.name)\"}", part.bytes)
+            }
+        }
+        text.status(
+            "daybook_node_growth_period_seconds", "The period of its growth; 0 if unknown."
+        ) { $0.space?.growthSeconds ?? 0 }
     }
 
     private static func appendCare(to text: inout NodeText) {

@@ -1,0 +1,34 @@
+import Bytes
+import JSON
+
+/// What `daybook status` says of each node's files.
+enum SpaceLines {
+    /// Nodes that are down, or of older releases, get no line.
+    static func text(_ status: JSONAnswer) -> String {
+        let lines: [String] = status.elements("nodes", status.document.root).compactMap { node in
+            guard status.isTrue("reachable", node), let space = status.member("space", node) else {
+                return nil
+            }
+            func size(_ name: StaticString) -> String { bytes(status.text(name, space)) }
+            return "disk \(status.text("id", node)): \(size("total_bytes")) used "
+                + "(segments \(size("segment_bytes")), index \(size("index_bytes")), "
+                + "tree \(size("tree_bytes")), other \(size("other_bytes")), "
+                + "preallocated \(size("preallocated_bytes"))); \(growth(space, status))"
+        }
+        return lines.map { Printable.text($0) + "\n" }.joined()
+    }
+
+    private static func bytes(_ number: String) -> String {
+        Int(number).map(ByteText.text) ?? "unknown"
+    }
+
+    private static func growth(_ space: Int, _ status: JSONAnswer) -> String {
+        guard let seconds = UInt64(status.text("growth_seconds", space)) else {
+            return "growth unknown"
+        }
+        let hours: UInt64 = seconds / 3_600
+        let period: String =
+            hours < 48 ? Counted.text(hours, "hour") : Counted.text(hours / 24, "day")
+        return "adds \(bytes(status.text("bytes_per_day", space))) a day, measured over \(period)"
+    }
+}
