@@ -115,6 +115,7 @@ def long_rows() -> list[Row]:
         *select(script_rows(LONG), ["cluster-openapi", "cluster-endurance", "cluster-hostile"]),
         # It builds that release first.
         Row("cluster-upgrade", script("Tests/cluster/upgrade.py", "--from", "0.1.0", seconds=3600), needs),
+        Row("steady", script("tools/bench/steady"), needs),
         *simulation_rows(LONG),
         Row("fuzz", script("tools/fuzz", "--seconds", "60", seconds=14_400), ("setup",), Lane.BACKGROUND),
         Row("races", swift.sanitized("thread", "LinuxTests|ServerTests"), ("setup",)),

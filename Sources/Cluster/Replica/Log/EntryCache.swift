@@ -9,14 +9,13 @@ struct EntryCache {
     /// Bytes beyond which settled entries are dropped, oldest first.
     static let settledBytes = 16 * 1_024 * 1_024
 
-    private var entries: [Entry] = []
-    /// Entries in front of this place in `entries` are dropped already.
+    private var entries: [Entry?] = []
+    /// Entries in front of this place in `entries` are dropped already, and nil.
     private var start = 0
     private(set) var byteCount = 0
 
     subscript(index: LogIndex) -> Entry? {
-        guard start < entries.count else { return nil }
-        let first = entries[start].header.index
+        guard start < entries.count, let first = entries[start]?.header.index else { return nil }
         guard index >= first, index.value - first.value < UInt64(entries.count - start) else {
             return nil
         }
@@ -26,7 +25,7 @@ struct EntryCache {
     mutating func append(_ entry: Entry) {
         precondition(
             start == entries.count
-                || entries[entries.count - 1].header.index.next
+                || entries[entries.count - 1]?.header.index.next
                     == entry.header.index,
             "entry \(entry.header.index) leaves a gap in the cache")
         entries.append(entry)
@@ -35,8 +34,10 @@ struct EntryCache {
 
     /// Forgets the entries from `index` on.
     mutating func truncate(from index: LogIndex) {
-        while start < entries.count, let last = entries.last, last.header.index >= index {
-            byteCount -= last.header.byteCount
+        while start < entries.count, let last = entries[entries.count - 1]?.header,
+            last.index >= index
+        {
+            byteCount -= last.byteCount
             entries.removeLast()
         }
     }
@@ -44,9 +45,10 @@ struct EntryCache {
     /// Drops entries at or below `settled` while more than the bound is held.
     mutating func trim(settled: LogIndex) {
         while start < entries.count, byteCount > Self.settledBytes,
-            entries[start].header.index <= settled
+            let oldest = entries[start]?.header, oldest.index <= settled
         {
-            byteCount -= entries[start].header.byteCount
+            byteCount -= oldest.byteCount
+            entries[start] = nil
             start += 1
         }
         if start * 2 >= entries.count {
