@@ -67,6 +67,12 @@ class Readers:
         later: Answer = self.get(f"/v1/events?from={self.horizon}")
         equal(later.header("Daybook-Expired-Before"), None, "the header of a replay after the bound")
         equal([row["unique_id"] for row in self.get("/v1/events?newest=6").lines], [HELD, *NEW], "the newest")
+        for query, told in (
+            ("newest=5", None),
+            (f"newest=2&unique_id={NEW[0]}", str(self.horizon)),
+            (f"newest=1&unique_id={OLD[3]}", str(self.horizon)),
+        ):
+            equal(self.get(f"/v1/events?{query}").header("Daybook-Expired-Before"), told, query)
         warning: str = self.cluster.execute("replay").stderr
         holds(f"(before sequence {self.horizon}) may have expired" in warning, warning)
 

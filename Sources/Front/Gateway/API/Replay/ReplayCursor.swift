@@ -66,6 +66,8 @@ struct ReplayCursor: Sendable {
             guard let start = search?.take(slice, from: range.from, logEnd: logEnd) else {
                 return .preparing
             }
+            // Expired events could have made up the number, although the replay starts after them.
+            if search?.lacksMatches == true { horizon = head.horizon }
             (range.from, search) = (start, nil)
             guard start >= logEnd else { return .preparing }
             // It starts at the end, so another slice would only say that there are no rows.
@@ -81,12 +83,14 @@ struct ReplayCursor: Sendable {
         return .rows(rows)
     }
 
+    /// Whether the reader gets rows for expired events.
+    var hasExpiredRows: Bool {
+        range.form == .export && range.filter.reach.acceptsErased && range.filter.uniqueID == nil
+    }
+
     /// Whether events before the reader have expired since the last slice, and no row will say so.
     func isOvertaken(by head: RowsHead) -> Bool {
-        let hasRows: Bool =
-            range.form == .export && range.filter.reach.acceptsErased
-            && range.filter.uniqueID == nil
-        return !hasRows && ExpiryHorizon.later(horizon, head.horizon) != horizon
+        !hasExpiredRows && ExpiryHorizon.later(horizon, head.horizon) != horizon
     }
 
     /// Moves past events that have no row.

@@ -12,6 +12,9 @@ struct StartSearch: Equatable, Sendable {
 
     init(newest: UInt32) { remaining = newest }
 
+    /// Whether it has found fewer matches than were asked for.
+    var lacksMatches: Bool { remaining > 0 }
+
     /// The next slice, for a replay of `range`.
     func request(in range: SliceRequest) -> SliceRequest {
         var request: SliceRequest = range
