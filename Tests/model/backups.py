@@ -4,6 +4,7 @@ import copy
 import shlex
 
 import erasure
+import expiry
 import log_names
 import proofs
 import retention
@@ -36,11 +37,16 @@ def back_up(world, form=None):
     world.cluster.succeed("verify", directory, *key, invariant="provable")
     world.backups[source] = copy.deepcopy(world.model)
     erasure.check_files(world, [files.resolve()])
+    for violation in expiry.leftovers(world, [files.resolve()]):
+        world.report(violation)
+    world.record.expiries["backed up"] += bool(world.model.expired())
     return source
 
 
 def draw_until(world, model):
-    return values.pick(world, range(model.end + 1))
+    """A restore cannot end between two expired events."""
+    expired = {entry.sequence for entry in model.expired()}
+    return values.pick(world, (until for until in range(model.end + 1) if not {until - 1, until} <= expired))
 
 
 def restore_backup(world):
@@ -99,6 +105,7 @@ def restore_last_node(world):
 def restore(world, source, model, until, topology=None):
     keep_tokens = world.random.random() < 0.75
     options = ["--keep-tokens"] if keep_tokens else []
+    world.record.expiries["restored"] += bool(model.expired())
     dropped = 0 if until is None else model.end - until
     if until is not None:
         options += ["--until", until]

@@ -4,6 +4,7 @@ import collections
 import re
 import zoneinfo
 
+import horizon
 import times
 from conditions import SEARCHED, Query, as_list
 from searches import matches
@@ -86,6 +87,7 @@ def check_counts(world, read):
         expect_status(response, *refusals)
         return
     data = expect_status(response, 200).json["data"]
+    horizon.check(world.model, data.get("expired"), query)
     entries = matches(world.model, read.reader, query)
     if not data["complete"]:
         # A store of this size is counted at once, unless the time is short or the sum too large.
@@ -107,7 +109,13 @@ def check_volume(world, read):
         return
     data = expect_status(response, 200).json
     expect(len(data["buckets"]), read.given.get("buckets", 60), "a wrong number of buckets")
+    period = Query.of_replay(read.given)
+    horizon.check(world.model, data.get("expired"), period)
+    expired = horizon.expired_sequences(world.model.log)
     for bucket in (*data["buckets"][:20], {"time": data["recorded_until"], "sequence": data["until"]}):
         moment = times.parse(bucket["time"])
         earlier = sum(entry.recorded_at < moment for entry in world.model.log)
-        expect(bucket["sequence"], earlier, "the volume has a wrong sequence")
+        # Expired events have no time any more.
+        low, high = sorted((bucket["sequence"], earlier))
+        if not set(range(low, high)) <= expired:
+            raise Violation("equal", "the volume has a wrong sequence", f"{bucket}, expected {earlier}")

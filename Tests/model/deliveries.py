@@ -189,7 +189,9 @@ def check_skips(world, sink: Sink) -> None:
 
 
 def check_compactions_reported(world, sink: Sink) -> None:
-    lost = undelivered(world, sink, "compacted") - sequences_of(skipped_ranges(world, sink))
+    removed = undelivered(world, sink, "compacted") | undelivered(world, sink, "expired")
+    revisions = {sequence for sequence in removed if world.model.log[sequence].content}
+    lost = revisions - sequences_of(skipped_ranges(world, sink))
     if not lost:
         return
     response = world.request(world.admin, "POST", "/api/v1/notifications/index", {"page.size": 1000})

@@ -16,7 +16,7 @@ QUOTING_ACTIONS = ("events/export", "subscriptions/create", "sinks/create", "sin
 
 
 def requests(model):
-    """The administrative events that may quote events, unless they were erased."""
+    """The administrative events that may quote events, unless they were erased or have expired."""
     return [
         entry for entry in model.log if entry.row.get("action") in QUOTING_ACTIONS and entry.state == "live"
     ]
@@ -43,13 +43,18 @@ def leftovers(world, directories):
     texts = [
         text for text in (*ids, *map(values.secret, ids)) if text not in quotations
     ] + model.deleted_users
+    problem = "erased content is still in a file"
+    return [Violation("erased", problem, detail) for detail in find_texts(world, directories, texts)]
+
+
+def find_texts(world, directories, texts) -> list[str]:
+    """For each of the texts that a file has, a line that names both."""
     found = {}
     for path in (path for directory in directories for path in sorted(directory.rglob("*"))):
         with contextlib.suppress(FileNotFoundError, IsADirectoryError):
             content = searchable_bytes(path)
             found |= {text: path.relative_to(world.directory) for text in texts if text.encode() in content}
-    problem = "erased content is still in a file"
-    return [Violation("erased", problem, f"{brief(text)} in {path}") for text, path in found.items()]
+    return [f"{brief(text)} in {path}" for text, path in found.items()]
 
 
 def check_files(world, directories):
@@ -74,7 +79,7 @@ def erase(world):
     for _ in range(world.random.randint(1, 3)):
         unique_id = values.unique_id(world)
         response = world.change("POST", "/v1/erasures", {"unique_id": unique_id, "reason": "request"})
-        if unique_id in model.holds:
+        if model.is_held(unique_id):
             expect_status(response, 409)
         elif unique_id in model.erased or unique_id in model.events:
             expect_status(response, 200)
@@ -86,7 +91,7 @@ def erase(world):
 
 
 def outcome(model, unique_id):
-    if unique_id in model.holds:
+    if model.is_held(unique_id):
         return "held"
     return "erased" if unique_id in model.erased or unique_id in model.events else "not-found"
 
@@ -125,7 +130,7 @@ def confirm(world, ids, report):
 
 def erase_and_wait(world):
     """One event, or a list of up to three."""
-    free = [name for name in world.model.events if name not in world.model.holds]
+    free = [name for name in world.model.events if not world.model.is_held(name)]
     if not free:
         return False
     ids = world.random.sample(free, min(len(free), world.random.choice((1, 1, 2, 3))))
@@ -149,7 +154,7 @@ def erase_by_search(world):
     retention.compare_log(world)
     query = Query(term=term, attributes=("unique_id",))
     ids = sorted({entry.unique_id for entry in model.revisions() if query.matches(entry)})
-    if not ids or model.holds & set(ids):
+    if not ids or any(map(model.is_held, ids)):
         return False
     listed = world.command("erase", *selection, "--dry-run", "--json").stdout
     world.record.checked.add("previews")

@@ -6,6 +6,7 @@ import json
 import re
 import tarfile
 
+import horizon
 import proofs
 import times
 from conditions import Query
@@ -64,6 +65,9 @@ def check_export(world, read):
         )
         expect(required, [], "a period with events is refused as empty")
         return
+    edges = (given.get("from"), given.get("until"))
+    if form == "tar" and response.status == 400 and horizon.is_refused_edge(model, response.body, *edges):
+        return
     expect_status(response, 200)
     if given.get("omit_names") is True:
         expect(b'"written_by_name":' in response.body, False, "an export has names that it should omit")
@@ -80,14 +84,27 @@ def check_export(world, read):
     optional += [sequence for sequence in required if sequence >= end_before]
     required = [sequence for sequence in required if sequence < end_before]
     left_out = left_out_bounds(model, read, query, resource, required)
+    ranges, left_out["expired"] = expired_bounds(model, read, query, resource)
     if form == "csv":
-        check_table(model, response.body, required, optional, left_out)
-        return
+        check_table(model, response.body, required, optional, left_out, ranges)
+    else:
+        check_json(model, response, form, required, optional, left_out, ranges)
+    check_horizon(model, horizon.from_headers(response), query, given)
+
+
+def check_horizon(model, told, query: Query, given: dict) -> None:
+    start: int = given.get("from", 0)
+    counted_from: int = min(given.get("count_from", start), start)
+    horizon.check(model, told, query, counted_from if told else start, given.get("until"))
+
+
+def check_json(model, response, form: str, required, optional, left_out, ranges) -> None:
     *rows, last = response.lines if form == "ndjson" else (*response.json["events"], response.json)
-    compare_rows(model, rows, required, optional)
+    compare_rows(model, horizon.check_ranges(rows, *ranges), required, optional)
     expect(last["export"]["rows"], len(rows), "an export has wrong totals")
+    expect(last["export"].get("expired"), horizon.from_headers(response), "an export has two horizons")
     for state, (least, most) in left_out.items():
-        if not least <= (count := last["export"]["left_out"][state]) <= most:
+        if not least <= (count := ({"expired": 0} | last["export"]["left_out"])[state]) <= most:
             detail = f"{count} {state}, expected {least} to {most}"
             raise Violation("equal", "an export miscounts what it leaves out", detail)
 
@@ -156,22 +173,37 @@ def left_out_bounds(model, read, query, resource, required) -> dict[str, tuple[i
     }
 
 
+def expired_bounds(model, read, query, resource) -> tuple[tuple[set[int], set[int]], tuple[int, int]]:
+    """The expired sequences that must and may have rows, and the least and most that are only counted."""
+    given = read.given
+    start: int = given.get("from", 0)
+    has_rows: bool = bool(given.get("include_removed")) and given.get("revisions") != "history"
+    first: int = start if has_rows else min(given.get("count_from", start), start)
+    required, allowed = horizon.bounds(model.log[first : given.get("until")], read.reader, query, resource)
+    return ((required, allowed), (0, 0)) if has_rows else ((set(), set()), (len(required), len(allowed)))
+
+
 def table_cell(text: str) -> str:
     """A text without control characters, with an apostrophe wherever a formula could begin."""
     return re.sub(r'(^ *|;[ "]*)(?=[=+@-])', r"\1'", text)
 
 
-def check_table(model, body, required, optional, left_out):
+def check_table(model, body, required, optional, left_out, ranges):
     *rows, last = csv.DictReader(io.StringIO(body.decode("utf-8-sig"), newline=""))
-    compare_sequences([int(row["sequence"]) for row in rows], required, optional)
     expect(
         last["sequence"].split(" ")[:5], ["End", "of", "the", "export:", str(len(rows))], "a wrong last line"
     )
+    for row in rows:
+        row["sequence"] = int(row["sequence"])
+        if first := re.fullmatch(r"expired from (\d+)", row.get("removed") or ""):
+            row |= {"expired": True, "first_sequence": int(first[1])}
+    rows = horizon.check_ranges(rows, *ranges)
+    compare_sequences([row["sequence"] for row in rows], required, optional)
     least, most = map(sum, zip(*left_out.values()))
     is_incomplete = "INCOMPLETE" in last["sequence"]
     expect(is_incomplete in (least > 0, most > 0), True, "a table is wrong about being complete")
     for row in rows:
-        entry = model.log[int(row["sequence"])]
+        entry = model.log[row["sequence"]]
         for name in TABLE_COLUMNS:
             cell: str = table_cell(entry.visible_row().get(name, ""))
             expect(row.get(name, ""), cell, f"a table has a wrong `{name}`")
@@ -183,6 +215,7 @@ def check_tar(world, body, reader, given):
     with tarfile.open(fileobj=io.BytesIO(body)) as archive:
         parts = [archive.extractfile(member).read() for member in archive if member.name.endswith(".ndjson")]
     lines = [json.loads(line) for part in parts for line in part.splitlines()]
+    proofs.check_expired_lines(world.model, lines)
     until = given.get("until")
     if until is None and "recorded_until" not in given:
         # Without an end it goes as far as the newest checkpoint.
@@ -196,10 +229,9 @@ def check_tar(world, body, reader, given):
 
 def export_period(world):
     """Exports a range of the log with its proof, and waits for the signature."""
-    start = world.random.randrange(world.model.end)
-    given = {"from": start, "until": world.random.randint(start + 1, world.model.end)}
+    given = dict(zip(("from", "until"), proofs.draw_period(world)))
     reader, path = world.any_credential(), "/v1/export?format=tar&from={from}&until={until}".format(**given)
     world.note(f"{reader.name}: GET {path}")
-    response = proofs.when_signed(world, reader, path)
+    response = expect_status(proofs.when_signed(world, reader, path), 200)
     world.sync()
     check_tar(world, response.body, reader, given)

@@ -23,6 +23,9 @@ def compare_lookup(world, read, whole_history, unknown_status, rows_of, invalid=
         compare_rows(world.model, rows, [entry.sequence for entry in revisions])
     else:
         expect_status(response, unknown_status)
+        if read.drawn["unique_id"] and read.drawn["unique_id"] not in world.model.events:
+            is_told = b"may have expired" in response.body
+            expect(is_told, bool(world.model.expired()), "an unknown id is wrong about the horizon")
 
 
 def check_event(world, read):

@@ -9,8 +9,10 @@ import sys
 import traceback
 
 import backups
+import cases
 import deliveries
 import erasure
+import expiry
 import exports
 import failures
 import followers
@@ -48,7 +50,12 @@ OPERATIONS = {
     retention.change_setting: 2,
     retention.hold: 3,
     retention.release_hold: 2,
+    cases.hold_case: 2,
+    cases.release_case: 1,
     retention.pass_days: 3,
+    expiry.expire: 1,
+    expiry.expire_application: 1,
+    expiry.kill_during_expiry: 1,
     erasure.erase: 1,
     erasure.erase_batch: 1,
     erasure.erase_and_wait: 2,
@@ -81,10 +88,12 @@ OPERATIONS = {
     exports.export_period: 1,
     removals.export_complete: 2,
     proofs.prove_event: 1,
+    proofs.prove_consistency: 1,
     status.check_reports: 2,
 }
 AFTER_EACH_STEP = (
     retention.compare_log,
+    expiry.await_files,
     proofs.check_checkpoint,
     deliveries.check_received,
     reads.check_drawn_reads,
@@ -95,6 +104,7 @@ AT_THE_END = (
     sinks.drain_all_sinks,
     subscriptions.check_subscriptions,
     status.check_reports,
+    cases.check_cases,
     erasure.check_nodes,
     removals.check_whole_log,
 )
@@ -110,6 +120,9 @@ def set_up(world, topology):
     world.create_credentials()
     writes.post(world)
     writes.bulk_post(world)
+    if world.record.seed % 4 >= 2:
+        # Every later operation meets expired events, in both topologies.
+        expiry.expire(world)
 
 
 class Machine(RuleBasedStateMachine):

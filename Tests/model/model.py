@@ -16,6 +16,10 @@ CONTENT = (
     "notes",
     "updated_in",
 )
+# Administrative events that expire, of those that the test causes.
+EXPIRING_ACTIONS: tuple[str, ...] = ("compactions/create", "events/export")
+# Such a record expires only when a newer one has replaced it.
+REMOVAL_ACTION: str = "audit_events_fmp/remove"
 
 
 class Credential(NamedTuple):
@@ -41,8 +45,10 @@ class Entry:
     content: dict | None = None
     # The application that recorded the event's first revision.
     owner: str | None = None
-    # "live", "compacted" or "erased".
+    # "live", "compacted", "erased" or "expired".
     state: str = "live"
+    # It expired under its application's period, so a stub with its hashes may be left.
+    may_have_leaf: bool = False
 
     @property
     def unique_id(self):
@@ -66,9 +72,30 @@ class Entry:
         return stub
 
     def is_visible_to(self, reader):
+        if self.state == "expired":
+            return False
         if self.content is None and self.state == "live":
             return reader.application is None
         return reader.reaches_all or (self.owner == reader.application and self.state != "erased")
+
+
+class CaseHold(NamedTuple):
+    """The conditions of a hold for a case; None where it has none."""
+
+    application: str | None
+    script_name: str | None
+    recorded_since: int | None
+    recorded_until: int | None
+
+    def covers(self, entry: Entry) -> bool:
+        """A stub has no script."""
+        return (
+            entry.state in ("live", "compacted")
+            and self.application in (None, entry.owner, entry.row["application"])
+            and self.script_name in (None, entry.visible_row().get("script_name"))
+            and (self.recorded_since is None or self.recorded_since <= entry.recorded_at)
+            and (self.recorded_until is None or entry.recorded_at < self.recorded_until)
+        )
 
 
 @dataclass
@@ -85,12 +112,17 @@ class Reader:
 @dataclass
 class Model:
     log: list[Entry] = field(default_factory=list)
-    # The revisions of each unique_id, oldest first.
+    # The revisions of each unique_id, oldest first, without expired ones.
     events: dict[str, list[Entry]] = field(default_factory=dict)
     holds: set[str] = field(default_factory=set)
+    # The ids whose hold was released, with the end of the log after that.
+    released: dict[str, int] = field(default_factory=dict)
+    cases: dict[str, CaseHold] = field(default_factory=dict)
     # The policy of the cluster's retention setting, which a restore suspends.
     retention: str | None = None
     is_retention_suspended: bool = False
+    # The setting's shorter periods of applications, in days.
+    periods: dict[str, int] = field(default_factory=dict)
     # Erased ids, with the monotonic time at which the product confirmed that the bytes are gone, or None.
     erased: dict[str, float | None] = field(default_factory=dict)
     users: list[str] = field(default_factory=list)
@@ -104,7 +136,17 @@ class Model:
         return len(self.log)
 
     def revisions(self):
-        return [entry for entry in self.log if entry.content]
+        return [entry for entry in self.log if entry.content and entry.state != "expired"]
+
+    def expired(self) -> list[Entry]:
+        return [entry for entry in self.log if entry.state == "expired"]
+
+    def is_held(self, unique_id: str) -> bool:
+        """By a hold of its own, or because a case covers one of its revisions."""
+        revisions: list[Entry] = self.events.get(unique_id, [])
+        return unique_id in self.holds or any(
+            any(map(case.covers, revisions)) for case in self.cases.values()
+        )
 
     def newest(self, end=None):
         """The newest revision of each event as the log was at `end`, unless it was removed."""
@@ -143,12 +185,15 @@ class Model:
         for entry in self.events.get(unique_id, []):
             entry.state = "erased"
 
-    def removable(self, policy, now):
-        """Maps the sequences that a compaction at `now` removes to the entry that decides it."""
+    def removable(self, policy, now, periods=None):
+        """Maps the sequences that a compaction at `now` changes to their new state."""
+        kind, _, days = policy.partition(":")
+        if kind == "expire":
+            return self.expirable(int(days), now, periods or {})
         found = {}
         for unique_id, revisions in self.events.items():
             for index, entry in enumerate(revisions):
-                if entry.state != "live" or unique_id in self.holds:
+                if entry.state != "live" or self.is_held(unique_id):
                     continue
                 if policy == "latest":
                     # The owner's newest revision stays, whoever else has revised the event since.
@@ -156,16 +201,40 @@ class Model:
                     later = revisions[index + 1 :]
                     causes = [new for new in later if not by_owner or new.row["application"] == new.owner]
                     if causes and causes[0].recorded_at < now:
-                        found[entry.sequence] = causes[0]
-                elif entry.recorded_at < now - int(policy.split(":")[1]) * times.DAY:
-                    found[entry.sequence] = entry
+                        found[entry.sequence] = "compacted"
+                elif entry.recorded_at < now - int(days) * times.DAY:
+                    found[entry.sequence] = "compacted"
         return found
+
+    def expirable(self, days: int, now: int, periods: dict[str, int]) -> dict[int, str]:
+        """An event expires as a whole. Until then its old revisions become stubs."""
+        found: dict[int, str] = dict.fromkeys(self.old_records(EXPIRING_ACTIONS, days, now), "expired")
+        for unique_id, revisions in self.events.items():
+            if self.is_held(unique_id) or unique_id in self.erased:
+                continue
+            bound: int = now - periods.get(revisions[0].owner or "", days) * times.DAY
+            state: str = "expired" if revisions[-1].recorded_at < bound else "compacted"
+            found |= {
+                entry.sequence: state
+                for entry in revisions
+                if entry.recorded_at < bound and entry.state != state
+            }
+        return found
+
+    def old_records(self, actions: tuple[str, ...], days: int, now: int) -> list[int]:
+        old: list[Entry] = [entry for entry in self.log if entry.recorded_at < now - days * times.DAY]
+        return [
+            entry.sequence for entry in old if entry.state == "live" and entry.row.get("action") in actions
+        ]
 
     def truncate(self, until):
         """`restore --until`: holds and erasures are still the newest."""
         for reader in (*self.sinks.values(), *self.subscriptions.values()):
             reader.position = min(reader.position, until)
         del self.log[until:]
+        self.index_events()
+
+    def index_events(self) -> None:
         self.events = {}
         for entry in self.revisions():
             self.events.setdefault(entry.unique_id, []).append(entry)

@@ -7,6 +7,20 @@ from typing import NamedTuple
 import known_faults
 from violations import Violation
 
+# The fixed seeds have to reach each of these.
+EXPIRIES: tuple[str, ...] = (
+    "by command",
+    "by schedule",
+    "by an application's period",
+    "across a crash",
+    "around a hold",
+    "around a case hold",
+    "posted again",
+    "backed up",
+    "restored",
+    "exported",
+)
+
 
 class Finding(NamedTuple):
     violation: Violation
@@ -24,6 +38,8 @@ class Record:
         self.fatal_reads = fatal_reads
         self.operations = collections.Counter()
         self.reads = collections.Counter()
+        # How often each of the situations in `EXPIRIES` was checked.
+        self.expiries = collections.Counter()
         self.failures = []
         # Pairs of a known fault and its finding.
         self.expected = []

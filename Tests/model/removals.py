@@ -7,10 +7,11 @@ import tarfile
 
 import proofs
 import retention
+from model import REMOVAL_ACTION
 from violations import expect
 
-ACTION = "audit_events_fmp/remove"
-KINDS = ("compacted", "erased")
+# The bitmaps of a removal record, and the states that their events can have by now.
+KINDS = {"compacted": ("compacted", "erased", "expired"), "erased": ("erased",), "expired": ("expired",)}
 
 
 def read_lines(path, prefix):
@@ -29,17 +30,18 @@ def check_bitmaps(model, lines):
     signed = {
         (span["first"], kind, span[kind])
         for entry in model.log
-        if entry.row.get("action") == ACTION and not entry.content
+        if entry.row.get("action") == REMOVAL_ACTION and not entry.content
         for span in entry.row["details"]["ranges"]
-        for kind in KINDS
+        for kind in KINDS.keys() & span
     }
     for line in (line for line in lines if "first" in line):
-        for kind in KINDS:
+        for kind in sorted(KINDS.keys() & line):
             bitmap = base64.b64decode(line[kind])
             is_signed = (line["first"], kind, hashlib.sha256(bitmap).hexdigest()) in signed
             expect(is_signed, True, "no removal record has an export's bitmap", "provable")
-            allowed = ("erased",) if kind == "erased" else KINDS
-            wrong = [each for each in marked(line["first"], bitmap) if model.log[each].state not in allowed]
+            wrong = [
+                each for each in marked(line["first"], bitmap) if model.log[each].state not in KINDS[kind]
+            ]
             expect(wrong, [], f"a removal record calls other events {kind}", "provable")
 
 
@@ -53,6 +55,9 @@ def check_complete(world, start, until):
     retention.compare_log(world)
     model = world.model
     lines = [line for line in read_lines(path, "events-") if line.get("left_out") != "outside"]
+    proofs.check_expired_lines(model, lines)
+    world.record.expiries["exported"] += any("subtree" in line for line in lines)
+    lines = [line | {"sequence": each} for line in lines for each in proofs.sequences_of(line)]
     sequences = [line["sequence"] for line in lines]
     expect(sequences, list(range(start, until)), "a complete export has other sequences", "provable")
     wrong = [
@@ -65,8 +70,7 @@ def check_complete(world, start, until):
 
 
 def export_complete(world):
-    start = world.random.randrange(world.model.end)
-    check_complete(world, start, world.random.randint(start + 1, world.model.end))
+    check_complete(world, *proofs.draw_period(world))
 
 
 def check_whole_log(world):

@@ -2,6 +2,7 @@
 
 import json
 
+import horizon
 import values
 import writes
 from conditions import Query
@@ -74,21 +75,28 @@ def check_replay(world, read):
         return
     entries = model.log[given.get("from", 0) : given.get("until")]
     selector = select_with_removed if given.get("include_removed") else select
-    required, optional = selector(entries, read.reader, query, given.get("resource", "audit_events_fmp"))
+    resource = given.get("resource", "audit_events_fmp")
+    required, optional = selector(entries, read.reader, query, resource)
+    ranges = horizon.bounds(entries if given.get("include_removed") else [], read.reader, query, resource)
     newest = given.get("newest")
     if given.get("follow") and given.get("until", model.end + 1) > model.end:
         if newest is not None:
-            required = required[-newest:] if newest and not optional else []
-        check_followed(world, read, required, optional)
+            required = required[-newest:] if newest and not optional and not ranges[1] else []
+        check_followed(world, read, required, optional, ranges)
         return
-    rows = [unwrap(row) for row in expect_status(read.send(world), 200).lines]
+    response = expect_status(read.send(world), 200)
+    rows, start = [unwrap(row) for row in response.lines], given.get("from", 0)
     if newest is not None and len(rows) >= newest:
         expect(len(rows), newest, "a replay has more rows than `newest`")
-        required = [sequence for sequence in required if rows and sequence >= rows[0]["sequence"]]
+        start = rows[0]["sequence"] if rows else model.end
+        required = [sequence for sequence in required if sequence >= start]
+    rows = horizon.check_ranges(rows, {sequence for sequence in ranges[0] if sequence >= start}, ranges[1])
     compare_rows(model, rows, required, optional, members(read))
+    told = horizon.from_headers(response)
+    horizon.check(model, told, query, given.get("from", 0) if told else start, given.get("until"))
 
 
-def check_followed(world, read, required, optional):
+def check_followed(world, read, required, optional, ranges):
     def attempt():
         try:
             with Stream(world, read.reader, read.message()[1]) as stream:
@@ -99,6 +107,8 @@ def check_followed(world, read, required, optional):
                 rows = stream.rows_through(required[-1]) if required else []
         except (OSError, wire.Closed):
             return False
+        passed = {sequence for sequence in ranges[0] if required and sequence < required[-1]}
+        rows = horizon.check_ranges(rows, passed, ranges[1])
         compare_rows(world.model, rows, required, optional, members(read))
         return True
 

@@ -2,14 +2,16 @@
 
 import json
 
+import horizon
 import times
 import values
 from conditions import Query
+from model import APPLICATIONS, REMOVAL_ACTION, Entry
 from rows import compare_rows, select
 from violations import Violation, brief, expect, expect_status
 from world import quote
 
-POLICIES = ("latest", "newer-than:1", "newer-than:2")
+POLICIES = ("latest", "newer-than:1", "newer-than:2", "expire:1", "expire:3")
 PERIOD = times.DAY
 FINISHED = ("completed", "no-majority", "stopped")
 
@@ -21,6 +23,10 @@ def named_policy(world):
 
 def scheduled_policy(world):
     return None if world.model.is_retention_suspended else named_policy(world)
+
+
+def expires(policy: str | None) -> bool:
+    return policy is not None and policy.startswith("expire:")
 
 
 def settle(world):
@@ -52,31 +58,68 @@ def settle(world):
 
 
 def compare_log(world, policy=None):
-    """Compares the whole log with the model. Returns the revisions that a compaction has newly removed.
+    """Compares the whole log with the model. Returns the entries that a compaction has newly changed.
 
     A scheduled compaction comes when it likes, so the model learns of it by reading.
     """
     model, schedule = world.model, scheduled_policy(world)
     settle(world)
     world.sync()
-    rows = world.get(f"/v1/events?resource=all&until={model.end}").lines
+    path = f"/v1/events?resource=all&until={model.end}"
+    rows = world.get(path).lines
     present = {row["sequence"] for row in rows}
-    gone = [entry for entry in model.revisions() if entry.state == "live" and entry.sequence not in present]
-    if gone:
-        policies = [name for name in (policy, schedule) if name]
-        allowed = {
-            sequence for name in policies for sequence in model.removable(name, world.clock.latest() + 1)
-        }
-        for entry in gone:
-            if entry.sequence not in allowed:
-                problem = (
-                    "a held revision is gone" if entry.unique_id in model.holds else "a revision is lost"
-                )
-                raise Violation("retained", problem, brief(entry.row))
-            entry.state = "compacted"
-        world.note(f"compacted: {[entry.sequence for entry in gone]}")
+    states = {entry.sequence: "compacted" for entry in model.revisions() if entry.sequence not in present}
+    if expires(policy) or expires(schedule):
+        states |= dict.fromkeys(horizon.covered(world.get(f"{path}&include_removed=true").lines), "expired")
+    changes = {sequence: state for sequence, state in states.items() if model.log[sequence].state != state}
+    if changes:
+        accept_changes(world, changes, policy)
     compare_rows(model, rows, *select(model.log, world.admin, Query(), "all"))
-    return gone
+    return [model.log[sequence] for sequence in changes]
+
+
+def allowed_changes(world, policy: str | None) -> set[tuple[int, str]]:
+    """What a run under `policy` or the schedule can have done, also if its bound was held back."""
+    model, now = world.model, world.clock.latest() + 1
+    allowed: set[tuple[int, str]] = set()
+    for name, periods in ((policy, {}), (scheduled_policy(world), model.periods)):
+        for sequence, state in model.removable(name, now, periods).items() if name else ():
+            allowed |= {(sequence, state), (sequence, "compacted")}
+        if name and expires(name):
+            records: list[int] = model.old_records((REMOVAL_ACTION,), int(name.partition(":")[2]), now)
+            allowed |= {(sequence, "expired") for sequence in records}
+    return allowed
+
+
+def accept_changes(world, changes: dict[int, str], policy: str | None) -> None:
+    """Takes the new states into the model, if a policy explains them."""
+    model = world.model
+    allowed: set[tuple[int, str]] = allowed_changes(world, policy)
+    held: list[str] = [name for name in model.events if model.is_held(name)]
+    for sequence, state in changes.items():
+        entry = model.log[sequence]
+        if (sequence, state) not in allowed:
+            problem: str = "a held revision is gone" if entry.unique_id in held else "a revision is lost"
+            raise Violation("retained", problem, f"{entry.state} became {state}: {brief(entry.row)}")
+        entry.state, entry.may_have_leaf = state, state == "expired" and entry.owner in model.periods
+    for state in sorted(set(changes.values())):
+        world.note(f"{state}: {[sequence for sequence, new in changes.items() if new == state]}")
+    kinds = {name: {entry.state == "expired" for entry in model.events[name]} for name in model.events}
+    expect([name for name in kinds if len(kinds[name]) > 1], [], "an event expires in part", "retained")
+    if expired := [entry for name in kinds if True in kinds[name] for entry in model.events[name]]:
+        model.index_events()
+        passed: set[str] = {name for name in held if model.events[name][0].sequence < expired[-1].sequence}
+        world.record.expiries["around a hold"] += bool(passed & model.holds)
+        world.record.expiries["around a case hold"] += bool(passed - model.holds)
+        world.record.expiries["by schedule"] += not expires(policy)
+
+
+def check_removed(world, due: dict[int, str], problem: str) -> None:
+    world.record.checked.add("retained")
+    kept: list[int] = [
+        sequence for sequence, state in due.items() if world.model.log[sequence].state != state
+    ]
+    expect(kept, [], problem, "retained")
 
 
 def seal(world):
@@ -94,8 +137,8 @@ def await_erasures(world):
     world.wait(is_done, Violation("erased", "an erasure stays pending"))
 
 
-def compact(world):
-    model, policy = world.model, world.random.choice(("latest", *POLICIES))
+def compact(world, policy=None):
+    model, policy = world.model, policy or world.random.choice(("latest", *POLICIES))
     if policy != "latest":
         # Nodes refuse to compact by age while the log's time is ahead of their clocks.
         world.clock.catch_up()
@@ -110,40 +153,59 @@ def compact(world):
         expect(world.epoch() != epoch, True, f"a compaction fails: {brief(done.stdout + done.stderr)}")
         settle(world)
     gone = compare_log(world, policy)
-    world.record.checked |= {"previews", "retained"}
-    kept = [sequence for sequence in due if model.log[sequence].state == "live"]
-    expect(kept, [], "a compaction keeps what its policy removes", "retained")
+    world.record.checked.add("previews")
+    check_removed(world, due, "a compaction keeps what its policy removes")
     if world.epoch() == epoch:
-        expect(json.loads(done.stdout)["events_compacted"], len(gone), "a compaction miscounts", "truthful")
-    expect(preview["events_gone"], len(gone), "a compaction differs from its dry run", "previews")
+        for state in ("compacted", "expired"):
+            count = sum(entry.state == state for entry in gone)
+            expect(json.loads(done.stdout)[f"events_{state}"], count, "a compaction miscounts", "truthful")
+    check_preview(preview["events_gone"], gone, "a compaction differs from its dry run")
     check_status(world)
+
+
+def check_preview(count: int, changed: list[Entry], problem: str) -> None:
+    """A dry run does not foresee which removal records a merge replaces."""
+    least: int = sum(entry.row.get("action") != REMOVAL_ACTION for entry in changed)
+    if not least <= count <= len(changed):
+        raise Violation("previews", problem, f"found {count}, expected {least} to {len(changed)}")
 
 
 def change_setting(world):
+    policy = world.random.choice((None, *POLICIES))
+    slugs = world.random.sample(APPLICATIONS, world.random.randint(0, 2)) if policy == "expire:3" else []
+    apply_setting(world, policy, {slug: world.random.randint(1, 2) for slug in slugs})
+
+
+def apply_setting(world, policy: str | None, periods: dict[str, int]) -> None:
     """Sets retention after a preview, or clears it."""
-    model, policy = world.model, world.random.choice((None, *POLICIES))
+    model = world.model
     world.clock.catch_up()
     await_erasures(world)
     compare_log(world)
-    due = []
+    due: dict[int, str] = {}
     if policy:
-        due = model.removable(policy, world.clock.latest() + 1)
-        preview = json.loads(world.command("retention", "set", "--policy", policy, "--json").stdout)
+        due = model.removable(policy, world.clock.latest() + 1, periods)
+        command: list[str] = ["retention", "set", "--policy", policy]
+        for slug in {**model.periods, **periods}:
+            command += ["--period", f"{slug}:{periods.get(slug, 'none')}"]
+        previewed: int = json.loads(world.command(*command, "--json").stdout)["events_gone"]
         expect(compare_log(world), [], "the preview of a setting removes revisions", "previews")
-        expect(preview["events_gone"], len(due), "the preview of a setting miscounts", "previews")
-        world.command("retention", "set", "--policy", policy, "--confirm")
+        states: list[str] = [entry.state for entry in model.log]
+        world.command(*command, "--confirm")
     else:
         world.command("retention", "clear", "--confirm")
-    model.retention, model.is_retention_suspended = policy, False
+    model.retention, model.periods, model.is_retention_suspended = policy, periods, False
     world.sync()
     compare_log(world)
-    kept = [sequence for sequence in due if model.log[sequence].state == "live"]
-    expect(kept, [], "the first run of a setting keeps what its policy removes", "retained")
+    check_removed(world, due, "the first run of a setting keeps what its policy removes")
+    if policy:
+        changed: list[Entry] = [entry for entry, state in zip(model.log, states) if entry.state != state]
+        check_preview(previewed, changed, "the preview of a setting miscounts")
     check_status(world)
 
 
-def hold(world):
-    model, unique_id = world.model, values.unique_id(world)
+def hold(world, unique_id=None):
+    model, unique_id = world.model, unique_id or values.unique_id(world)
     response = world.change("POST", "/v1/holds", {"unique_id": unique_id, "reason": "case"})
     if unique_id in model.erased:
         expect_status(response, 409)
@@ -161,33 +223,42 @@ def release_hold(world):
         return False
     world.model.holds.remove(unique_id)
     expect_status(world.change("DELETE", f"/v1/holds/{quote(unique_id)}"), 200)
+    world.sync()
+    world.model.released[unique_id] = world.model.end
     return True
 
 
 def pass_days(world):
     """Moves all clocks, a day at a time, as the schedule would meet them."""
-    schedule = scheduled_policy(world)
     for _ in range(world.random.randint(1, 3)):
-        compare_log(world)
-        previous_bound = settle(world)["retention"]["time_bound"] if schedule else None
-        world.note("25 hours pass")
-        world.clock.catch_up()
-        world.clock.advance(PERIOD + times.HOUR)
-        if schedule:
-            check_schedule(world, schedule, previous_bound)
+        pass_day(world)
+
+
+def pass_day(world) -> None:
+    schedule: str | None = scheduled_policy(world)
+    if expires(schedule):
+        # The removal record of an erasure could expire before the model has read it.
+        await_erasures(world)
+    compare_log(world)
+    previous_bound: str | None = settle(world)["retention"]["time_bound"] if schedule else None
+    world.note("25 hours pass")
+    world.clock.catch_up()
+    world.clock.advance(PERIOD + times.HOUR)
+    if schedule:
+        check_schedule(world, schedule, previous_bound)
 
 
 def check_schedule(world, schedule, previous_bound):
     world.record.checked.add("retained")
     compare_log(world)
-    horizon = world.clock.now() - PERIOD
+    moment = world.clock.now() - PERIOD
     if previous_bound and len(world.cluster.nodes) == 1:
         # A single node advances two periods at most, as after the restore of an old backup.
         limit = times.parse(previous_bound) + 2 * PERIOD
         bound = times.parse(settle(world)["retention"]["time_bound"])
         expect(bound <= limit, True, "a scheduled run advances more than two periods", "retained")
-        horizon = min(horizon, limit + int(schedule.split(":")[1]) * times.DAY)
-    overdue = list(world.model.removable(schedule, horizon))
+        moment = min(moment, limit + int(schedule.split(":")[1]) * times.DAY)
+    overdue = list(world.model.removable(schedule, moment, world.model.periods))
     expect(overdue, [], "revisions outlive the scheduled policy", "retained")
     check_status(world)
 

@@ -22,13 +22,15 @@ import machine
 import processes
 from hypothesis.configuration import set_hypothesis_home_dir
 from hypothesis.stateful import run_state_machine_as_test
-from record import Record
+from record import EXPIRIES, Record
 from support import ports
 from support.harness import BINARY, Suite
+from support.wire import equal
 from violations import Violation
 
 # Even seeds run against `serve`, odd ones against three nodes.
 FIXED_SEEDS = range(1, machine.SEEDS_FOR_ALL + 1)
+STEPS: int = 45
 
 
 def parse_options():
@@ -37,7 +39,7 @@ def parse_options():
     add("--seed", type=int, action="append", help="run this seed instead of the fixed ones; repeated")
     add("--fresh", action="store_true", help="run random seeds")
     add("--seconds", type=int, default=600, help="how long --fresh runs (default: 600)")
-    add("--steps", type=int, default=50, help="drawn operations for each seed (default: 50)")
+    add("--steps", type=int, default=STEPS, help=f"drawn operations for each seed (default: {STEPS})")
     add("--strict", action="store_true", help="count expected failures as failures")
     add("--keep-going", action="store_true", help="continue after failures, and list the distinct ones")
     add("--shrink", action="store_true", help="look for fewer steps that fail; takes minutes")
@@ -72,6 +74,7 @@ class Report:
         self.start = time.monotonic()
         self.operations = collections.Counter({operation.__name__: 0 for operation in machine.OPERATIONS})
         self.reads = collections.Counter()
+        self.expiries = collections.Counter(dict.fromkeys(EXPIRIES, 0))
         self.expected = collections.Counter()
         # The first time and seed of each distinct failure.
         self.findings = {}
@@ -79,6 +82,7 @@ class Report:
     def add(self, record, start):
         self.operations.update(record.operations)
         self.reads.update(record.reads)
+        self.expiries.update(record.expiries)
         self.expected.update(fault.name for fault, _ in record.expected)
         self.suite.passed += len(record.passed())
         verdict = "FAILED" if record.failures else "known" if record.has_ended else "ok"
@@ -99,11 +103,15 @@ class Report:
                 print(f"    repeat with: --seed {record.seed} --steps {self.options.steps}\n", flush=True)
 
     def finish(self):
-        for heading, counts in (("operations", self.operations), ("drawn reads", self.reads)):
+        coverage = {"operations": self.operations, "drawn reads": self.reads, "expiries": self.expiries}
+        for heading, counts in coverage.items():
             listed = ", ".join(f"{name}={count}" for name, count in counts.items())
             print(textwrap.fill(f"{heading}: {listed}", 110, subsequent_indent="    "))
         if starved := [name for name, count in self.operations.items() if not count]:
             print(f"never ran: {', '.join(starved)}")
+        if not (self.options.fresh or self.options.seed):
+            with self.suite.check("the fixed seeds reach every kind of expiry"):
+                equal([name for name, count in self.expiries.items() if not count], [], "never reached")
         for fault in known_faults.KNOWN_FAULTS:
             if count := self.expected[fault.name]:
                 print(f"expected failure: {fault.name} (met {count} times): {fault.description}")

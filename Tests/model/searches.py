@@ -1,5 +1,6 @@
 """Searches and their cursors."""
 
+import horizon
 import retention
 from conditions import Query
 from rows import compare_rows
@@ -56,6 +57,7 @@ def check_search(world, read):
         expect_status(response, *refusals)
         return
     page = expect_status(response, 200).json["data"]
+    horizon.check(world.model, page.get("expired"), query)
     found = matches(world.model, read.reader, query)
     found.sort(key=lambda entry: (entry.start if by_start else 0, entry.sequence))
     if given.get("sort.order") == "desc":

@@ -35,7 +35,9 @@ def excuse_compacted(world, sink: Sink, start: int) -> None:
     """The sink begins at `start`, and does not owe what is gone by now."""
     retention.compare_log(world)
     sink.excused = {sequence for sequence in sink.excused if sequence < start}
-    sink.excused |= {entry.sequence for entry in world.model.log[start:] if entry.state == "compacted"}
+    sink.excused |= {
+        entry.sequence for entry in world.model.log[start:] if entry.state in ("compacted", "expired")
+    }
 
 
 def create_sink(world) -> None:

@@ -25,6 +25,8 @@ def discrepancy(world):
         return "`doctor` is wrong about the nodes that are down", doctor
     if (status["next_sequence"], status["compaction"]["holds"]) != (model.end, len(model.holds)):
         return "`status` is wrong about the end of the log or the holds", status
+    if status["compaction"]["case_holds"] != len(model.cases):
+        return "`status` is wrong about the case holds", status
     used = {row["name"]: row["used"] for row in status["limits"]}
     counts = (len(model.holds), len(model.sinks), len(model.sinks) + len(model.subscriptions))
     if (used["legal_holds"], used["sinks"], used["subscriptions"]) != counts:

@@ -1,5 +1,6 @@
 """Subscriptions: each returns every matching event until it is acknowledged."""
 
+import horizon
 import retention
 import values
 from conditions import Query
@@ -90,6 +91,8 @@ def read_page(world, subscription, limit):
         delete(world, subscription)
         return None
     compare_rows(model, page["events"], covered)
+    until = page["sequence"] + 1 if "sequence" in page else None
+    horizon.check(model, page.get("expired"), subscription.query, subscription.position, until)
     expect(len(found) <= limit, True, "a page is too long")
     return page
 

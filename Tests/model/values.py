@@ -79,12 +79,20 @@ def content(world, unique_id):
 
 def unique_id(world):
     """An id that was posted at some time, or else an unknown one."""
-    return pick(world, world.model.events) or "unknown"
+    return expired_id(world) or pick(world, world.model.events) or "unknown"
+
+
+def expired_id(world) -> str | None:
+    """Now and then an id that has expired. It may have been posted again since."""
+    if world.random.random() < 0.15:
+        return pick(world, (entry.unique_id for entry in world.model.expired() if entry.content))
+    return None
 
 
 def id_to_revise(world):
     """Erased ids stay closed, even if a restore has cut their events off."""
-    return pick(world, {**dict.fromkeys(world.model.erased), **world.model.events}) or new_id(world)
+    known = {**dict.fromkeys(world.model.erased), **world.model.events}
+    return expired_id(world) or pick(world, known) or new_id(world)
 
 
 def text(world, name):

@@ -1,6 +1,16 @@
 """A broken invariant, and the helpers that raise one."""
 
-INVARIANTS = ("alive", "equal", "previews", "erased", "delivered", "retained", "provable", "truthful")
+INVARIANTS = (
+    "alive",
+    "equal",
+    "previews",
+    "erased",
+    "expired",
+    "delivered",
+    "retained",
+    "provable",
+    "truthful",
+)
 
 
 class Violation(Exception):

@@ -53,6 +53,8 @@ class World:
         self.log_names = []
         self.open_search = None
         self.checkpoint_size = 0
+        # The cluster, its running nodes and the number of expired events when their files were last searched.
+        self.searched_for_expired = None
 
     def close(self):
         if self.cluster:

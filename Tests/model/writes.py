@@ -43,6 +43,8 @@ def apply(world, writer, event, result, may_be_repeated):
         if equal:
             # The receipt of a resent return to old content can name the old revision.
             receipt = world.get(f"/v1/events/{quote(event['unique_id'])}").json
+    if event["unique_id"] not in model.events:
+        world.record.expiries["posted again"] += any(old.content == content for old in model.expired())
     entry = model.add_revision(writer, application, content, receipt)
     expect(receipt["revision"], entry.row["revision"], "a receipt has a wrong revision")
     return [entry]
@@ -133,7 +135,7 @@ def revise(world):
 
 
 def repeat(world):
-    if not (entry := values.pick(world, world.model.revisions())):
+    if not (entry := values.pick(world, (entry for entry in world.model.log if entry.content))):
         return False
     writer = world.any_credential()
     post_one(world, writer, with_expected_revision(world, addressed(world, writer, entry.content)))
