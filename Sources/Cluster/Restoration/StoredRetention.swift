@@ -10,6 +10,8 @@ package struct StoredRetention {
     package private(set) var hasBaseline: Bool = false
     /// The events that readers see as erased.
     package private(set) var hidden: [Sequence] = []
+    /// The newest compaction whose end, with its removal records, precedes the table.
+    package private(set) var compactedThrough: LogIndex = .zero
 
     /// A table that is missing or cannot be decoded claims nothing.
     package init(_ state: StateTableFile?, clusterID: Identifier?) {
@@ -17,6 +19,7 @@ package struct StoredRetention {
             let ledger = try? StateTable.decode(state, clusterID: clusterID, index: nil)
         else { return }
         hasBaseline = ledger.hasRemovalBaseline
+        compactedThrough = ledger.retention.compactedThrough
         hidden = ledger.retention.hidden(in: Sequence.zero..<Sequence.greatest)
     }
 }

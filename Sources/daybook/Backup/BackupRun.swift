@@ -33,7 +33,7 @@ struct BackupRun {
         }
         let (marker, copied) = try copy(to: path, named: path)
         var result = Result(marker: marker, copied: copied)
-        if verifies {
+        if verifies || copied.pruningError != nil {
             try verify(path, named: path, &result) { _ in
             } mended: { _ in
             }
@@ -95,7 +95,12 @@ struct BackupRun {
     ) throws {
         let damaged = try VerifyCommand.damage(ofBackup: path)
         result.repaired = damaged.map(\.file)
-        guard !damaged.isEmpty else { return }
+        guard !damaged.isEmpty else {
+            guard let error = result.copied.pruningError else { return }
+            return Warnings.print(
+                "daybook: warning: the Merkle tree in \(name) was not pruned (\(error)). Remove the "
+                    + "files `tree` and `tree.*`, and the next run rebuilds them")
+        }
         let shared = damaged.map(\.file).filter {
             FileName.segment(named: $0) != nil || $0.hasSuffix(".state")
         }

@@ -22,6 +22,8 @@ struct BackupTarget {
         var removed = 0
         /// Nodes whose files contradict the backup or a checkpoint.
         var refusedNodes: [UInt64] = []
+        /// The damage in the backup that kept its tree from being pruned.
+        var pruningError: ReadFailure?
     }
 
     private let path: String
@@ -209,22 +211,34 @@ struct BackupTarget {
     }
 
     /// Takes what was copied into the tree over all events, and drops the leaves of pruned events.
-    private func makeTree(of manifest: Manifest) throws(CommandFailure) {
+    private mutating func makeTree(of manifest: Manifest) throws(CommandFailure) {
         do throws(ReadFailure) {
             var tree: EventTree
             do { tree = try EventTree(on: disk, hash) } catch { throw .disk(error) }
-            try tree.prune(to: manifest, on: disk)
+            try prune(&tree, to: manifest)
             while try tree.appendNext(of: manifest, on: disk) {}
             guard tree.lastIndex == manifest.lastIndex, tree.size == manifest.nextSequence.value
             else { throw .foreignTree }
             try tree.store(on: disk)
-            try tree.prune(to: manifest, on: disk)
+            try prune(&tree, to: manifest)
         } catch .disk(let error) {
             throw Self.failure(error, path)
         } catch ReadFailure.foreignTree {
             throw FetchValidation.foreignTree(path)
         } catch {
             throw CommandFailure(.local, "\(path): \(error)")
+        }
+    }
+
+    /// Damage leaves the tree as it is, and must not stop the run that can repair it.
+    private mutating func prune(_ tree: inout EventTree, to manifest: Manifest) throws(ReadFailure)
+    {
+        copied.pruningError = nil
+        do throws(ReadFailure) {
+            try tree.prune(to: manifest, on: disk)
+        } catch {
+            if case .disk(let cause) = error, !cause.isUnreadable { throw error }
+            copied.pruningError = error
         }
     }
 

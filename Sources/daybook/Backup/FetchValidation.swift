@@ -144,12 +144,15 @@ struct FetchValidation {
     /// Reads the new segments, and those from their compaction on; all of them only if in doubt.
     ///
     /// An expiry needs its record whatever the node's header and state claim, and under the cluster's
-    /// checkpoint if there is one. Returns what is lacking for that.
+    /// checkpoint if there is one. Returns what is lacking for that. The same holds for the files in
+    /// `unrecorded`, even if they replace nothing.
     func validateRemovals(
-        _ next: Manifest, state: StateTableFile, fetched: [SegmentDescriptor]
+        _ next: Manifest, state: StateTableFile, fetched: [SegmentDescriptor],
+        unrecorded: Set<String>
     ) throws -> UnprovenExpiry? {
-        let replacing: [SegmentDescriptor] = fetched.filter {
-            $0.firstIndex <= known?.lastIndex ?? .zero && known?.names($0) == false
+        let replacing: [SegmentDescriptor] = fetched.filter { (segment: SegmentDescriptor) in
+            if unrecorded.contains(segment.file) { return true }
+            return segment.firstIndex <= known?.lastIndex ?? .zero && known?.names(segment) == false
         }
         guard let start = replacing.map({ $0.compaction?.compaction ?? .zero }).min() else {
             return nil

@@ -2,6 +2,7 @@ import Bytes
 import Crypto
 import Linux
 import Records
+import Restoration
 import SegmentLog
 import Transparency
 
@@ -42,6 +43,7 @@ struct FetchedArchive {
     /// the archive grows until it has the proof: once for the record, and once for its checkpoint.
     mutating func validate(replacing known: Manifest?, in name: String) throws {
         var round: Int = 0
+        let unrecorded: Set<String> = filesExpiredAfterEnd()
         do {
             while true {
                 let validation: FetchValidation = try FetchValidation(
@@ -49,7 +51,7 @@ struct FetchedArchive {
                 uncompared = try validation.validateEvents(manifest, fetched: segments)
                 guard
                     let expiry = try validation.validateRemovals(
-                        manifest, state: state, fetched: segments)
+                        manifest, state: state, fetched: segments, unrecorded: unrecorded)
                 else { return }
                 round += 1
                 guard round <= (expiry.record == nil ? 1 : 2) else {
@@ -67,6 +69,20 @@ struct FetchedArchive {
             try disk.remove(segments.map(FetchedFiles.name(of:)))
             throw error
         }
+    }
+
+    /// The copied segments with expired events whose compaction ended after the archive's last entry.
+    private func filesExpiredAfterEnd() -> Set<String> {
+        let expired: [SegmentDescriptor] = segments.filter(\.hasExpiry)
+        guard !expired.isEmpty else { return [] }
+        let stored: StoredRetention = StoredRetention(state, clusterID: manifest.clusterID)
+        // While a baseline is under way, later segments need not have their record either.
+        guard stored.hasBaseline else { return [] }
+        let later: [SegmentDescriptor] = expired.filter { segment in
+            let step: LogIndex = segment.compaction?.compaction ?? .zero
+            return stored.compactedThrough < step && step <= manifest.compactedThrough
+        }
+        return Set(later.map(\.file))
     }
 
     /// Seals again and copies the new segments. The earlier ones stay as they were copied: a run of
