@@ -169,7 +169,8 @@ struct CompactionLead {
         let mergedBytes: Int = log.settings.segmentBytes
         guard log.hasCompacted,
             let inputs = StepInputs(
-                of: run, limit: count, mergedByteLimit: mergedBytes, log.catalogue.archive)
+                of: run, limit: count, mergedByteLimit: mergedBytes,
+                releasedHolds: log.ledger.retention.releasedHoldEntries, log.catalogue.archive)
         else { return }
         let expiry: ExpiryStep = ExpiryStep(
             applications: run.applications, anchors: ExpiryAnchors.sizes(log),

@@ -81,8 +81,16 @@ struct ScheduledRuns {
     ) -> Bool? {
         let order: CompactionOrder = order(schedule, sealsFirst: true, log, turn)
         let now: Timestamp = log.nextTimestamp(turn)
+        // A revision behind the run's cut would not keep the stubs of its unique_id.
+        if order.policy == .expire, log.ledger.index.committedCount > 0 { return true }
         // Logins, and the entries of earlier runs, expire too.
         if order.policy == .expire, let start = log.sparedSince, start < order.timeBound(at: now) {
+            return true
+        }
+        // The unique_id of a released hold is in its command, and in earlier state tables.
+        if order.policy == .expire, let released = log.ledger.retention.releasedHoldEntries.last,
+            released > log.ledger.retention.previousSeal
+        {
             return true
         }
         let last: RunResult? = log.ledger.retention.lastResult

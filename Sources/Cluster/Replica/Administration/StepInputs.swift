@@ -22,16 +22,27 @@ struct StepInputs {
         sealCount = min(sealed, segmentCount) - doneCount
     }
 
-    /// nil until the archive has a segment behind those of the run.
-    init?(of run: CompactionRun, limit: Int, mergedByteLimit: Int, _ archive: Manifest) {
+    /// nil until the archive has a segment behind those of the run. An expiry also visits the
+    /// segments of `releasedHolds`, which are entries in log order.
+    init?(
+        of run: CompactionRun, limit: Int, mergedByteLimit: Int, releasedHolds: [LogIndex],
+        _ archive: Manifest
+    ) {
         guard archive.sealCount > run.segmentCount else { return nil }
         self.init(after: run.doneCount, of: run.segmentCount, limit: limit, archive)
         guard run.policy == .expire, let first = segments.first else { return }
-        // Segments that begin after every bound cannot change.
+        // In segments that begin after every bound, only commands about holds lose something.
         let bound: Timestamp = run.applications.map(\.timeBound).reduce(run.timeBound, max)
         if let last = segments.firstIndex(where: { $0.seal.timestamp >= bound }) {
             segments.removeSubrange((last + 1)...)
-            sealCount = run.segmentCount - run.doneCount
+            let visited: LogIndex = segments[last].lastIndex
+            var end: UInt64 = run.segmentCount
+            if let entry = releasedHolds.first(where: { $0 > visited }),
+                let next = archive.place(holding: entry)
+            {
+                end = min(end, archive.segments[..<next].reduce(0) { $0 + $1.sealCount })
+            }
+            sealCount = end - run.doneCount
         }
         // The previous step's last output takes more while it is small.
         if first.seal.timestamp < run.timeBound,
