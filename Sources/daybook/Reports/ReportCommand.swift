@@ -67,6 +67,7 @@ enum ReportCommand {
             ? answer.elements("buckets", data) : answer.onlyElements(of: "values", data)
         StandardStream.output.write(
             kind.by == nil ? times(rows, answer) : values(rows, kind, answer, data))
+        ExpiryWarning(answer, data)?.print()
         if answer.member("too_many_values", data) != nil {
             StandardStream.error.write(
                 "this list may lack frequent values: there are too many distinct ones to count. "
@@ -153,6 +154,7 @@ enum ReportCommand {
         return try HTTPClient.show(HTTPRequest(target: target), arguments) {
             body throws(CommandFailure) in
             let answer = try JSONAnswer(body)
+            ExpiryWarning(answer, answer.document.root)?.print()
             let rows = answer.elements("buckets", answer.document.root)
             let ends = rows.map { answer.amount("sequence", $0) }
             let last = answer.amount("until", answer.document.root)

@@ -53,6 +53,7 @@ enum SearchCommand {
         var table = Self.table
         var query = query
         var shown: UInt64 = 0
+        var expiry: ExpiryWarning?
         var pages = PageWatch()
         var progress = SearchProgress(query)
         defer { progress.clear() }
@@ -69,6 +70,7 @@ enum SearchCommand {
                 }
             }
             shown += UInt64(page.rows.count)
+            expiry = page.expiry ?? expiry
             try pages.advance(to: page.next)
             query.after = page.next
             if query.isWaiting(for: shown), !page.isComplete {
@@ -78,6 +80,8 @@ enum SearchCommand {
         if !arguments.isSet("json") {
             StandardStream.output.write(table.text())
         }
+        // Newest first, the expired events would come last.
+        if query.after == nil || query.order == "asc" { expiry?.print() }
         if let after = query.after {
             StandardStream.error.write("there may be more: go on with --after \(after)\n")
         }
@@ -87,6 +91,7 @@ enum SearchCommand {
     private static func count(_ query: SearchQuery, _ client: HTTPClient) throws -> ExitCode {
         var query = query
         (query.counts, query.size) = (true, 1)
+        var expiry: ExpiryWarning?
         var pages = PageWatch()
         var progress = SearchProgress(query)
         defer { progress.clear() }
@@ -94,8 +99,10 @@ enum SearchCommand {
         while true {
             let page = try SearchPage(try client.answer(to: query.request))
             progress.clear()
+            expiry = page.expiry ?? expiry
             if page.isComplete || page.next == nil {
                 StandardStream.output.write("\(page.count)\n")
+                expiry?.print()
                 return .done
             }
             progress.show("\(page.count) so far", page)
@@ -200,6 +207,7 @@ struct SearchPage {
     let isComplete: Bool
     /// How much of the log was read, where a service says it.
     let percent: Int64?
+    let expiry: ExpiryWarning?
 
     init(_ bytes: [UInt8]) throws(CommandFailure) {
         answer = try JSONAnswer(bytes)
@@ -207,6 +215,7 @@ struct SearchPage {
         rows = answer.elements("results", data)
         count = answer.text("count", data)
         isComplete = answer.isTrue("complete", data)
+        expiry = ExpiryWarning(answer, data)
         percent = answer.member("searched", data).flatMap { [answer] searched in
             guard let events = Int64(answer.text("events", searched)),
                 let all = Int64(answer.text("of", searched)), all > 0

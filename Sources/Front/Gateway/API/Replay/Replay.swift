@@ -246,6 +246,7 @@ package struct Replay: Sendable {
                 return
             }
             begin(head, now, &actions)
+            output.announceExpiry(cursor, now: now, &actions)
             if startsAtEnd, rows.isEmpty { output.announce(cursor, now: now, &actions) }
         }
         let named: [UInt8] =

@@ -41,6 +41,19 @@ struct ReplayOutput: Sendable {
         send(position(cursor), now: now, &actions)
     }
 
+    /// An `EventSource` cannot read the headers with the horizon. If it asked for removed revisions
+    /// and gets no rows for expired ones, a named event tells it.
+    mutating func announceExpiry(
+        _ cursor: ReplayCursor, now: Instant, _ actions: inout [ExchangeAction]
+    ) {
+        guard form.isEventStream, cursor.range.form == .export, !cursor.hasExpiredRows,
+            let horizon = cursor.horizon
+        else { return }
+        var bytes: [UInt8] = Array("event: expired\ndata: ".utf8)
+        horizon.append(to: &bytes)
+        send(bytes + [0x0A, 0x0A], now: now, &actions)
+    }
+
     /// When the next sign of life is due; nil if the format has none.
     var keepAliveAt: Instant? {
         form.keepsAlive ? sentAt.advanced(byNanoseconds: StreamForm.aliveNanoseconds) : nil
