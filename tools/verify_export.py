@@ -207,12 +207,6 @@ def unproven_parts(export: Export) -> list[str]:
     return parts
 
 
-def passes_strict(export: Export, demands_period: bool) -> bool:
-    """A receipt claims only its erasures, so it may leave out the events between them."""
-    excused: int = len(unproven_labels(export.tally)) if export.is_receipt and not demands_period else 0
-    return len(unproven_parts(export)) == excused
-
-
 def headline(tally: Tally, period: Period) -> str:
     events, missing = counted(tally.events, "event"), sum(unproven_labels(tally).values())
     limits = [f"{missing} left out without proof"] if missing else []
@@ -270,8 +264,7 @@ def main() -> int:
             return [f"{arguments.file} does not cover that period: it covers {export.period}"], 1
         spool.seek(0)
         lines = itertools.chain(verdict(export), (line[:-1] for line in spool))
-        demands_period: bool = arguments.recorded_since is not None or arguments.recorded_until is not None
-        if arguments.strict and not passes_strict(export, demands_period):
+        if arguments.strict and unproven_parts(export):
             return itertools.chain(lines, [f"{arguments.file} fails --strict: not all of it is proven"]), 1
         return lines, 0
 

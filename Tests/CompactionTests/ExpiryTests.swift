@@ -28,7 +28,7 @@ private struct Log {
             let segment = TestSegment(contents, after: segments.last)
             events += try segment.stored(after: segments.last)
             segments.append(segment)
-            try disk.replace(segment.descriptor.file, with: segment.bytes)
+            disk.replace(segment.descriptor.file, with: segment.bytes)
         }
     }
 
@@ -78,7 +78,8 @@ private struct Log {
         let anchor = UInt64(random.below(count))
         let bound = log.events[random.below(count)].recordedAt
         let shorter = max(bound, log.events[random.below(count)].recordedAt)
-        var rules = CompactionRules(.expire, timeBound: bound.microseconds, held: ["id-\(held + 1);"])
+        var rules = CompactionRules(
+            .expire, timeBound: bound.microseconds, held: ["id-\(held + 1);"])
         rules.expiry = ExpiryStep(
             applications: [ApplicationBound(slug: "planox2", number: 3, timeBound: shorter)],
             anchors: [anchor])
@@ -101,7 +102,9 @@ private struct Log {
                 #expect(run.lastRecordedAt == log.events[found.count - 1].recordedAt)
                 for subtree in run.subtrees {
                     #expect(subtree.hash == log.hash(of: subtree))
-                    #expect(anchor <= subtree.first.value || anchor >= subtree.sequences.upperBound.value)
+                    #expect(
+                        anchor <= subtree.first.value
+                            || anchor >= subtree.sequences.upperBound.value)
                 }
             }
         }
@@ -134,7 +137,8 @@ private struct Log {
 
         var manifest = Manifest(clusterID: testCluster)
         for segment in log.segments {
-            manifest.append(segment.descriptor, runs: [.init(firstIndex: LogIndex(1), term: Term(2))])
+            manifest.append(
+                segment.descriptor, runs: [.init(firstIndex: LogIndex(1), term: Term(2))])
         }
         manifest.replace(with: [output.descriptor, output.descriptor], through: LogIndex(1_000))
         #expect(manifest.segments == [output.descriptor] && manifest.sealCount == 3)

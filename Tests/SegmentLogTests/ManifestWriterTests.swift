@@ -13,7 +13,8 @@ import Testing
     private func grow(_ manifest: inout Manifest, stateFormat: UInt8) throws {
         let before = manifest.segments.last?.seal
         let term = Term(1 + manifest.lastIndex.value / 50)
-        let seal = Entry(kind: .seal, term: term, after: before, timestamp: Timestamp(microseconds: 1))
+        let seal = Entry(
+            kind: .seal, term: term, after: before, timestamp: Timestamp(microseconds: 1))
         manifest.append(
             SegmentDescriptor(
                 header: SegmentHeader(clusterID: cluster, after: before), seal: seal.header,
@@ -37,7 +38,8 @@ import Testing
             try grow(&manifest, stateFormat: stateFormat)
             try writer.store(manifest, on: disk)
             let after = copy()
-            written += after.prefix(40) == before.prefix(40) ? after.count - before.count : after.count
+            written +=
+                after.prefix(40) == before.prefix(40) ? after.count - before.count : after.count
             #expect(after == copy(1))
         }
         #expect(try Manifest.load(from: disk, SHA256()) == manifest)

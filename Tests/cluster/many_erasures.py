@@ -83,15 +83,14 @@ def check_file(suite: Suite, cluster: Cluster, folder: Path) -> None:
         said: str = subprocess.check_output([BINARY, "verify", receipt, "--key", key], text=True)
         proven: list[int] = sorted(map(int, re.findall(r"erased: event (\d+) at ", said)))
         equal(proven, sequences, "the proven events")
-    with suite.check("it passes --strict without the event in between, but not as the export of a period"):
+    with suite.check("it verifies without the event in between, and --strict does not excuse that"):
         key = Log(cluster, folder).key
         holds(b"between" not in receipt.read_bytes().split(b"proof.txt")[-1], "it has another event")
-        since: str = history(cluster, "between")[0]["recorded_at"]
         for command in (
             [BINARY, "verify", str(receipt), "--key", key],
             [f"{ROOT}/tools/verify_export.py", str(receipt), key],
         ):
-            for flags, code in ((["--strict"], 0), (["--strict", "--recorded-since", since], 1)):
+            for flags, code in (([], 0), (["--strict"], 1)):
                 done = subprocess.run([*command, *flags], capture_output=True, text=True, check=False)
                 equal(done.returncode, code, f"the exit code of {flags}")
                 holds(

@@ -191,6 +191,21 @@ def clock_jump() -> None:
         equal((confirm(cluster)["retention"]["held_back"], cluster.ids()), (False, []), "once confirmed")
 
 
+def open_revision() -> None:
+    """a revision in the open segment keeps the stub of an expiring one"""
+    with expiry_cluster() as cluster:
+        confirm(cluster, "--policy", "expire:30", "--every", "35d")
+        first: Any = cluster.post("a")[0]
+        for day in ("b", "c"):
+            cluster.advance(10)
+            cluster.post(day)
+            cluster.seal()
+        cluster.post("a", notes=[2])
+        pass_days(cluster, 15)
+        equal(cluster.ids(), ["b", "c", "a"], "the events that stay")
+        equal(cluster.post("a")[0]["data"]["sequence"], first["data"]["sequence"], "a repeated post's sequence")
+
+
 def expired_history() -> None:
     """an expiry by hand that removes the schedule's last order does not lift the guard"""
     with expiry_cluster(1, "--compact-every", "7d", "--compact-policy", "expire:30") as cluster:
@@ -288,6 +303,7 @@ CHECKS: tuple[Callable[[], None], ...] = (
     preview_and_periods,
     refusals,
     clock_jump,
+    open_revision,
     expired_history,
     flags_and_failover,
     restore,

@@ -209,7 +209,8 @@ package struct Retention: Equatable, Sendable {
         return CompactionRun(
             index: index, startedAt: time, policy: order.policy, cut: sealedSequence,
             timeBound: order.timeBound(at: time),
-            applications: order.applications.map { $0.bound(at: time) }, segmentCount: count, needsSeal: needsSeal)
+            applications: order.applications.map { $0.bound(at: time) }, segmentCount: count,
+            needsSeal: needsSeal)
     }
 
     mutating func addHold(

@@ -31,14 +31,18 @@ package struct RemovalRecord: Equatable, Sendable {
     package let timeBound: Timestamp?
     /// Only with `expire`: the latest bound of an application with a shorter period.
     package let applicationBound: Timestamp?
+    /// The bound of each such application. It is written for people, and not read back.
+    package var applications: [ApplicationBound] = []
     /// Whether this record's entry and the earlier ones record every stub of the log.
     package let isBaselineComplete: Bool
     package let ranges: [RemovalRange]
 
     package init(
         cause: String, cut: Sequence, timeBound: Timestamp?, isBaselineComplete: Bool = false,
-        ranges: [RemovalRange], applicationBound: Timestamp? = nil
+        ranges: [RemovalRange], applicationBound: Timestamp? = nil,
+        applications: [ApplicationBound] = []
     ) {
+        self.applications = applications
         self.applicationBound = applicationBound
         self.cause = cause
         self.cut = cut
@@ -68,6 +72,13 @@ package struct RemovalRecord: Equatable, Sendable {
         if let timeBound { object.member("time_bound", RFC3339.text(timeBound), to: &text) }
         if let applicationBound {
             object.member("application_bound", RFC3339.text(applicationBound), to: &text)
+            object.name("applications", to: &text)
+            var bounds: JSONObjectWriter = JSONObjectWriter(to: &text)
+            for application in applications {
+                bounds.name(application.slug, to: &text)
+                JSONWriter.append(RFC3339.text(application.timeBound), to: &text)
+            }
+            bounds.close(to: &text)
         }
         if isBaselineComplete { object.member("baseline", "complete", to: &text) }
         object.name("ranges", to: &text)

@@ -13,12 +13,6 @@ package struct Verdict {
 
     package var isAllProven: Bool { unprovenParts.isEmpty }
 
-    /// A receipt claims only its erasures, so it may leave out the events between them. It may not
-    /// if the checker asks for a period.
-    package func passesStrict(demandsPeriod: Bool) -> Bool {
-        isAllProven || isReceipt && !demandsPeriod && unprovenParts.count == unprovenLabels.count
-    }
-
     package var lines: [String] {
         let size: String = Counted.text(signed.checkpoint.root.size, "event")
         var lines: [String] = [headline, "log: \(signed.checkpoint.origin), signed with \(size)"]

@@ -232,7 +232,9 @@ package struct Compactor {
     /// Leaves room for a header, and returns its offset in `output`.
     private mutating func beginEntry() -> Int {
         let start: Int = output.count
-        if mode == .run { output.append(contentsOf: repeatElement(0, count: EntryHeader.encodedSize)) }
+        if mode == .run {
+            output.append(contentsOf: repeatElement(0, count: EntryHeader.encodedSize))
+        }
         return start
     }
 

@@ -93,7 +93,9 @@ struct EntryRewriter {
             if !one.fate.isPruned, !run.isEmpty { byteCount += append(run.takeRuns(), to: &output) }
             if case .stays = one.fate {
                 count(staying: one)
-                kept = (kept.isEmpty ? one.stored.range : kept).lowerBound..<one.stored.range.upperBound
+                kept =
+                    (kept.isEmpty ? one.stored.range : kept)
+                    .lowerBound..<one.stored.range.upperBound
                 continue
             }
             byteCount += copy(bytes, kept, to: &output)

@@ -13,9 +13,12 @@ struct ManifestChange {
 
     /// `later` begins with the terms of `earlier`.
     init(from earlier: Manifest, to later: Manifest) {
-        let (old, new): ([SegmentDescriptor], [SegmentDescriptor]) = (earlier.segments, later.segments)
+        let (old, new): ([SegmentDescriptor], [SegmentDescriptor]) = (
+            earlier.segments, later.segments
+        )
         let head: Int = zip(old, new).prefix { $0 == $1 }.count
-        let tail: Int = zip(old[head...].reversed(), new[head...].reversed()).prefix { $0 == $1 }.count
+        let tail: Int = zip(old[head...].reversed(), new[head...].reversed()).prefix { $0 == $1 }
+            .count
         version = later.version
         compactedThrough = later.compactedThrough
         replaced = head..<(old.count - tail)

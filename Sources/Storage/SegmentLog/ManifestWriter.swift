@@ -56,7 +56,8 @@ package struct ManifestWriter {
     /// A crash can tear the copy that is appended to, so the other one has to be intact.
     private static func areUnchanged(_ known: Copies, on disk: some Disk) -> Bool {
         (0..<Manifest.copies).allSatisfy { copy in
-            (try? disk.contents(of: FileName.manifest(copy), limit: known.bytes.count)) == known.bytes
+            (try? disk.contents(of: FileName.manifest(copy), limit: known.bytes.count))
+                == known.bytes
         }
     }
 

@@ -44,8 +44,7 @@ enum FileVerification {
         try erasures.finish()
         write(verdict.lines)
         try erasures.copyToStandardOutput()
-        let passes: Bool = verdict.passesStrict(demandsPeriod: since != nil || until != nil)
-        guard arguments.isSet("strict"), !passes else { return .done }
+        guard arguments.isSet("strict"), !verdict.isAllProven else { return .done }
         write(["\(path) fails --strict: not all of it is proven"])
         return .refused
     }

@@ -78,10 +78,12 @@ struct StepCompletion {
         let end: Int = max(ranges.count, step.isBaseline && isComplete ? 1 : 0)
         return stride(from: 0, to: end, by: RemovalRecord.rangeLimit).map { start in
             RemovalRecord(
-                cause: cause, cut: step.cut, timeBound: policy?.isByAge == true ? step.timeBound : nil,
+                cause: cause, cut: step.cut,
+                timeBound: policy?.isByAge == true ? step.timeBound : nil,
                 isBaselineComplete: isComplete,
                 ranges: Array(ranges[start...].prefix(RemovalRecord.rangeLimit)),
-                applicationBound: step.expiry?.applications.map(\.timeBound).max())
+                applicationBound: step.expiry?.applications.map(\.timeBound).max(),
+                applications: step.expiry?.applications ?? [])
         }
     }
 }

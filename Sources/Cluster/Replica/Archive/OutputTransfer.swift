@@ -95,7 +95,8 @@ extension Archive {
             // Either side may have merged segments, and this node may have outputs of a compaction
             // that was undone.
             let own: ArraySlice<SegmentDescriptor> =
-                archive.segments[archive.places(overlapping: segment.firstIndex...segment.lastIndex)]
+                archive.segments[
+                    archive.places(overlapping: segment.firstIndex...segment.lastIndex)]
             guard segment.generation > 0 || own.contains(where: { $0.generation > 0 }) else {
                 continue
             }

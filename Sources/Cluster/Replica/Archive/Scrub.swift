@@ -63,7 +63,8 @@ struct Scrub {
         if let segment, let place = archive.place(holding: segment) {
             // A compaction may have shortened the segment, or merged it into an earlier one.
             let found: SegmentDescriptor = archive.segments[place]
-            if found.firstIndex != segment || chunk >= ChunkDigests.chunkCount(of: found.byteCount) {
+            if found.firstIndex != segment || chunk >= ChunkDigests.chunkCount(of: found.byteCount)
+            {
                 (self.segment, chunk) = (found.firstIndex, 0)
             }
             return place

@@ -28,13 +28,23 @@ struct EventCheck {
             }
             appearances[content].append(sequence)
             let expected = newest[row.uniqueID, default: 0] + 1
-            guard row.revision.value == expected || row.revision.value == 1 && hasExpired(row.uniqueID)
+            guard
+                row.revision.value == expected
+                    || row.revision.value == 1 && hasExpired(row.uniqueID)
             else {
                 throw Violation(
-                    "sequence \(sequence) has revision \(row.revision) instead of \(expected)")
+                    "sequence \(sequence) has revision \(row.revision) instead of \(expected): "
+                        + revisions(of: row.uniqueID))
             }
-            newest[row.uniqueID] = expected
+            newest[row.uniqueID] = row.revision.value
         }
+    }
+
+    private func revisions(of uniqueID: [UInt8]) -> String {
+        log.rows.indices.filter { log.rows[$0].uniqueID == uniqueID }.map { sequence in
+            "revision \(log.rows[sequence].revision) in entry \(log.rows[sequence].entry)"
+                + (log.retention.expiry.expired[sequence].map { ", expired by \($0)" } ?? "")
+        }.joined(separator: "; ")
     }
 
     private func hasExpired(_ uniqueID: [UInt8]) -> Bool {

@@ -72,7 +72,8 @@ package struct ExpiryCrashScript: CrashScript {
         switch step {
         case .post(let id, let note): try node.post(id, note: note)
         case .hold:
-            try node.command(number, .addHold(NamedID(uniqueID: Array(Self.held.utf8)), reason: "r"))
+            try node.command(
+                number, .addHold(NamedID(uniqueID: Array(Self.held.utf8)), reason: "r"))
         case .expire:
             try node.command(number, .compact(CompactionOrder(policy: .expire, sealsFirst: true)))
         }
@@ -89,7 +90,9 @@ package struct ExpiryCrashScript: CrashScript {
         try node.checkFiles(lacking: Self.others.filter { !ids.contains($0) })
         try checkTree(of: node)
         return Found(
-            events: zip(ids, rows).map { "\($0)/\($1.revision)" + ($1.remains == .whole ? "" : "?") })
+            events: zip(ids, rows).map {
+                "\($0)/\($1.revision)" + ($1.remains == .whole ? "" : "?")
+            })
     }
 
     /// The tree's files have the root that the archive alone gives.
