@@ -39,8 +39,8 @@ import Testing
         bytes[0] = 9
         #expect(throws: EntryDefect.format(9)) { try Entry(verifying: bytes) }
         bytes[0] = 1
-        bytes[1] = 14
-        #expect(throws: EntryDefect.kind(14)) { try Entry(verifying: bytes) }
+        bytes[1] = 15
+        #expect(throws: EntryDefect.kind(15)) { try Entry(verifying: bytes) }
         bytes[1] = 3
         bytes.put(littleEndian: UInt32(Limits.entryBytes + 8), at: 4)
         #expect(throws: EntryDefect.length(UInt32(Limits.entryBytes + 8))) {
@@ -98,7 +98,9 @@ import Testing
         payload.append(to: &body)
         // An empty SEAL is a SEAL.
         let first = payload.kind == .seal ? 1 : 0
-        for count in first..<max(body.count, first) {
+        // A CHECKPOINT of 16 bytes is an anchor.
+        for count in first..<max(body.count, first) where payload.kind != .checkpoint || count != 16
+        {
             #expect(throws: ByteDefect.self, "\(count) bytes") {
                 var cursor = ByteCursor(0..<count)
                 _ = try ControlPayload(payload.kind, &cursor, body.span)

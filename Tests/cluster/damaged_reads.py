@@ -37,6 +37,14 @@ def fill(box: Sandbox) -> None:
         TIMEOUT,
         "the segments are archived",
     )
+    # An export ends at the newest checkpoint, which has to cover the marked event.
+    token = (box.root / "data/admin-token").read_text(encoding="ascii").strip()
+    target = f"/tlog/proof?sequence={INTACT_COUNT + 2}"
+    until(
+        lambda: ask(box.port, "GET", target, b"", bearer(token), TIMEOUT).status == 200,
+        TIMEOUT,
+        "the events are signed",
+    )
     box.run("export", "-o", box.root / "signed.tar").expect(0)
 
 

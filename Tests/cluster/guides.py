@@ -193,7 +193,7 @@ def backup(terminal: Terminal, server: Server) -> None:
 
 def retention(terminal: Terminal, _: Server) -> None:
     terminal.run(guide("365 --dry-run", "retention") + guide("compact --dry-run", "runbooks"))
-    terminal.run(guide("hold add", "retention"), "case 4711")
+    terminal.run(guide("hold add nightly", "retention"), "case 4711")
     terminal.run(guide("erase nightly-import-17", "retention") + guide("erase --search", "retention"))
     equal(
         re.findall(r"nightly-import-17|ada@example", terminal.run("daybook replay", "event-9")), [], "erased"

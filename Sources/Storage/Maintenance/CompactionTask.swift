@@ -134,17 +134,13 @@ extension Maintainer {
                 next.replace(with: outputs, through: compaction)
                 replacedFiles += replaced(by: outputs)
                 if PlantedBug.inputsRemovedEarly.isPlanted { try removeFound(replacedFiles) }
-                if next.segments == manifest.segments {
-                    (manifest, hasUnstoredSteps) = (next, true)
-                } else {
-                    try store(next)
-                }
+                // Also if no segment changed: a later state table no longer says how to repeat it.
+                try store(next)
             }
             return try swapped(compaction)
         case .sweep(let fetched):
             try endPasses()
             try sweep(fetched: fetched)
-            if hasUnstoredSteps { try store(manifest) }
             return try beginPruningTree()
         case .pruneTree: return try pruneTree() ? .pruningTree : .swept
         }

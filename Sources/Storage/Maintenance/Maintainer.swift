@@ -14,8 +14,6 @@ package struct Maintainer<D: Disk> {
     let hash = SHA256()
     package internal(set) var manifest: Manifest
     package var manifestWriter: ManifestWriter = ManifestWriter()
-    /// Compaction steps that changed no segment are only in memory. A start would do them again.
-    var hasUnstoredSteps: Bool = false
     var tables: IndexTables
     var merge: TableMerge?
     var forgetting: Forgetting?
@@ -183,7 +181,6 @@ package struct Maintainer<D: Disk> {
     mutating func store(_ next: Manifest) throws(ReadFailure) {
         do { try manifestWriter.store(next, on: disk) } catch { throw .disk(error) }
         manifest = next
-        hasUnstoredSteps = false
     }
 
     /// On a full disk the reports stay in memory.

@@ -91,8 +91,10 @@ package enum LogDirectory {
             disk: disk, clusterID: clusterID, heldSegments: settings.heldSegments)
         if let faulty = inspection.recovered.faulty { throw .faulty(faulty) }
         do {
-            try ManifestWriter.rewriteChanges(on: disk)
-            return try inspection.repair(settings: settings)
+            let torn: (name: String, bytes: [UInt8])? = try ManifestWriter.rewriteChanges(on: disk)
+            let recovered: Recovered = try inspection.repair(settings: settings)
+            if let torn { try ManifestWriter.replace(torn, on: disk) }
+            return recovered
         } catch { throw .disk(error) }
     }
 }

@@ -73,8 +73,10 @@ package struct ManifestWriter {
     }
 
     /// A killed process may have left its last change in the page cache only, and a crash may have
-    /// torn it. Durable on return.
-    static func rewriteChanges(on disk: some Disk) throws(DiskError) {
+    /// torn it. Durable on return; returns a copy that is to be replaced, with the right bytes.
+    static func rewriteChanges(
+        on disk: some Disk
+    ) throws(DiskError) -> (name: String, bytes: [UInt8])? {
         let hash: SHA256 = SHA256()
         var whole: [(bytes: [UInt8], hasChanges: Bool)] = []
         var invalid: [(name: String, bytes: [UInt8])] = []
@@ -90,8 +92,15 @@ package struct ManifestWriter {
         }
         guard let good = whole.first, let torn = invalid.first,
             good.hasChanges || torn.bytes.starts(with: good.bytes)
-        else { return }
-        do { try disk.replace(torn.name, with: good.bytes) } catch {
+        else { return nil }
+        return (torn.name, good.bytes)
+    }
+
+    /// On a full disk the copy stays torn until the next change.
+    static func replace(_ copy: (name: String, bytes: [UInt8]), on disk: some Disk)
+        throws(DiskError)
+    {
+        do { try disk.replace(copy.name, with: copy.bytes) } catch {
             guard error.code == DiskError.noSpace else { throw error }
         }
     }
