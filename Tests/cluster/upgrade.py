@@ -39,6 +39,7 @@ class Mixed(Nodes):
 
     def __init__(self, directory, old, origin):
         self.origin = origin
+        self.digests = {}
         self.lease = None
         self.read_through = -1
         self.programs = {OLD: old, NEW: BINARY}
@@ -105,20 +106,33 @@ class Mixed(Nodes):
         names = sorted(os.listdir(self.data(node)))
         segments = [name for name in names if re.fullmatch(r"\d{20}(\.\d+)?\.segment", name)]
         for name in segments[:-1] + [name for name in names if name.endswith(".state")]:
-            found[name] = hashlib.sha256(plain_bytes(os.path.join(self.data(node), name))).hexdigest()
+            path = os.path.join(self.data(node), name)
+            status = os.stat(path)
+            # Decompressing everything at each look would take longer than a segment lasts under load.
+            key = (path, status.st_ino, status.st_size, status.st_mtime_ns)
+            if key not in self.digests:
+                self.digests[key] = hashlib.sha256(plain_bytes(path)).hexdigest()
+            found[name] = self.digests[key]
         return found
 
     def same_files(self):
         """Seals what there is, and waits until all nodes have the same files."""
         ask(self.base, "POST", "/v1/cluster/seal", headers=bearer(self.admin_token))
 
+        differences = []
+
         def same():
             # A table may be replaced by a newer one while it is looked at.
             with contextlib.suppress(FileNotFoundError):
                 first, *others = [self.archived(node) for node in NODES]
-                return all(other == first for other in others)
+                differences[:] = [sorted(set(first.items()) ^ set(other.items())) for other in others]
+                return not any(differences)
             return False
-        until(same, TIMEOUT_SECONDS, "all nodes have the same segments and state tables")
+        try:
+            until(same, TIMEOUT_SECONDS, "all nodes have the same segments and state tables")
+        finally:
+            if any(differences):
+                print(f"node 1 differs from the others in {differences}")
 
 
 def understood(process):
