@@ -13,7 +13,8 @@ from pathlib import Path
 from typing import Any
 
 from support.expiry import TIMEOUT, ExpiryCluster, expiry_cluster
-from support.harness import ROOT, Suite, until
+from support.harness import ROOT, until
+from support.named_checks import run_checks
 from support.wire import equal, holds
 
 OTHER: str = "planoorder"
@@ -227,15 +228,5 @@ CHECKS: tuple[Callable[[], None], ...] = (
     before_upgrade,
 )
 
-
-def main() -> int:
-    suite: Suite = Suite()
-    for check in CHECKS:
-        if check.__name__ in sys.argv[1:] or not sys.argv[1:]:
-            with suite.check(check.__doc__):
-                check()
-    return int(suite.finish())
-
-
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(run_checks(CHECKS))

@@ -13,7 +13,8 @@ from typing import Any
 from expiry_backup import back_up, proxy, says
 from retention_setting import confirm
 from support.expiry import APPLICATION, TIMEOUT, ExpiryCluster, expiry_cluster
-from support.harness import Suite, until
+from support.harness import until
+from support.named_checks import run_checks
 from support.stored_files import flip_stored, holding
 from support.wire import Answer, ask, bearer, equal, holds
 
@@ -185,15 +186,5 @@ CHECKS: tuple[Callable[[], None], ...] = (
     damaged_start,
 )
 
-
-def main() -> int:
-    suite: Suite = Suite()
-    for check in CHECKS:
-        if check.__name__ in sys.argv[1:] or not sys.argv[1:]:
-            with suite.check(check.__doc__):
-                check()
-    return int(suite.finish())
-
-
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(run_checks(CHECKS))

@@ -12,6 +12,7 @@ from typing import Any
 
 from support.expiry import DAY, TIMEOUT, ExpiryCluster, expiry_cluster
 from support.harness import Suite, until
+from support.named_checks import run_checks
 from support.stored_files import holding, is_compressed
 from support.wire import equal, event, holds
 
@@ -189,15 +190,5 @@ def arguments() -> None:
 
 CHECKS: tuple[Callable[[], None], ...] = (parts, growth, bulk, single, arguments)
 
-
-def main() -> int:
-    suite: Suite = Suite()
-    for check in CHECKS:
-        if check.__name__ in sys.argv[1:] or not sys.argv[1:]:
-            with suite.check(check.__doc__):
-                check()
-    return int(suite.finish())
-
-
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(run_checks(CHECKS))
