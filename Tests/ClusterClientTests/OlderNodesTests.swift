@@ -25,6 +25,21 @@ struct OlderNodesTests {
         #expect(nodes == [1, 2])
     }
 
+    @Test(arguments: [4, 5] as [UInt16])
+    func `an older leader is not sent a query`(version: UInt16) {
+        var cluster: ScriptedCluster = ScriptedCluster(open: [])
+        cluster.client.opened(NodeID(1), speaking: 3...version)
+        cluster.lead(1, term: 1)
+        var filter: EventFilter = EventFilter()
+        filter.require(.term(.finished))
+        let slice: SliceRequest = SliceRequest(
+            from: .zero, until: nil, form: .rows, byteLimit: 100, filter: filter)
+        cluster.client.query(
+            .linearizable, .slice(slice), exchange: ExchangeID(7), now: cluster.now)
+        #expect(cluster.turn().isEmpty)
+        #expect(cluster.delivered() == ["7 unspoken"])
+    }
+
     @Test func `a node of the last release is asked for pages alone`() throws {
         var cluster = ScriptedCluster(open: [])
         cluster.client.opened(NodeID(1), speaking: 3...4)

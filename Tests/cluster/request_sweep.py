@@ -146,7 +146,7 @@ def header_requests(sweep: Sweep) -> Iterator[Request]:
     numbers = [str(number) for number in NUMBERS]
     texts = ["", ",", ";", "[", "a" * 30_000]
     headers = {
-        "Last-Event-ID": numbers + texts,
+        "Last-Event-ID": [*numbers, *texts, "@", *(f"1@{time}" for time in TIMES)],
         "Daybook-Log": texts,
         "Prefer": [f"wait={value}" for value in numbers + texts],
         "Accept-Encoding": [f"gzip;q={value}" for value in [*numbers, "nan", "inf"]] + texts,
@@ -201,6 +201,11 @@ def combinations(suite: Suite, sweep: Sweep) -> None:
     with suite.check("counts by hour and day in zones on both sides of UTC"):
         zones = {"every": ["hour", "day"], "time_zone": ["UTC", "Pacific/Kiritimati", "America/Adak"]}
         sweep.run(sweep.operations[COUNTS].combinations({}, zones))
+    with suite.check("relative times from the first and the last moment"):
+        queries = [f"{name}:>-{days}d" for name in ("started", "recorded") for days in (0, 1, 10**6)]
+        moments = {"q": queries, "query_time": ["1970-01-01T00:00:00Z", TIMES[4]]}
+        for name in (SEARCH, COUNTS, "GET /v1/events", "GET /v1/export"):
+            sweep.run(sweep.operations[name].combinations({}, moments))
     with suite.check("edited cursors"):
         sweep.run(cursor_requests(sweep))
     with suite.check("headers"):

@@ -234,6 +234,19 @@ def refuses_complete_export(nodes, reason):
     holds(not os.path.exists(path), "there is a file")
 
 
+def refuses_queries(nodes, reason):
+    """No command takes the events of a server that ignores its query for matches."""
+    for words in (
+        ("search", "--query", "a"),
+        ("report", "--query", "a"),
+        ("replay", "--query", "a", "--wait", "0"),
+        ("replay", "--filter", "outcome:failed", "--follow", "--newest", "0", "--wait", "0"),
+        ("export", "--query", "a", "--wait", "0"),
+    ):
+        done = nodes.cli(*words)
+        holds(done.returncode and reason in done.stderr and not done.stdout, f"{words}: {done.stderr}")
+
+
 def exports_uncounted(nodes):
     """With an older leader or gateway an export has its rows, and says that it counted no removals."""
     done = nodes.cli("export", "--format", "ndjson", "--until", "50")
@@ -261,6 +274,7 @@ def one_by_one(suite, nodes, load):
         holds("older release" in said, said)
         until(lambda: dry_run_warns(nodes), TIMEOUT_SECONDS, "a dry run warns of the older leader", 0.2)
         refuses_complete_export(nodes, "daybook upgrade finish")
+        refuses_queries(nodes, "runs an older release, which does not know this query")
         exports_uncounted(nodes)
         stores_long_filters(nodes)
         searches(nodes)
@@ -288,6 +302,7 @@ def one_by_one(suite, nodes, load):
         equal(len(found), 20, "what an old gateway finds behind the cursor of a new one")
         if nodes.origin.rules >= PROOF_RULES:
             refuses_complete_export(nodes, "the gateway runs an older release")
+            refuses_queries(nodes, "the gateway runs an older release")
             exports_uncounted(nodes)
             serves_long_filters(nodes)
         nodes.until_can_stop(next(node for node in NODES if node != nodes.leader()))

@@ -11,9 +11,12 @@ extension GatewayServer {
         let node: String =
             cluster.leader == nil
             ? "No node leads, and the one with the newest events" : "The node that leads"
+        var unknown: String = "this query or these filters"
+        if case .index(let search) = connection.exchange, !search.newerParameters.isEmpty {
+            unknown = search.newerParameters.joined(separator: ", ")
+        }
         let refusal: Refusal = Refusal(
-            .notReady,
-            "\(node) runs an older release, which does not know these filters: upgrade it.")
+            .notReady, "\(node) runs an older release, which does not know \(unknown): upgrade it.")
         switch connection.exchange {
         case .index(var search):
             guard search.fallBack() else { return failIndex(connection, refusal, now: now) }
@@ -25,13 +28,5 @@ extension GatewayServer {
             .proof:
             log.write(.error, "an older node for a request that reads no slice")
         }
-    }
-
-    /// The answer of such a node to a search.
-    func continueIndex(
-        _ search: SearchRun, _ head: RowsHead, _ rows: [UInt8], _ connection: ClientConnection,
-        now: Instant
-    ) {
-        continueIndex(search, head, rows, connection, now: now) { $0.take(head, rows) }
     }
 }

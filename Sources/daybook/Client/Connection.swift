@@ -87,6 +87,7 @@ extension HTTPClient {
         guard (200..<300).contains(head.status) else {
             throw ServiceRefusal(head, body).failure
         }
+        try request.validateQuery(in: head)
         return body
     }
 

@@ -10,6 +10,17 @@ struct HTTPRequest: Sendable {
     var contentType: String?
     var body: [UInt8] = []
     var headers: [(name: String, value: String)] = []
+    /// Whether it selects events by `q` or `outcome`, which older gateways ignore.
+    var hasQuery: Bool = false
+
+    /// Fails if a successful response does not confirm the query.
+    func validateQuery(in head: HTTPResponseHead) throws(CommandFailure) {
+        guard hasQuery, head.value("daybook-query-time") == nil else { return }
+        throw CommandFailure(
+            .refused,
+            "the gateway runs an older release, which supports neither --query nor the filter "
+                + "outcome: upgrade it")
+    }
 
     func encoded(authority: String, token: String?) -> [UInt8] {
         var text = "\(method) \(target) HTTP/1.1\r\nHost: \(authority)\r\n"

@@ -26,7 +26,7 @@ enum ExportCommand {
                 .toggle(
                     "complete", "export a whole period as a tar, with proof that nothing is missing"
                 ),
-                .filter,
+                .query, .filter,
                 .value("search", "TERM", "only events that contain this text"),
                 .value("attribute", "NAME", "apply --search to this attribute only"),
                 .value("revisions", "WHICH", "all (default), newest or history"),
@@ -37,6 +37,7 @@ enum ExportCommand {
                     "format", "FORM",
                     "csv, ndjson, json, or tar with a proof (default: FILE's extension, else csv)"
                 ),
+                .value("columns", "NAME", "add a last column to a CSV file: outcome"),
                 .value("out", "FILE", "new output file, also -o (default: standard output)"),
                 Flag.wait,
             ],
@@ -44,6 +45,7 @@ enum ExportCommand {
                 "daybook export --recorded-since 2026-11-01 --recorded-until 2026-12-01 -o november.csv",
                 "daybook export --complete --recorded-since 2026-11-01 --recorded-until 2026-12-01 -o november.tar",
                 "daybook export --filter host_name:fms01 --revisions newest -o fms01.csv",
+                "daybook export --query 'outcome:failed started:>-30d' --revisions newest -o failed.csv",
                 "daybook export --filter running --revisions history -o running.csv",
                 "daybook export --resource administration --format json -o administration.json",
             ], run: run)
@@ -63,11 +65,12 @@ enum ExportCommand {
             ?? (query.isComplete ? completeWaitSeconds : Patience.standardSeconds)
         let isTar: Bool =
             arguments.value("format").map { $0 == "tar" } ?? path?.hasSuffix(".tar") ?? false
+        let includesOutcome: Bool = try wantsOutcome(arguments, isTar: isTar || query.isComplete)
         if isTar || query.isComplete {
             guard let path else { throw UsageError("tar exports require --out") }
             query.format = "tar"
             var download = ProofDownload(
-                client: try HTTPClient(arguments), target: query.target, path: path,
+                client: try HTTPClient(arguments), request: query.request, path: path,
                 patience: Patience(seconds: wait, now: Clock.monotonicNanoseconds()))
             download.isComplete = query.isComplete
             try download.carryOut()
@@ -81,7 +84,7 @@ enum ExportCommand {
         }
         let files = try ExportFiles(
             path, format, ofAdministration: query.resource == "administration",
-            includesRemoved: query.includesRemoved)
+            includesRemoved: query.includesRemoved, includesOutcome: includesOutcome)
         var run = ReplayRun(
             client: try HTTPClient(arguments), query: query, output: files,
             patience: Patience(seconds: wait, now: Clock.monotonicNanoseconds()))
@@ -89,8 +92,21 @@ enum ExportCommand {
         return .done
     }
 
+    private static func wantsOutcome(
+        _ arguments: Arguments, isTar: Bool
+    ) throws(UsageError) -> Bool {
+        guard let name = arguments.value("columns") else { return false }
+        guard name == "outcome" else {
+            throw UsageError("--columns must be outcome, not \"\(name)\"")
+        }
+        guard !isTar, arguments.value("resource") != "administration",
+            try format(arguments.value("format"), arguments.value("out")) == .csv
+        else { throw UsageError("--columns applies only to audit events as CSV") }
+        return true
+    }
+
     private static func validateComplete(_ arguments: Arguments) throws(UsageError) {
-        for flag in ["filter", "search", "attribute", "resource", "revisions"] {
+        for flag in ["query", "filter", "search", "attribute", "resource", "revisions"] {
             guard let value = arguments.value(flag) else { continue }
             if value == "all", flag == "resource" || flag == "revisions" { continue }
             throw UsageError("--complete exports all events of a period, so it takes no --\(flag)")
@@ -134,7 +150,8 @@ struct ExportFiles: ~Copyable, RowOutput {
 
     /// `path`: nil for standard output, which takes all.
     init(
-        _ path: String?, _ format: EventExport.Format, ofAdministration: Bool, includesRemoved: Bool
+        _ path: String?, _ format: EventExport.Format, ofAdministration: Bool,
+        includesRemoved: Bool, includesOutcome: Bool = false
     ) throws(SystemError) {
         self.path = path
         if let path {
@@ -144,10 +161,12 @@ struct ExportFiles: ~Copyable, RowOutput {
         }
         export = EventExport(
             format, ofAdministration: ofAdministration, includesRemoved: includesRemoved,
-            rowLimit: path == nil ? .max : nil)
+            includesOutcome: includesOutcome, rowLimit: path == nil ? .max : nil)
     }
 
     mutating func expect(until: UInt64) { span = span ?? (nil, until) }
+
+    mutating func expect(_ query: RequestedQuery) { export.query = query }
 
     mutating func report(_ leftOut: LeftOut?, countsErasures: Bool) {
         export.report(leftOut)
@@ -187,7 +206,9 @@ struct ExportFiles: ~Copyable, RowOutput {
         earlierRows += export.rowCount
         fileCount += 1
         file = try OutputFile(finishing: Self.name(fileCount, of: path ?? ""))
+        let query: RequestedQuery? = export.query
         export = export.following
+        export.query = query
     }
 
     mutating func finish() throws(SystemError) { try end() }

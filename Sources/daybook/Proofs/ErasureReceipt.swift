@@ -72,7 +72,7 @@ enum ErasureReceipt {
         query.omitsNames = true
         StandardStream.error.write("waiting for the erasure to be signed (up to a minute)\n")
         var download = ProofDownload(
-            client: client, target: query.target, path: path, patience: patience())
+            client: client, request: query.request, path: path, patience: patience())
         try download.carryOut()
     }
 

@@ -14,7 +14,7 @@ struct ProofDownload {
     private static let searchSeconds: UInt64 = 900
 
     let client: HTTPClient
-    let target: String
+    let request: HTTPRequest
     let path: String
     var patience: Patience
     /// Of the attempt that got furthest. The same bytes once more are no progress.
@@ -56,8 +56,10 @@ struct ProofDownload {
         var hasBegun: Bool = false
         do {
             let seconds: UInt64 = Self.signingSeconds + (isComplete ? Self.searchSeconds : 0)
+            var waiting: HTTPRequest = request
+            waiting.headers.append(("Prefer", "wait=\(Self.signingSeconds)"))
             let head = try client.send(
-                HTTPRequest(target: target, headers: [("Prefer", "wait=\(Self.signingSeconds)")]),
+                waiting,
                 idleNanoseconds: seconds * 1_000_000_000 + HTTPClient.idleNanoseconds)
             guard head.status == 200 else {
                 let body = try client.collectBody(limit: HTTPClient.answerLimit)
@@ -75,6 +77,7 @@ struct ProofDownload {
                         + "upgrade it"
                 )
             }
+            try request.validateQuery(in: head)
             hasBegun = true
             var file = try OutputFile(finishing: path)
             var byteCount = 0

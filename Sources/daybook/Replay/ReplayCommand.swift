@@ -2,6 +2,7 @@ import Gateway
 import HTTPWire
 import JSON
 import Linux
+import Records
 
 /// `daybook replay`: the log's events as rows, each printed once and whole.
 enum ReplayCommand {
@@ -18,6 +19,10 @@ enum ReplayCommand {
                 .value("newest", "N", "begin with the last N matching events"),
                 .value("unique-id", "ID", "only the revisions of this event"),
                 .value("resource", "NAME", "audit_events_fmp (default), administration or all"),
+                .query,
+                .value(
+                    "query-time", "TIME", "count relative times in --query from here (default: now)"
+                ),
                 .filter,
                 .value("search", "TERM", "only events that contain this text"),
                 .value("attribute", "NAME", "apply --search to this attribute only"),
@@ -33,6 +38,7 @@ enum ReplayCommand {
                 "daybook replay --follow --newest 20",
                 "daybook replay --follow --resource all",
                 "daybook replay --filter host_name:fms01 --filter longer_than:60",
+                "daybook replay --follow --query 'outcome:failed -script:Test*'",
             ], run: run)
     ]
 
@@ -64,6 +70,8 @@ enum ReplayCommand {
 protocol RowOutput: ~Copyable {
     /// The rows end in front of this sequence.
     mutating func expect(until: UInt64)
+    /// The rows are selected by this query.
+    mutating func expect(_ query: RequestedQuery)
     /// Takes whole rows.
     mutating func write(_ rows: [UInt8], _ range: Range<Int>) throws(SystemError)
     /// What the last line of an export says is missing; nil if it does not say.
@@ -73,6 +81,7 @@ protocol RowOutput: ~Copyable {
 }
 
 extension RowOutput where Self: ~Copyable {
+    mutating func expect(_ query: RequestedQuery) {}
     mutating func report(_ leftOut: LeftOut?, countsErasures: Bool) {}
 }
 
@@ -84,6 +93,8 @@ extension OutputFile: RowOutput {
 struct ReplayQuery: Sendable {
     /// Whether it is an export, which ends with a line that says so and shows one moment of the log.
     var isExport = false
+    /// The route of a replay.
+    var path: String = "/v1/events"
     /// Of an export.
     var format = "ndjson"
     var revisions: String?
@@ -99,6 +110,10 @@ struct ReplayQuery: Sendable {
     var newest: UInt64?
     var uniqueID: String?
     var resource: String?
+    /// `q`.
+    var text: String = ""
+    /// The moment from which its relative times count; that of the first response, unless given.
+    var queryTime: String?
     /// Names and values of further parameters.
     var conditions: [(name: String, value: String)] = []
     var isFollowing = false
@@ -111,6 +126,8 @@ struct ReplayQuery: Sendable {
         until = try arguments.number("until", in: 0...(.max - 1))
         newest = try arguments.number("newest", in: 0...UInt64(UInt32.max))
         uniqueID = arguments.value("unique-id")
+        text = arguments.value("query") ?? ""
+        queryTime = arguments.value("query-time")
         resource = arguments.value("resource")
         revisions = arguments.value("revisions")
         includesRemoved = arguments.isSet("include-removed")
@@ -139,7 +156,12 @@ struct ReplayQuery: Sendable {
         isStale = arguments.isSet("stale")
     }
 
-    var target: String {
+    var request: HTTPRequest {
+        let hasOutcome: Bool = conditions.contains { $0.name == "outcome" }
+        return HTTPRequest(target: target, hasQuery: !text.isEmpty || hasOutcome)
+    }
+
+    private var target: String {
         var parts = [isExport ? "format=\(format)" : "keep_alive=true"]
         if isComplete { parts.append("complete=true") }
         if omitsNames { parts.append("omit_names=true") }
@@ -151,12 +173,14 @@ struct ReplayQuery: Sendable {
         if let newest { parts.append("newest=\(newest)") }
         if let uniqueID { parts.append("unique_id=\(PercentEncoding.encode(uniqueID))") }
         if let resource { parts.append("resource=\(resource)") }
+        if !text.isEmpty { parts.append("q=\(PercentEncoding.encode(text))") }
+        if let queryTime { parts.append("query_time=\(PercentEncoding.encode(queryTime))") }
         for (name, value) in conditions {
             parts.append("\(PercentEncoding.encode(name))=\(PercentEncoding.encode(value))")
         }
         if isFollowing { parts.append("follow=true") }
         if isStale { parts.append("stale=true") }
-        let path = isExport ? "/v1/export" : "/v1/events"
+        let path = isExport ? "/v1/export" : self.path
         return "\(path)?\(parts.joined(separator: "&"))"
     }
 }
@@ -215,7 +239,7 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
         var bytes: [UInt8] = []
         var hasBegun: Bool = false
         do {
-            let head = try client.send(HTTPRequest(target: query.target))
+            let head = try client.send(query.request)
             guard head.status == 200 else {
                 let body = try client.collectBody(limit: HTTPClient.answerLimit)
                 let refusal = ServiceRefusal(head, body)
@@ -225,6 +249,7 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
                 return Interruption(
                     reason: refusal.description, retryAfterSeconds: refusal.retryAfterSeconds)
             }
+            try keepQueryTime(of: head)
             hasBegun = true
             if query.isExport, let until = head.value("daybook-until").flatMap({ UInt64($0) }) {
                 query.until = until
@@ -252,6 +277,16 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
         }
         let isOver = !query.isFollowing || query.until != nil
         return isOver ? nil : Interruption(reason: "the stream ended")
+    }
+
+    /// Has later connections count relative times from the same moment.
+    private mutating func keepQueryTime(of head: HTTPResponseHead) throws(CommandFailure) {
+        try query.request.validateQuery(in: head)
+        guard !query.text.isEmpty, let text = head.value("daybook-query-time"),
+            let time = RFC3339.timestamp(text)
+        else { return }
+        query.queryTime = text
+        output.expect(RequestedQuery(query.text, time: time))
     }
 
     /// Prints the rows that are whole and takes them out of `bytes`.
@@ -358,6 +393,7 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
 
     private var resumingFlags: String? {
         guard let from = query.from, !query.isExport else { return nil }
-        return "--from \(from)" + (client.log.map { " --log \($0)" } ?? "")
+        let time: String = query.queryTime.map { " --query-time \($0)" } ?? ""
+        return "--from \(from)" + (client.log.map { " --log \($0)" } ?? "") + time
     }
 }

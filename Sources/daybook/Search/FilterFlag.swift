@@ -6,6 +6,10 @@ extension Flag {
         "filter", "FILTER",
         "condition such as running, host_name:fms01, not_script_name:Test, "
             + "recorded_since:TIME or longer_than:SECONDS; if repeated, all must match")
+
+    /// `--query`, the same wherever events are selected.
+    static let query: Flag = Flag.value(
+        "query", "QUERY", "only events that match, such as 'host:fm1 (error OR timeout)'")
 }
 
 /// One `--filter`, as a parameter of a replay.

@@ -10,26 +10,28 @@ enum SearchCommand {
             summary: "search events, and show the newest revision of each",
             details: """
                 Looks for TERM in the text attributes. Case is ignored, accents are not. Without
-                TERM, only the filters apply. All pages show the log as it was at the first page.
+                TERM, only --query and the filters apply. All pages show the log as it was at the
+                first page, and relative times count from then.
                 """,
             flags: Flag.connection + [
                 .repeated(
                     "attribute", "NAME",
                     "search only this attribute: unique_id, script_name, host_name, file_name, "
                         + "notes, updated_in"),
-                .filter,
+                .query, .filter,
                 .value("sort", "NAME", "sequence (default), start_time or recorded_at"),
                 .value("order", "ORDER", "desc (default, newest first) or asc"),
                 .value("limit", "N", "maximum number of events, 0 for all (default: 50)"),
                 .value(
                     "after", "CURSOR",
-                    "continue an earlier search with the same term, filters and order"),
+                    "continue an earlier search with the same term, query, filters and order"),
                 .toggle("count", "print only the number of matches"), .json,
             ],
             examples: [
                 "daybook search import --attribute script_name --filter running",
                 "daybook search --filter since:2026-11-24 --filter until:2026-11-25 --limit 0 "
                     + "--json",
+                "daybook search --query 'order 48213 host:(fm1 OR fm2) started:>-7d'",
                 "daybook search error --attribute notes --count",
                 "daybook search --filter not_host_name:fms01 --filter recorded_since:2026-11-24",
             ], run: run)
@@ -114,8 +116,8 @@ enum SearchCommand {
     private static var table: Table {
         Table([
             ("SEQUENCE", .right), ("UNIQUE ID", .left), ("REVISION", .right), ("STARTED", .left),
-            ("LASTED", .right), ("SCRIPT", .left), ("HOST", .left), ("FILE", .left),
-            ("WRITTEN BY", .left),
+            ("LASTED", .right), ("OUTCOME", .left), ("SCRIPT", .left), ("HOST", .left),
+            ("FILE", .left), ("WRITTEN BY", .left),
         ])
     }
 
@@ -125,7 +127,8 @@ enum SearchCommand {
         return [
             answer.text("sequence", row), answer.text("unique_id", row),
             answer.text("revision", row), EventTimes.started(row, answer),
-            EventTimes.lasted(row, answer), answer.text("script_name", row),
+            EventTimes.lasted(row, answer), answer.text("outcome", row),
+            answer.text("script_name", row),
             answer.text("host_name", row), answer.text("file_name", row),
             answer.text(writer, row),
         ]
@@ -135,6 +138,7 @@ enum SearchCommand {
 /// What is searched for.
 struct SearchQuery: Equatable, Sendable {
     var term: String?
+    var query: String = ""
     var attributes: [String] = []
     var filters: [String] = []
     var sort: String?
@@ -149,6 +153,7 @@ struct SearchQuery: Equatable, Sendable {
 
     init(_ arguments: Arguments) throws(UsageError) {
         term = arguments.positional.first
+        query = arguments.value("query") ?? ""
         attributes = arguments.all("attribute")
         filters = arguments.all("filter")
         sort = arguments.value("sort")
@@ -169,13 +174,14 @@ struct SearchQuery: Equatable, Sendable {
     var request: HTTPRequest {
         HTTPRequest(
             method: "POST", target: "/api/v1/audit_events_fmp/index",
-            contentType: "application/json", body: body)
+            contentType: "application/json", body: body, hasQuery: !query.isEmpty)
     }
 
     private var body: [UInt8] {
         var body: [UInt8] = []
         var object = JSONObjectWriter(to: &body)
         if let term { object.member("search.term", term, to: &body) }
+        if !query.isEmpty { object.member("q", query, to: &body) }
         Self.append(attributes, as: "search.attributes", &object, to: &body)
         Self.append(filters, as: "filters", &object, to: &body)
         if counts { object.member("count", true, to: &body) }

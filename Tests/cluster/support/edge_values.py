@@ -32,6 +32,13 @@ FILTERS = [
     *("unique_id:" + "a" * length for length in (0, 245, 246)),
     ":",
 ]
+QUERIES = [
+    *(f'{name}:{sign}"{time}"' for name in ("started", "recorded") for sign in ("", ">", "<=") for time in TIMES),
+    *(f"{name}{number}d" for name in ("started:>-", "duration:>", "duration:<") for number in (0, 10**6, 2**64)),
+    *("(" * depth + "a" + ")" * depth for depth in (16, 17, 2_000)),
+    *(" OR ".join(f"a{number}" for number in range(count)) for count in (256, 257)),
+    *(" ", '"', "-" * 2_000 + "a", "script:" + "*a" * 2_000, "notes" + ".a" * 2_000 + ":*", "notes.a:>1e999999"),
+]
 
 
 @dataclass
@@ -61,7 +68,7 @@ def edge_values(name: str, schema: Values) -> list[Any]:
     values.append("\x01" * min(lengths[0], 2_000))
     # Other members get no time: as an address, it would name a host to look up.
     is_time = name.endswith(("_time", "since", "_until"))
-    return values + (TIMES if is_time else [])
+    return values + (TIMES if is_time else []) + (QUERIES if name == "q" else [])
 
 
 class Operation:

@@ -225,6 +225,10 @@ private struct Operation {
     private func handlingHeaders(_ code: Int) -> [(name: String, isRequired: Bool)] {
         var names: [String] = route.hasStrictLines(code) ? ["Daybook-Events"] : []
         if code == 200 { names += ["Preference-Applied", "Daybook-Ignored-Parameters"] }
+        let takesQuery: Bool =
+            route.query.contains { "\($0.name)" == ParameterName.queryTime.text }
+            || route.parameters.contains { $0.name == .queryTime }
+        if code == 200, takesQuery { names.append("Daybook-Query-Time") }
         return names.map { (name: $0, isRequired: false) }
     }
 

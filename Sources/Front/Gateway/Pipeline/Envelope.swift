@@ -78,6 +78,12 @@ package enum Envelope {
             object.member("attr", fault.parameter, to: &output)
             object.member("message", fault.kind.rawValue, to: &output)
             object.member("detail", fault.detail, to: &output)
+            if let position = fault.position {
+                object.member("position", Int64(position), to: &output)
+            }
+            if let suggestion = fault.suggestion {
+                object.member("suggestion", suggestion, to: &output)
+            }
             object.close(to: &output)
         }
         array.close(to: &output)
@@ -176,6 +182,7 @@ extension ParameterFault {
         "Fault",
         .object([
             .required("attr", .text()), .required("message", .words(Kind.allCases.map(\.rawValue))),
-            .required("detail", .text()),
+            .required("detail", .text()), .optional("position", .integer()),
+            .optional("suggestion", .text()),
         ]))
 }

@@ -136,6 +136,9 @@ package struct ParameterFault: Equatable, Sendable {
     package let parameter: String
     package let kind: Kind
     package let detail: String
+    /// Of an error in a query: the character at which it is, from 1.
+    var position: Int?
+    var suggestion: String?
 
     package init(_ parameter: String, _ kind: Kind, _ detail: String) {
         self.parameter = parameter

@@ -22,12 +22,15 @@ package struct EventExport: Sendable {
                 .required("rows", .integer()), .optional("first_sequence", .integer()),
                 .optional("last_sequence", .integer()), .optional("left_out", LeftOut.schema),
                 .optional("erasures_counted", .flag), .optional("expired", ExpiryHorizon.schema),
+                .optional("query", .text()), .optional("query_time", .time),
             ])),
     ])
 
     package let format: Format
     private let ofAdministration: Bool
     private let includesRemoved: Bool
+    /// Whether a table has the column `outcome`.
+    private let includesOutcome: Bool
     private let rowLimit: UInt64
     private var sheet: EventSheet
     private var hasBegun = false
@@ -41,6 +44,8 @@ package struct EventExport: Sendable {
 
     /// False for a reader who sees only part of the log: nothing says whose an erased revision was.
     package var countsErasures: Bool = true
+    /// The query that selected the rows, which the end states.
+    package var query: RequestedQuery?
 
     private enum Removals {
         case unmentioned, uncounted
@@ -49,15 +54,16 @@ package struct EventExport: Sendable {
 
     package init(
         _ format: Format, ofAdministration: Bool, includesRemoved: Bool = false,
-        rowLimit: UInt64? = nil
+        includesOutcome: Bool = false, rowLimit: UInt64? = nil
     ) {
+        self.includesOutcome = includesOutcome
         self.includesRemoved = includesRemoved
         self.format = format
         self.ofAdministration = ofAdministration
         self.rowLimit = rowLimit ?? (format == .csv ? Self.sheetRows : .max)
         sheet = EventSheet(
             ofAdministration: ofAdministration, includesRemoved: includesRemoved,
-            guardsInnerSigns: true)
+            includesOutcome: includesOutcome, guardsInnerSigns: true)
     }
 
     /// A table inside a tar. Verifiers, also released ones, rebuild it and compare the bytes, so its
@@ -73,7 +79,7 @@ package struct EventExport: Sendable {
     package var following: EventExport {
         EventExport(
             format, ofAdministration: ofAdministration, includesRemoved: includesRemoved,
-            rowLimit: rowLimit)
+            includesOutcome: includesOutcome, rowLimit: rowLimit)
     }
 
     package var contentType: StaticString {
@@ -180,6 +186,10 @@ package struct EventExport: Sendable {
             if !countsErasures { object.member("erasures_counted", false, to: &output) }
             leftOut.horizon?.append(in: &object, to: &output)
         }
+        if let query, !query.text.isEmpty {
+            object.member("query", query.text, to: &output)
+            object.member("query_time", RFC3339.text(query.time), to: &output)
+        }
         object.close(to: &output)
     }
 
@@ -197,6 +207,7 @@ package struct EventExport: Sendable {
         if let warning { text += "; \(warning)" }
         if !countsErasures { text += "; erasures are not counted for this reader" }
         if let next { text += "; the next file begins with from=\(next)" }
+        if let query, !query.text.isEmpty { text += "; \(query.statement)" }
         return text
     }
 }

@@ -20,6 +20,8 @@ struct ExportRequest {
         var filter: EventFilter = Self.filter(query, times, &faults)
         let file: FileOptions = FileOptions(query, resources: filter.resources, &faults)
         if file.isTar { faults += Self.faults(ofFutureIn: filter, now: request.time.wall) }
+        let requested: RequestedQuery? = Self.requireQuery(
+            of: request, file, times, in: &filter, &faults)
         let isComplete: Bool = query.flag("complete", &faults)
         let omitsNames: Bool = query.flag("omit_names", &faults)
         if isComplete {
@@ -37,9 +39,11 @@ struct ExportRequest {
             byteLimit: GatewayLimits.pageBytes, filter: filter)
         var export: EventExport = EventExport(
             file.format, ofAdministration: filter.resources == .administration,
-            includesRemoved: file.includesRemoved)
+            includesRemoved: file.includesRemoved, includesOutcome: file.includesOutcome)
         export.countsErasures = filter.reach.acceptsErased
+        export.query = requested
         var form: StreamForm = StreamForm(export)
+        form.query = requested
         form.omitsNames = omitsNames || isComplete
         var replay: ReplayPlan = ReplayPlan(
             access: access, slice: slice, newest: nil, form: form, follow: false, stale: false,
@@ -65,6 +69,20 @@ struct ExportRequest {
         return filter
     }
 
+    /// Only `recorded_since` and `recorded_until` set the period that a tar proves, and the moment at
+    /// which revisions are the newest. `recorded:` in a query is a condition like any other.
+    private static func requireQuery(
+        of request: Request, _ file: FileOptions, _ times: TimeReading,
+        in filter: inout EventFilter, _ faults: inout [ParameterFault]
+    ) -> RequestedQuery? {
+        let (since, until): (Timestamp?, Timestamp?) = (filter.recordedSince, filter.recordedUntil)
+        let query: RequestedQuery? = EventSelection.requireQuery(
+            of: request, times, in: &filter, &faults)
+        if file.isTar { filter.recordedSince = since }
+        if file.isTar || file.revisions != .all { filter.recordedUntil = until }
+        return query
+    }
+
     private static func faults(ofFutureIn filter: EventFilter, now: Timestamp) -> [ParameterFault] {
         let bounds: [(name: String, time: Timestamp?)] = [
             ("recorded_until", filter.recordedUntil), ("recorded_since", filter.recordedSince),
@@ -79,7 +97,7 @@ struct ExportRequest {
         var names: [StaticString] = EventCondition.all.map(\.name).filter {
             !"\($0)".hasPrefix("recorded_")
         }
-        names += ["search.term", "search.attributes"]
+        names += ["q", "search.term", "search.attributes"]
         if query.word("resource") != "all" { names.append("resource") }
         let faults: [ParameterFault] = names.filter { query.text($0) != nil }.map {
             ParameterFault("\($0)", .notAllowed, "a complete export has all events of its period")
@@ -96,6 +114,7 @@ private struct FileOptions {
     let format: EventExport.Format
     let revisions: ExportRun.Revisions
     let includesRemoved: Bool
+    let includesOutcome: Bool
     let countFrom: Sequence?
 
     init(_ query: NativeQuery, resources: EventFilter.Resources, _ faults: inout [ParameterFault]) {
@@ -116,6 +135,13 @@ private struct FileOptions {
         }
         self.revisions = revisions ?? .all
         includesRemoved = query.flag("include_removed", &faults)
+        let columns: String? = query.word("columns")
+        includesOutcome = columns == "outcome"
+        if columns != nil, !includesOutcome {
+            faults.append(ParameterFault("columns", .unrecognized, "outcome"))
+        } else if includesOutcome, name != "csv" || resources == .administration {
+            faults.append(ParameterFault("columns", .notAllowed, "only for audit events as csv"))
+        }
         countFrom = query.sequence("count_from", &faults)
         if isTar {
             let detail: String = "a tar has a line for each sequence"

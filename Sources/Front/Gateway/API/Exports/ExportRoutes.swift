@@ -15,7 +15,9 @@ enum ExportRoutes {
             + .media("application/x-tar")
     ) { request, _, state, _ throws(Refusal) in
         let export: ExportRequest = try ExportRequest(request, state)
-        let details: [UInt8] = request.query.json(without: "unique_id")
+        let query: RequestedQuery? = export.replay.form.query
+        let details: [UInt8] = request.query.json(
+            without: "unique_id", queryTime: query?.isRelative == true ? query?.time : nil)
         let origin: ProofArchive.Origin = ProofArchive.Origin(
             version: state.settings.version, madeAt: request.time.wall,
             madeBy: "\(request.credential.id)", request: details)
@@ -42,6 +44,7 @@ enum ExportRoutes {
         .query(
             "complete", .flag,
             "with format=tar: everything of a period, and the proof that nothing is missing"),
+        .query("columns", .words(["outcome"]), "with format=csv: add this column at the end"),
         .query("omit_names", .flag, "leave out written_by_name, which no proof covers"),
     ]
 }

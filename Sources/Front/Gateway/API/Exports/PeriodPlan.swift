@@ -172,6 +172,7 @@ package struct PeriodPlan: Sendable {
             removals: removals)
         archive.mentionsExpiry = slice.from < horizon?.before ?? .zero
         var form: StreamForm = StreamForm(archive)
+        form.query = replay.form.query
         form.omitsNames = replay.form.omitsNames || isComplete
         return ReplayPlan(
             access: replay.access, slice: slice, newest: nil, form: form, follow: false,

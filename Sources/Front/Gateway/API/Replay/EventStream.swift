@@ -11,8 +11,8 @@ package enum EventStream {
     private static let retry: [UInt8] = Array(": not-ready\nretry: 1000\n".utf8)
 
     /// A block without data: it sets the client's last id, and is no event.
-    static func id(_ sequence: Sequence) -> [UInt8] {
-        Array("id: \(sequence.value)\n\n".utf8)
+    static func id(_ sequence: Sequence, suffix: String) -> [UInt8] {
+        Array("id: \(sequence.value)\(suffix)\n\n".utf8)
     }
 
     static func isAccepted(_ head: HTTPHead, _ bytes: Span<UInt8>) -> Bool {

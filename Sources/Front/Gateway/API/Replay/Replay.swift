@@ -270,6 +270,9 @@ package struct Replay: Sendable {
         var headers: [(StaticString, String)] =
             stale + output.form.headers(until: cursor.range.until)
         headers += cursor.horizon?.headers ?? []
+        if let query = output.form.query {
+            headers.append((RequestedQuery.timeHeader, RFC3339.text(query.time)))
+        }
         if seesEnd { headers += LogValidation.endHeaders(from: cursor.range.from, head) }
         let stream: StreamHead = StreamHead(
             contentType: output.form.contentType, headers: headers, codingIndex: stale.count)

@@ -86,7 +86,7 @@ struct ReplayOutput: Sendable {
         let id: Sequence = next.advanced(by: -1)
         guard id != sentID else { return [] }
         sentID = id
-        return EventStream.id(id)
+        return EventStream.id(id, suffix: form.idSuffix)
     }
 
     private mutating func send(_ bytes: [UInt8], now: Instant, _ actions: inout [ExchangeAction]) {

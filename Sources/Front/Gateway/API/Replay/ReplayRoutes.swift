@@ -34,11 +34,14 @@ enum ReplayRoutes {
         let credential: Credential = request.credential
         var faults: [ParameterFault] = []
         var form: StreamForm = form(request, bytes, &faults)
-        let lastEvent: Sequence? = lastEventID(request.head, bytes, &faults)
+        let (lastEvent, resumedAt): (Sequence?, Timestamp?) = lastEventID(
+            request.head, bytes, &faults)
         let from: Sequence = lastEvent?.advanced(by: 1) ?? query.sequence("from", &faults) ?? .zero
         let until: Sequence? = query.sequence("until", &faults)
-        var filter: EventFilter = EventSelection.filter(
-            query, state.times(of: credential.application), &faults)
+        let times: TimeReading = state.times(of: credential.application)
+        var filter: EventFilter = EventSelection.filter(query, times, &faults)
+        form.query = EventSelection.requireQuery(
+            of: request, resumedAt: resumedAt, times, in: &filter, &faults)
         filter.resources = EventSelection.resources(query, &faults)
         let newest: UInt32? = query.sequence("newest", &faults).map { UInt32(clamping: $0.value) }
         let follow: Bool = query.flag("follow", &faults)
@@ -79,16 +82,20 @@ enum ReplayRoutes {
             keepsAlive: request.query.flag("keep_alive", &faults))
     }
 
-    /// The last event that a reconnecting EventSource saw. It overrides `from` and `newest`.
+    /// The last event that a reconnecting EventSource saw, and the moment of its relative times. They
+    /// override `from`, `newest` and `query_time`.
     private static func lastEventID(
         _ head: HTTPHead, _ bytes: Span<UInt8>, _ faults: inout [ParameterFault]
-    ) -> Sequence? {
-        guard let value = head.value("last-event-id", in: bytes), !value.isEmpty else { return nil }
-        let last: UInt64? = UInt64(String(decoding: bytes.copy(value), as: UTF8.self))
-        guard let last, last < Sequence.greatest.value else {
-            faults.append(ParameterFault("Last-Event-ID", .wrongType, "the id of an event"))
-            return nil
+    ) -> (Sequence?, Timestamp?) {
+        guard let value = head.value("last-event-id", in: bytes), !value.isEmpty else {
+            return (nil, nil)
         }
-        return Sequence(last)
+        let (digits, time): (String, Timestamp?) = RequestedQuery.splitSuffix(
+            String(decoding: bytes.copy(value), as: UTF8.self))
+        guard let last = UInt64(digits), last < Sequence.greatest.value else {
+            faults.append(ParameterFault("Last-Event-ID", .wrongType, "the id of an event"))
+            return (nil, nil)
+        }
+        return (Sequence(last), time)
     }
 }

@@ -29,6 +29,8 @@ struct StartSearch: Equatable, Sendable {
             request.filter = EventFilter()
             request.filter.resources = range.filter.resources
             request.filter.reach = range.filter.reach
+            // A node that knows no queries has to be noticed before the response begins.
+            request.filter.query = range.filter.query
         }
         return request
     }

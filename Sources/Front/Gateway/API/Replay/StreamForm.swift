@@ -27,6 +27,8 @@ package struct StreamForm: Sendable {
     var isErasureListing: Bool = false
     /// Whether the reader wants no `written_by_name`.
     package var omitsNames: Bool = false
+    /// nil unless its filter has a query.
+    var query: RequestedQuery?
     private var content = Content.rows
 
     package init(_ page: EventPage) {
@@ -80,6 +82,12 @@ package struct StreamForm: Sendable {
     /// An event whose removal a complete export cannot prove. The response has to be broken off.
     package var unprovenEvent: Sequence? {
         if case .archive(let archive) = content { archive.unproven } else { nil }
+    }
+
+    /// What follows the sequence in the id of a Server-Sent Event, so that a client that reconnects
+    /// keeps the moment of its relative times.
+    var idSuffix: String {
+        RequestedQuery.suffix(for: query?.isRelative == true ? query?.time : nil)
     }
 
     /// For proxies, which would keep what comes until there is more (nginx), and for caches.
@@ -161,6 +169,7 @@ package struct StreamForm: Sendable {
     private func streamed(_ rows: [UInt8], _ cluster: Identifier) -> [UInt8] {
         guard isEventStream || isCloudEvents else { return rows }
         let bytes = rows.span
+        let suffix: [UInt8] = Array(idSuffix.utf8)
         var writer = CloudEventWriter(cluster: cluster)
         var output: [UInt8] = []
         output.reserveCapacity(rows.count * 2)
@@ -171,6 +180,7 @@ package struct StreamForm: Sendable {
                 JSONWriter.appendRaw("id: ", to: &output)
                 let row = bytes.extracting(start..<end)
                 output.append(row.extracting(RowSequence(row).digits))
+                output += suffix
                 JSONWriter.appendRaw("\ndata: ", to: &output)
             }
             if isCloudEvents {

@@ -11,6 +11,7 @@ package struct EventCondition: Sendable {
         case since(recorded: Bool), until(recorded: Bool)
         /// Whole seconds from start_time to stop_time.
         case longer, shorter
+        case outcome
     }
 
     package let name: StaticString
@@ -45,6 +46,7 @@ package struct EventCondition: Sendable {
         .init("recorded_until", .until(recorded: true), "recorded before this time"),
         .init("longer_than", .longer, "finished after more than so many seconds"),
         .init("shorter_than", .shorter, "finished after less than so many seconds"),
+        .init("outcome", .outcome, "with this outcome"),
     ]
 
     /// Whether it stands alone, without a value.
@@ -74,6 +76,7 @@ package struct EventCondition: Sendable {
             case .state: .flag
             case .since, .until: .time
             case .longer, .shorter: .number(Self.longestSeconds)
+            case .outcome: .words(EventOutcome.allCases.map(\.name))
             }
         return .query(name, kind, summary)
     }
@@ -115,6 +118,11 @@ package struct EventCondition: Sendable {
         case .shorter:
             let duration = try Self.microseconds(value)
             filter.shorterThan = min(filter.shorterThan ?? duration, duration)
+        case .outcome:
+            guard let outcome = EventOutcome(name: String(decoding: value, as: UTF8.self)) else {
+                throw Fault(kind: .unrecognized, detail: "ok, failed or running")
+            }
+            filter.require(.term(.outcome(outcome)))
         }
     }
 
@@ -184,6 +192,10 @@ extension EventFilter {
         for value in values {
             bytes += [value.attribute.rawValue, value.isExcluded ? 1 : 0]
             bytes.append(counted: value.value)
+        }
+        if let query {
+            bytes.append(0xFF)
+            query.append(to: &bytes)
         }
         return bytes
     }

@@ -1,3 +1,4 @@
+import Ledger
 import PeerWire
 import Records
 
@@ -12,6 +13,9 @@ enum EventSelection {
     ]
     private static let conditions: [NativeParameter] = EventCondition.all.map(\.parameter)
     private static let others: [NativeParameter] = [
+        .query("q", .text, "a query, such as `host:fm1 (error OR timeout) started:>-24h`"),
+        .query(
+            "query_time", .time, "the moment from which relative times in q count; now by default"),
         .query("search.term", .text, "text to find in any attribute, ignoring case"),
         .query(
             "search.attributes", .words(TextCondition.Attributes.named.map(\.name)),
@@ -21,6 +25,18 @@ enum EventSelection {
             "which events; audit events by default"),
         .query("include_removed", .flag, "rows for compacted and erased events that may match"),
     ]
+
+    /// The same for a search or a count.
+    static let queryParameters: [RouteParameter] = [
+        .optional(.query, .query), .optional(.queryTime, .text(Limits.timeBytes)),
+    ]
+
+    /// What `countFilter` reads, other than `time_zone`.
+    static let countParameters: [RouteParameter] =
+        [
+            .optional(.searchTerm, .searchTerm), .optional(.searchAttributes, .texts),
+            .optional(.filters, .filters),
+        ] + queryParameters
 
     // MARK: From a query string
 
@@ -40,6 +56,25 @@ enum EventSelection {
         }
         if query.knows("search.term") { filter.search = textCondition(query, &faults) }
         return filter
+    }
+
+    /// Adds `q` to the other conditions; nil if the filter has no query. `resumedAt` is the moment in
+    /// the position of a stream, which overrides `query_time`.
+    static func requireQuery(
+        of request: Request, resumedAt: Timestamp? = nil, _ times: TimeReading,
+        in filter: inout EventFilter, _ faults: inout [ParameterFault]
+    ) -> RequestedQuery? {
+        let given: Timestamp? = RequestedQuery.time(request.query.word("query_time"), &faults)
+        let now: Timestamp = resumedAt ?? given ?? request.time.wall
+        let text: String = request.query.word("q") ?? ""
+        guard text.utf8.count <= EventQuery.byteLimit else {
+            let detail: String = "\(EventQuery.byteLimit) bytes of UTF-8 at most"
+            faults.append(ParameterFault("q", .tooLong, detail))
+            return nil
+        }
+        let isRelative: Bool = RequestedQuery.require(text, now: now, times, in: &filter, &faults)
+        guard !text.isEmpty || filter.query != nil else { return nil }
+        return RequestedQuery(text, time: now, isRelative: isRelative)
     }
 
     static func resources(
@@ -75,7 +110,39 @@ enum EventSelection {
         return TextCondition(term: String(decoding: term, as: UTF8.self), in: attribute ?? .all)
     }
 
-    // MARK: From `search` and `filters`
+    // MARK: From `search`, `filters` and `q`
+
+    /// Reads `q` and `query_time`. Without the latter, relative times count from `now`.
+    static func readQuery(
+        _ parameters: inout ParameterReader, now: Timestamp, into request: inout IndexRequest
+    ) {
+        request.query = parameters.text(.query) ?? ""
+        let text: String? = parameters.text(.queryTime)
+        let given: Timestamp? = RequestedQuery.time(text, &parameters.faults)
+        request.queryTime = request.query.isEmpty ? nil : given ?? now
+    }
+
+    /// The conditions of a count. With `inTimeZone`, times without an offset are read in its
+    /// `time_zone`, which the caller validates.
+    static func countFilter(
+        _ request: inout Request, _ bytes: Span<UInt8>, inTimeZone: Bool, _ state: GatewayState
+    ) -> (filter: EventFilter, wanted: IndexRequest) {
+        var wanted: IndexRequest = IndexRequest()
+        wanted.term = request.parameters.text(.searchTerm) ?? ""
+        wanted.attributes = request.parameters.texts(.searchAttributes, bytes)
+        wanted.filters =
+            request.parameters.texts(.filters, bytes, limit: IndexRequest.filterLimit) ?? []
+        let now: Timestamp = request.time.wall
+        readQuery(&request.parameters, now: now, into: &wanted)
+        var conventions: TimeConventions =
+            state.directory?.application(request.credential.application)?.times ?? TimeConventions()
+        if inTimeZone, case .text(let range) = request.parameters.set[.timeZone] {
+            let zone: String = String(decoding: request.parameters.set.text[range], as: UTF8.self)
+            if state.zones.contains(zone) { conventions.timeZone = zone }
+        }
+        let times: TimeReading = TimeReading(conventions, zones: state.zones)
+        return (searchFilter(&request.parameters, wanted, times), wanted)
+    }
 
     /// Stops at the first invalid filter, and adds its error to `parameters`.
     static func searchFilter(
@@ -103,6 +170,8 @@ enum EventSelection {
                 break
             }
         }
+        RequestedQuery.require(
+            request.query, now: request.queryTime, times, in: &filter, &parameters.faults)
         return filter
     }
 }

@@ -1,4 +1,5 @@
 import Bytes
+import Records
 
 /// What a request to an index asks for, whatever it is an index of.
 struct IndexRequest {
@@ -16,6 +17,10 @@ struct IndexRequest {
     /// nil: all that can be searched.
     var attributes: [String]?
     var filters: [String] = []
+    /// Of events: `q`.
+    var query: String = ""
+    /// The moment from which its relative times count; nil without a query, or if it may have none.
+    var queryTime: Timestamp?
     var wantsCount = false
     var size = standardSize
     /// From 1; counts where no cursor is given.

@@ -60,6 +60,8 @@ struct SearchBinding: Equatable, Sendable {
     let search: UInt32
     let sort: SearchOrder
     let isFalling: Bool
+    /// Of a search with `q`: the moment from which relative times count on every page.
+    var queryTime: Timestamp?
     /// Signs the cursors of a reader who may not see old revisions: an earlier `end` would show them.
     var key: [UInt8]?
     /// Such a reader came with an unsigned cursor, from an earlier release or of its own making. The
@@ -71,6 +73,13 @@ struct SearchBinding: Equatable, Sendable {
         self.search = search
         self.sort = sort
         self.isFalling = isFalling
+    }
+
+    /// The `queryTime` of the search that made `cursor`.
+    static func queryTime(in cursor: [UInt8]) -> Timestamp? {
+        let words: [ArraySlice<UInt8>] = cursor.split(separator: UInt8(ascii: "/"))
+        guard words.count > 2 else { return nil }
+        return RequestedQuery.splitSuffix(String(decoding: words[2], as: UTF8.self)).time
     }
 
     /// Stops trusting `cursor` unless it carries this binding's signature.
@@ -88,8 +97,9 @@ struct SearchBinding: Equatable, Sendable {
     }
 
     private func text(isOfSlices: Bool = false) -> String {
-        [
-            isOfSlices ? "e2" : "e1", String(cluster, radix: 16), String(search, radix: 16),
+        let checksum: String = String(search, radix: 16) + RequestedQuery.suffix(for: queryTime)
+        return [
+            isOfSlices ? "e2" : "e1", String(cluster, radix: 16), checksum,
             sort.rawValue, isFalling ? "d" : "a",
         ].joined(separator: "/")
     }

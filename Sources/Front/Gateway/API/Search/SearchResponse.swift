@@ -13,12 +13,26 @@ package enum SearchResponse {
     package static func response(
         _ search: SearchRun, requestID: String, now: Instant, _ state: GatewayState
     ) -> Response {
+        var response: Response = result(of: search, requestID: requestID, now: now, state)
+        if let time = search.request.queryTime {
+            response.headers.append((RequestedQuery.timeHeader, RFC3339.text(time)))
+        }
+        return response
+    }
+
+    private static func result(
+        of search: SearchRun, requestID: String, now: Instant, _ state: GatewayState
+    ) -> Response {
         switch search.report {
-        case .counts(let counts, let request):
-            CountsResponse.response(
-                counts, request, horizon: search.horizon, views: search.views, requestID: requestID)
-        case .volume(let volume): VolumeResponse.response(volume, horizon: search.horizon)
-        case nil: page(of: search, requestID: requestID, now: now, state)
+        case .counts(let counts):
+            do throws(Refusal) {
+                return try CountsResponse(counts).response(
+                    horizon: search.horizon, views: search.views, requestID: requestID)
+            } catch {
+                return state.refuse(error, on: search.surface, requestID: requestID)
+            }
+        case .volume(let volume): return VolumeResponse.response(volume, horizon: search.horizon)
+        case nil: return page(of: search, requestID: requestID, now: now, state)
         }
     }
 

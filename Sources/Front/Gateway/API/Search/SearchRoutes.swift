@@ -10,7 +10,8 @@ enum SearchRoutes {
     static let index: Route = Route(
         compatible: "audit_events_fmp", "index", summary: "Search the newest revisions of events",
         parameters: RouteParameter.index.map { $0.name == .view ? .optional(.view, .rowView) : $0 }
-            + [.optional(.pageSeconds, .integer)], data: SearchResponse.schema
+            + [.optional(.pageSeconds, .integer)] + EventSelection.queryParameters,
+        data: SearchResponse.schema
     ) { request, bytes, state, _ throws(Refusal) in
         .index(try search(&request, bytes, state))
     }
@@ -22,6 +23,8 @@ enum SearchRoutes {
             &request.parameters, bytes, sorts: SearchOrder.allCases.map(\.rawValue),
             attributes: TextCondition.Attributes.named.map(\.name))
         wanted.seconds = request.parameters.number(.pageSeconds, in: 1...60, bytes).map(UInt64.init)
+        let now: Timestamp = wanted.after.flatMap(SearchBinding.queryTime(in:)) ?? request.time.wall
+        EventSelection.readQuery(&request.parameters, now: now, into: &wanted)
         let times: TimeReading = state.times(of: request.credential.application)
         var filter: EventFilter = EventSelection.searchFilter(&request.parameters, wanted, times)
         let access: EventAccess = try EventAccess(request.credential, to: .index, state)
@@ -30,6 +33,7 @@ enum SearchRoutes {
             cluster: state.settings.clusterTag, search: CRC32C.checksum(filter.checksummed.span),
             sort: wanted.sortBy.flatMap(SearchOrder.init) ?? .sequence,
             isFalling: wanted.order == .desc)
+        binding.queryTime = wanted.queryTime
         binding.key = cursorKey(for: request.credential, state)
         if let cursor = wanted.after { binding.validate(cursor) }
         let position: SearchPosition? = wanted.after.flatMap(binding.position)

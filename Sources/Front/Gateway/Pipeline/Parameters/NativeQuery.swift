@@ -39,8 +39,8 @@ struct NativeQuery {
     }
 
     /// What was asked, as a JSON object without one of the parameters. Those that the route ignores
-    /// are left out, and so are the secrets of tokens.
-    func json(without left: String) -> [UInt8] {
+    /// are left out, and so are the secrets of tokens. `queryTime` is added if the request has none.
+    func json(without left: String, queryTime: Timestamp? = nil) -> [UInt8] {
         var json: [UInt8] = []
         var object = JSONObjectWriter(to: &json)
         let known: [String] = route.query.filter { $0.place == .query }.map { "\($0.name)" }
@@ -49,6 +49,9 @@ struct NativeQuery {
             guard name != left, known.contains(name) else { continue }
             object.name(name, to: &json)
             JSONWriter.append(query.text.span, in: parameter.value, to: &json)
+        }
+        if let queryTime, text("query_time") == nil {
+            object.member("query_time", RFC3339.text(queryTime), to: &json)
         }
         object.close(to: &json)
         return TokenRedaction.redact(json)

@@ -2,6 +2,7 @@
 /// object: `{"page":{"size":10}}`.
 package enum ParameterName: UInt8, CaseIterable, Sendable {
     case newlineFraming
+    case query, queryTime
     case uniqueID, scriptName, hostName, fileName, startTime, stopTime, notes, updatedIn, token
     case applicationView, application, sessionView, expectedRevision, revision, name, kind
     case permissions, id, node, reason, policy, dryRun, from, email, password, redirectURL, view
@@ -11,6 +12,7 @@ package enum ParameterName: UInt8, CaseIterable, Sendable {
     case sortBy, sortOrder, rules, newPassword, reach, clusterAdministrator, timeZone, dateOrder,
         pageSeconds
     case lease, sequence, recordReads, batch, withoutNotes, administration, by, every
+    case valueBuckets, emptyBuckets, filtersInTimeZone
     case everySeconds, periods, confirm
     case uniqueIDs, recordedSince, recordedUntil
 
@@ -19,6 +21,7 @@ package enum ParameterName: UInt8, CaseIterable, Sendable {
 
     private static let texts = [
         "newline_framing",
+        "q", "query_time",
         "unique_id", "script_name", "host_name", "file_name", "start_time", "stop_time", "notes",
         "updated_in", "token", "application_view", "application", "session_view",
         "expected_revision", "revision", "name", "kind", "permissions", "id", "node", "reason",
@@ -29,6 +32,7 @@ package enum ParameterName: UInt8, CaseIterable, Sendable {
         "reach", "cluster_administrator", "time_zone", "date_order", "page.seconds",
         "lease", "sequence", "record_reads", "batch", "without_notes", "administration", "by",
         "every",
+        "value_buckets", "empty_buckets", "filters_in_time_zone",
         "every_seconds", "periods", "confirm",
         "unique_ids", "recorded_since", "recorded_until",
     ]

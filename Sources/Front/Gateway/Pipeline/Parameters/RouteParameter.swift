@@ -1,3 +1,5 @@
+import Records
+
 /// What the route table says of one parameter: what it is judged by, and what is told of it.
 package struct RouteParameter: Sendable {
     package enum Kind: Equatable, Sendable {
@@ -37,6 +39,7 @@ extension RouteParameter.Kind {
     /// 16 hexadecimal digits.
     static let id = Self.text(255)
     static let searchTerm: Self = .text(GatewayLimits.searchTermBytes)
+    static let query: Self = .text(EventQuery.byteLimit)
     static let slug = Self.text(64, isName: true)
 }
 
