@@ -86,6 +86,7 @@ struct TailDriver {
     private func read(_ request: SliceRequest) throws -> Slice {
         var slice: Slice = Slice(head: RowsHead(id: 0, outcome: .found))
         var leaf: Leaf = Leaf(hash: SHA256())
+        let filter: CompiledFilter = CompiledFilter(request.filter)
         let range: Range<UInt64> =
             request.from.value..<max(request.from, min(request.until ?? end, end)).value
         (slice.head.next, slice.head.end) = (request.from, end)
@@ -95,13 +96,13 @@ struct TailDriver {
             slice.head.next = sequence.advanced(by: 1)
             if let stored = log[Int(number)] {
                 let record = try RecordView(decoding: stored.span, at: 0, end: stored.count)
-                guard request.filter.accepts(record, in: stored.span) else { continue }
+                guard filter.accepts(record, in: stored.span, recordedAt: time) else { continue }
                 if request.form == .records {
                     slice.rows += stored
                 } else {
                     EventRow.append(
                         record, in: stored.span, sequence: sequence, recordedAt: time, leaf: &leaf,
-                        to: &slice.rows)
+                        includesOutcome: true, to: &slice.rows)
                 }
             } else {
                 let isShown: Bool =

@@ -16,6 +16,19 @@ import Testing
         .directory(.updateRole(role, name: nil, permissions: nil, reach: reach))
     }
 
+    @Test(arguments: [16, 17])
+    func `a query that scans notes too often is left to a node`(wordCount: Int) throws {
+        var driver: TailDriver = TailDriver()
+        let words: String = (0..<wordCount).map { "w\($0)" }.joined(separator: "%20OR%20")
+        try driver.follow("&q=" + words)
+        try driver.settle()
+        driver.post(host: "w3")
+        driver.post(host: "other")
+        try driver.settle()
+        #expect(driver.tail.has(ExchangeID(0)) == (wordCount <= TailReader.scanLimit))
+        #expect(driver.sequences(of: 0) == [0])
+    }
+
     // MARK: Against readers that read alone
 
     /// Opens the same stream twice: shared at an even index, alone at the next.
@@ -23,6 +36,7 @@ import Testing
         let conditions: [String] = [
             "", "&host_name=h0", "&host_name=h1", "&not_host_name=h1", "&search.term=STRASSE",
             "&search.term=h2", "&host_name=h0&include_removed=true", "&format=cloudevents",
+            "&q=strasse%20OR%20host:H1", "&q=-host:h0", "&q=recorded:%3E2000-01-01",
         ]
         let from: Int = max(0, driver.log.count + random.below(8) - 5)
         var parameters: String = conditions[random.below(conditions.count)] + "&from=\(from)"

@@ -66,7 +66,9 @@ import Testing
             let record: RecordView = try RecordView(decoding: stored.span, at: 0, end: stored.count)
             let candidates: [Int] = index.candidates(for: record, in: stored.span)
             let accepting: Set<Int> = Set(
-                filters.filter { $0.value.accepts(record, in: stored.span) }.keys)
+                filters.filter {
+                    CompiledFilter($0.value).accepts(record, in: stored.span, recordedAt: .absent)
+                }.keys)
             #expect(accepting.isSubset(of: candidates))
             #expect(Set(candidates).count == candidates.count)
             #expect(candidates.allSatisfy { filters[$0] != nil })

@@ -212,7 +212,9 @@ struct QueryTrial {
             until: choices.oneIn(2) ? drawSequence(&choices) : nil,
             form: choices.pick([
                 .rows, .places, .summaries, .listings, .count, .sums, .moments, .evidence,
+                .aggregate,
             ]), byteLimit: choices.pick([.max, 4_096, 1]), filter: drawFilter(&choices))
+        if request.form == .aggregate { request.grouping.attributes = [.updatedIn, .scriptName] }
         request.isFalling = choices.oneIn(2)
         request.matchLimit = choices.pick([.max, 7, 1])
         if choices.oneIn(8) {
@@ -221,6 +223,26 @@ struct QueryTrial {
             request.isFalling = false
         }
         return request
+    }
+
+    private func drawQuery(_ choices: inout Choices, depth: Int) -> QueryExpression {
+        switch choices.below(depth > 0 ? 10 : 5) {
+        case 0: return .term(.finished)
+        case 1: return .term(.duration(0...choices.pick([0, 1_000_000, .max])))
+        case 2:
+            let digit: [UInt8] = [0x30 + UInt8(choices.below(6))]
+            return .term(.pattern(.hostName, TextPattern(parts: [[], digit])))
+        case 3: return .term(.started(.absent...drawTime(&choices, of: \.startedAt)))
+        case 4:
+            let first: Timestamp = drawTime(&choices, of: \.recordedAt)
+            return .term(.recorded(first...max(first, drawTime(&choices, of: \.recordedAt))))
+        case 5: return .not(drawQuery(&choices, depth: depth - 1))
+        case let kind:
+            let operands: [QueryExpression] = (0..<2).map { _ in
+                drawQuery(&choices, depth: depth - 1)
+            }
+            return kind < 8 ? .any(operands) : .all(operands)
+        }
     }
 
     private func makeExport(_ request: inout SliceRequest, _ choices: inout Choices) {
@@ -247,6 +269,7 @@ struct QueryTrial {
         if request.form == .rows || request.form == .listings, choices.oneIn(2) {
             makeExport(&request, &choices)
         }
+        if choices.oneIn(3) { request.filter.require(drawQuery(&choices, depth: 2)) }
         do {
             let slices: [Slice] = try read(request, from: &node)
             let missed: Sequence? = expired.last { mayHaveMatched($0, request) }?.sequence
@@ -286,6 +309,11 @@ struct QueryTrial {
             }
             slices.append(slice)
             if request.form == .sums { _ = try EventSums(slice.rows.span) }
+            if request.form == .aggregate {
+                var aggregate: Aggregate = Aggregate(request.grouping)
+                try aggregate.merge(slice.rows.span)
+                try check(aggregate.total()[0].count == slice.matchCount, "another total")
+            }
             let (next, until) = (slice.head.next, min(request.until ?? end, end))
             if request.isFalling ? next <= request.from : next >= until { return slices }
             let listed: Sequence = request.export.revisionsFrom
@@ -311,7 +339,9 @@ struct QueryTrial {
             let count = slices.reduce(0) { $0 + Int($1.matchCount) }
             try check(count == expected.count, "\(count) matches for \(expected)")
         }
-        guard request.form != .count, request.form != .sums else { return 0 }
+        guard request.form != .count, request.form != .sums, request.form != .aggregate else {
+            return 0
+        }
         let known = Set(events.filter { !$0.isErased }.map(\.sequence))
         let found = slices.flatMap(\.places).map(\.sequence).filter(known.contains)
         try check(found == expected, "found \(found) for \(expected)")
@@ -416,9 +446,20 @@ struct QueryTrial {
             filter.longerThan.map { $0 < event.duration ?? 0 },
             filter.shorterThan.map { $0 > event.duration ?? .max },
             filter.values.first.map { $0.value != host },
+            filter.query?.result { holds($0, for: event) },
             filter.newestBefore.map { isNewest(event, before: $0) },
         ]
         return !conditions.contains(false)
+    }
+
+    private func holds(_ term: QueryTerm, for event: Event) -> Bool {
+        switch term {
+        case .duration(let range): event.duration.map { range.contains($0) } ?? false
+        case .pattern(_, let pattern): event.host.utf8.last == pattern.parts[1].first
+        case .started(let range): range.contains(event.startedAt)
+        case .recorded(let range): range.contains(event.recordedAt)
+        default: event.duration != nil
+        }
     }
 
     private func isNewest(_ event: Event, before end: Sequence) -> Bool {

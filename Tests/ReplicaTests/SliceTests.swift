@@ -109,7 +109,7 @@ struct SliceTests {
     /// Some conditions at random, as a filter and as a closure.
     private func conditions(
         _ log: Log, _ random: inout RandomSource
-    ) -> (filter: EventFilter, accepts: (Event) -> Bool) {
+    ) throws -> (filter: EventFilter, accepts: (Event) -> Bool) {
         var filter = EventFilter()
         var tests: [(Event) -> Bool] = []
         let wanted = log.events[random.below(log.events.count)]
@@ -119,7 +119,7 @@ struct SliceTests {
                 filter.values.append(
                     AttributeValue(attribute, Array(value.utf8), isExcluded: isExcluded))
             }
-            switch random.below(10) {
+            switch random.below(12) {
             case 0:
                 filter.scriptName = Array(wanted.scriptName.utf8)
                 tests.append { $0.scriptName == wanted.scriptName }
@@ -150,6 +150,17 @@ struct SliceTests {
             case 8:
                 filter.state = .running
                 tests.append { $0.stoppedAt == nil }
+            case 9, 10:
+                let text: String =
+                    "host:\"\(wanted.hostName)\" -updated_in:*1 OR \"ID \(wanted.id)\""
+                let query: EventQuery = try EventQuery(
+                    parsing: isExcluded ? "-(\(text))" : text, now: nil, times: TimeReading())
+                filter.require(query.expression)
+                tests.append {
+                    let isOfHost: Bool = $0.hostName == wanted.hostName
+                    return (isOfHost && $0.updatedIn != "layout 1" || $0.id == wanted.id)
+                        != isExcluded
+                }
             default:
                 filter.untilTime = Timestamp(microseconds: wanted.startedAt)
                 tests.append { $0.startedAt < wanted.startedAt }
@@ -194,7 +205,7 @@ struct SliceTests {
         #expect(log.node.replica.catalogue.archive.segments.count > 10)
         var found = 0
         for round in 0..<60 {
-            let (filter, accepts) = conditions(log, &random)
+            let (filter, accepts) = try conditions(log, &random)
             var request = SliceRequest(
                 from: .zero, until: nil, form: .places, byteLimit: .max, filter: filter)
             request.isFalling = random.below(2) == 0
@@ -247,6 +258,60 @@ struct SliceTests {
         }
         let left = expected.filter { log.events[$0].id != victim }
         #expect(places == (isFalling ? left.reversed() : left))
+    }
+
+    @Test func `a query shows erased events exactly where its filter does`() throws {
+        var random: RandomSource = RandomSource(seed: 2)
+        var log: Log = try Log()
+        while log.events.count < 90 { try log.post(3, &random) }
+        let victim: [UInt8] = Array("id \(log.events[50].id)".utf8)
+        log.node.command(1, .erase(uniqueID: victim, reason: "asked for"))
+        log.node.turn()
+        try log.node.write()
+        let since: Timestamp = log.events[20].recordedAt
+        var request: SliceRequest = SliceRequest(
+            from: .zero, until: nil, form: .rows, byteLimit: .max, filter: EventFilter())
+        var plain: SliceRequest = request
+        plain.filter.recordedSince = since
+        let expected: [Int] = try read(plain, &log).places
+        #expect(expected.contains(50))
+        request.filter.require(.term(.recorded(since...Timestamp(microseconds: .max))))
+        #expect(try read(request, &log).places == expected)
+        request.filter.require(.not(.term(.exact(.hostName, []))))
+        let kept: [Int] = expected.filter { log.events[$0].id != log.events[50].id }
+        #expect(try read(request, &log).places == kept)
+    }
+
+    @Test(arguments: [false, true])
+    func `a costly query ends its slice within an entry`(isFalling: Bool) throws {
+        var node: ScriptedNode = try ScriptedNode(members: 1, segmentBytes: 1 << 20)
+        try node.lead()
+        var payload: [UInt8] = []
+        Submit.begin(batch: 1, in: &payload)
+        for number in 0..<5 {
+            Submit.appendItem(expected: nil, to: &payload)
+            payload +=
+                EventDraft.content(
+                    uniqueID: Array("id \(number)".utf8), note: 2, padding: 60_000,
+                    token: ScriptedNode.administrator, hash: SHA256()
+                ).draft
+        }
+        try node.replica.submit(
+            0..<payload.count, in: payload.span, from: ScriptedNode.gateway, &node.current)
+        node.turn()
+        try node.write()
+        var request: SliceRequest = SliceRequest(
+            from: .zero, until: nil, form: .count, byteLimit: .max, filter: EventFilter())
+        request.isFalling = isFalling
+        let term: QueryExpression = .term(.text(TextCondition(term: "{", in: .notes)))
+        for (termCount, readCount) in [(1, 5), (256, 2)] {
+            request.filter.query = .all(Array(repeating: term, count: termCount))
+            node.query(1, .slice(request))
+            node.turn()
+            let slice: Slice = try #require(try node.slices().first)
+            #expect(Int(slice.matchCount) == readCount)
+            #expect(Int(slice.head.next.value) == (isFalling ? 5 - readCount : readCount))
+        }
     }
 
     @Test func `replaced revisions in memory do not use up a slice`() throws {

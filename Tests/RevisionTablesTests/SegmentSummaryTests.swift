@@ -58,13 +58,35 @@ private struct Segment {
         return filter
     }
 
+    mutating func query(depth: Int) -> QueryExpression {
+        let first: Int64 = random.below(2_200)
+        let last: Timestamp = Timestamp(microseconds: first + random.below(2_200))
+        let times: ClosedRange<Timestamp> = Timestamp(microseconds: first - 100)...last
+        switch random.below(depth > 0 ? 11 : 5) {
+        case 0: return .term(.exact(.hostName, Array(wanted("host").utf8)))
+        case 1:
+            let parts: [[UInt8]] = [Array(wanted("SCRIPT").utf8), []]
+            return .term(.pattern(.scriptName, TextPattern(parts: parts)))
+        case 2: return .term(.started(times))
+        case 3: return .term(.recorded(times))
+        case 4: return .term(.duration(0...4_000))
+        case 5, 6: return .not(query(depth: depth - 1))
+        case 7, 8: return .any([query(depth: depth - 1), query(depth: depth - 1)])
+        default: return .all([query(depth: depth - 1), query(depth: depth - 1)])
+        }
+    }
+
     private mutating func wanted(_ field: String) -> String {
         "\(field) \(random.below(valueCount * 2))"
     }
 
     func matches(_ filter: EventFilter) throws -> Bool {
-        try records.contains { record in
-            filter.accepts(try TestSegment.view(record), in: record.span)
+        let compiled: CompiledFilter = CompiledFilter(filter)
+        return try records.indices.contains { number in
+            let record: [UInt8] = records[number]
+            return compiled.accepts(
+                try TestSegment.view(record), in: record.span,
+                recordedAt: Timestamp(microseconds: Int64(number)))
         }
     }
 }
@@ -86,6 +108,22 @@ struct SegmentSummaryTests {
             }
         }
         #expect(passed >= 300)
+    }
+
+    @Test(arguments: [1, 3, 100])
+    func `a query skips segments too, and none with a match`(valueCount: Int) throws {
+        var skippedCount: Int = 0
+        for count in [1, 4, 120] {
+            var segment: Segment = try Segment(seed: 7, count: count, valueCount: valueCount)
+            for _ in 0..<150 {
+                var filter: EventFilter = EventFilter()
+                filter.require(segment.query(depth: 3))
+                guard !segment.summary.mayMatch(filter) else { continue }
+                #expect(try !segment.matches(filter), "\(filter)")
+                skippedCount += 1
+            }
+        }
+        #expect(skippedCount > 80)
     }
 
     @Test func `it counts, knows times, and survives its bytes`() throws {

@@ -8,7 +8,7 @@ import Records
 
 /// What is fuzzed: each target takes any bytes, and traps when one of its invariants does not hold.
 enum Target: String, CaseIterable {
-    case http, json, base64, time, frames, gateway, queries
+    case http, json, base64, time, frames, gateway, queries, language
     case export, tar, proof, line, removal
 
     @MainActor private static let proofs: ProofTrial = ProofTrial()
@@ -22,6 +22,7 @@ enum Target: String, CaseIterable {
         case .frames: FrameTarget.run(input, &random)
         case .gateway: MainActor.assumeIsolated { GatewayTarget.run(input) }
         case .queries: MainActor.assumeIsolated { QueryTarget.run(input) }
+        case .language: LanguageTrial.run(input)
         case .export, .tar, .proof, .line, .removal:
             let holds: Bool = MainActor.assumeIsolated { Self.proofs.holds(rawValue, for: input) }
             precondition(holds, "the verifier accepts a forged \(rawValue)")

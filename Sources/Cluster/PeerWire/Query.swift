@@ -129,6 +129,9 @@ package struct PageRequest: Equatable, Sendable {
 
 /// What every version asks for, without the reach.
 extension EventFilter {
+    /// In the byte of the state: a query follows the search term. It needs `PeerVersion.v6`.
+    private static let queryBit: UInt8 = 0x80
+
     init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
         self.init()
         guard let resources = Resources(rawValue: try cursor.integer(bytes)) else {
@@ -143,7 +146,8 @@ extension EventFilter {
         self.since = since == .absent ? nil : since
         let untilTime = Timestamp(microseconds: try cursor.integer(bytes))
         self.untilTime = untilTime == .absent ? nil : untilTime
-        guard let state = State(rawValue: try cursor.integer(bytes)) else {
+        let stateCode: UInt8 = try cursor.integer(bytes)
+        guard let state = State(rawValue: stateCode & ~Self.queryBit) else {
             throw ByteDefect(offset: cursor.offset - 1)
         }
         self.state = state
@@ -152,6 +156,7 @@ extension EventFilter {
         let attributes = TextCondition.Attributes(rawValue: try cursor.integer(bytes))
         let term = bytes.copy(try cursor.counted(bytes))
         search = term.isEmpty ? nil : TextCondition(folded: term, in: attributes)
+        if stateCode & Self.queryBit != 0 { query = try QueryExpression(&cursor, bytes) }
     }
 
     func append(to payload: inout [UInt8]) {
@@ -162,10 +167,11 @@ extension EventFilter {
         }
         payload.append(littleEndian: (since ?? .absent).microseconds)
         payload.append(littleEndian: (untilTime ?? .absent).microseconds)
-        payload.append(state.rawValue)
+        payload.append(state.rawValue | (query == nil ? 0 : Self.queryBit))
         payload.append(littleEndian: newestBefore?.value ?? .max)
         payload.append(search?.attributes.rawValue ?? 0)
         payload.append(counted: search?.folded ?? [])
+        query?.append(to: &payload)
     }
 
     private static func field(

@@ -18,7 +18,7 @@ extension SliceReading {
         case .auditEvent, .administration:
             let record = try RecordView(
                 decoding: bytes, at: stored.range.lowerBound, end: stored.range.upperBound)
-            if isInside, !isHidden, filter.accepts(record, in: bytes) {
+            if isInside, !isHidden, accepts(record, bytes, recordedAt) {
                 if job.request.form == .signedEvidence {
                     EvidenceRow.appendSigned(
                         record, in: bytes, sequence: sequence, recordedAt: recordedAt, leaf: &leaf,

@@ -15,6 +15,8 @@ package struct ReadJob: Sendable {
     static let rowBytes = 12 * 1_024 * 1_024
     /// Bytes of entries after which a slice ends: some milliseconds of the reader's time.
     package static let entryBytes = 4 * 1_024 * 1_024
+    /// Bytes that a filter's tests may read in one slice. It ends after the record that passes them.
+    package static let filterBytes: Int = 16 * 1_024 * 1_024
     /// Matches that are held against the newest revisions at once, on the node's loop. A slice ends
     /// there.
     package static let settledMatches = 2_048
@@ -75,6 +77,8 @@ package struct ReadJob: Sendable {
     private(set) var hidden: [Sequence]
     /// Whether events that a compaction took away have rows that say so; else they have none.
     var showsCompacted = false
+    /// False for gateways before `PeerVersion.v6`, which get the rows of their release.
+    var includesOutcome: Bool = true
     /// Bytes of entries after which it ends.
     var entryLimit = ReadJob.entryBytes
     package private(set) var pieces: [Piece]

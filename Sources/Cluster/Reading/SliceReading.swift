@@ -59,6 +59,9 @@ struct SliceReading {
     let job: ReadJob
     private let source: any EntrySource
     let filter: EventFilter
+    private let compiled: CompiledFilter
+    /// Bytes that the filter's tests have read.
+    private var filterBytes: Int = 0
     let options: ExportOptions
     private let isFalling: Bool
     private let matchLimit: Int
@@ -82,6 +85,7 @@ struct SliceReading {
         self.job = job
         self.source = source
         filter = job.request.filter
+        compiled = CompiledFilter(job.request.filter)
         options = job.request.export
         isFalling = job.request.isFalling
         let isSettled = filter.newestBefore != nil
@@ -90,7 +94,9 @@ struct SliceReading {
         // Of what is in memory the loop leaves out what was replaced: that may be most of it.
         let isOpen = filter.newestBefore.map { $0 > job.indexed } ?? false
         matchLimit = min(
-            isOpen ? max(asked, ReadJob.openMatches) : asked, isSettled ? settled : .max)
+            isOpen ? max(asked, ReadJob.openMatches) : asked,
+            // So an aggregate always fits a frame.
+            isSettled || job.request.form == .aggregate ? settled : .max)
         byteLimit = min(Int(job.request.byteLimit), ReadJob.rowBytes)
         room = job.entryLimit
         next = job.head.next
@@ -116,7 +122,7 @@ struct SliceReading {
 
     private var hasRoom: Bool {
         found.matches.count < matchLimit && found.rows.count < byteLimit
-            && lookups < ReadJob.listedEvents
+            && lookups < ReadJob.listedEvents && filterBytes < ReadJob.filterBytes
     }
 
     // MARK: Entries
@@ -293,7 +299,8 @@ struct SliceReading {
         case .removed: return takeRemoved(stored, sequence)
         case .removalRecords: return try takeRemovalRecord(stored, of: entry, sequence, recordedAt)
         case .records: return try takeStored(stored, of: entry, sequence, recordedAt)
-        case .count, .places, .rows, .summaries, .sums, .moments, .listings, .export: break
+        case .count, .places, .rows, .summaries, .sums, .aggregate, .moments, .listings, .export:
+            break
         }
         let isExempt: Bool = filter.wantsAllAdministration && stored.resource == .administration
         guard isExempt || filter.accepts(recordedAt: recordedAt) else { return }
@@ -310,7 +317,7 @@ struct SliceReading {
                 let hash = leaf.hash(
                     of: record, in: bytes, sequence: sequence, recordedAt: recordedAt)
                 takeErased(sequence, recordedAt, hash, isNamed: isNamed)
-            } else if sequence >= options.rowsFrom, filter.accepts(record, in: bytes) {
+            } else if sequence >= options.rowsFrom, accepts(record, bytes, recordedAt) {
                 take(record, bytes, sequence, recordedAt, &leaf)
             }
         case .stub, .erased:
@@ -342,13 +349,17 @@ struct SliceReading {
         let bytes: Span<UInt8> = entry.bytes.span
         let record: RecordView = try RecordView(
             decoding: bytes, at: stored.range.lowerBound, end: stored.range.upperBound)
-        guard filter.accepts(record, in: bytes) else { return }
+        guard accepts(record, bytes, recordedAt) else { return }
         let start: Int = found.rows.count
         found.rows.append(bytes.extracting(stored.range))
         keep(sequence, startedAt: recordedAt, rowFrom: start)
     }
 
     // MARK: Matches
+
+    mutating func accepts(_ record: RecordView, _ bytes: Span<UInt8>, _ time: Timestamp) -> Bool {
+        compiled.accepts(record, in: bytes, recordedAt: time, work: &filterBytes)
+    }
 
     private mutating func takeErased(
         _ sequence: Sequence, _ recordedAt: Timestamp, _ leafHash: Digest, isNamed: Bool
@@ -357,7 +368,9 @@ struct SliceReading {
             return exportErased(sequence, recordedAt, leafHash, isNamed: isNamed)
         }
         // An erased event has nothing that could be summed.
-        guard filter.acceptsErased(isNamed: isNamed), job.request.form != .sums else { return }
+        guard job.request.form != .sums, job.request.form != .aggregate,
+            filter.acceptsErased(isNamed: isNamed)
+        else { return }
         let start = found.rows.count
         if job.request.form == .rows {
             EventRow.appendErased(
@@ -386,14 +399,18 @@ struct SliceReading {
         case .rows, .export:
             EventRow.append(
                 record, in: bytes, sequence: sequence, recordedAt: recordedAt, leaf: &leaf,
-                to: &found.rows)
+                includesOutcome: job.includesOutcome, to: &found.rows)
         case .summaries:
-            EventRow.appendSummary(record, in: bytes, sequence: sequence, to: &found.rows)
+            EventRow.appendSummary(
+                record, in: bytes, sequence: sequence, includesOutcome: job.includesOutcome,
+                to: &found.rows)
         case .listings:
             EventRow.append(
                 record, in: bytes, sequence: sequence, recordedAt: recordedAt, leaf: &leaf,
-                noteBytes: 200, to: &found.rows)
+                noteBytes: 200, includesOutcome: job.includesOutcome, to: &found.rows)
         case .sums: EventSums.appendFacts(record, in: bytes, to: &found.rows)
+        case .aggregate:
+            AggregateFacts.append(record, in: bytes, job.request.grouping, to: &found.rows)
         }
         keep(
             sequence, startedAt: record.startedAt, key, rowFrom: start,

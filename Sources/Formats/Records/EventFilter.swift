@@ -1,5 +1,3 @@
-import Bytes
-
 /// Which events a reader wants; everything given must hold.
 package struct EventFilter: Equatable, Sendable {
     package enum Resources: UInt8, Sendable {
@@ -36,6 +34,8 @@ package struct EventFilter: Equatable, Sendable {
     /// Microseconds that events lasted longer than, and shorter than. Running ones have no duration.
     package var longerThan: UInt64?
     package var shorterThan: UInt64?
+    /// Further conditions; add them with `require`. Only for nodes of `PeerVersion.v6`.
+    package var query: QueryExpression?
     /// Whose events the reader sees at all.
     package var reach = EventReach.all
 
@@ -52,6 +52,7 @@ package struct EventFilter: Equatable, Sendable {
 
     /// The version of the protocol that has words for it.
     package var spoken: PeerVersion {
+        guard query == nil else { return .v6 }
         let isPlain =
             values.isEmpty && recordedSince == nil && recordedUntil == nil && longerThan == nil
             && shorterThan == nil
@@ -67,43 +68,73 @@ package struct EventFilter: Equatable, Sendable {
     /// skipped for its times alone.
     package var wantsAllAdministration: Bool { resources == .allAdministration }
 
-    /// Whether `record` (in `bytes`) is wanted, whenever it was recorded.
-    package func accepts(_ record: RecordView, in bytes: Span<UInt8>) -> Bool {
-        switch resources {
-        case .auditEvents: guard record.resource == .auditEvent else { return false }
-        case .administration: guard record.resource == .administration else { return false }
-        case .allAdministration where record.resource == .administration:
-            return reach.accepts(record, in: bytes)
-        case .all, .allAdministration: break
+    /// Adds `expression` to the query. Its top-level times also narrow the filter's own, so that they
+    /// skip entries and report expiry in the same way.
+    package mutating func require(_ expression: QueryExpression) {
+        var parts: [QueryExpression] = query?.conjuncts ?? []
+        for part in expression.conjuncts where !parts.contains(part) {
+            parts.append(part)
+            if case .term(.started(let range)) = part {
+                (since, untilTime) = Self.narrow(since, untilTime, to: range)
+            } else if case .term(.recorded(let range)) = part {
+                (recordedSince, recordedUntil) = Self.narrow(
+                    recordedSince, recordedUntil, to: range)
+            }
         }
-        return reach.accepts(record, in: bytes)
-            && Self.matches(uniqueID, record.uniqueID, bytes)
-            && Self.matches(scriptName, record.scriptName, bytes)
-            && Self.matches(hostName, record.hostName, bytes)
-            && Self.matches(fileName, record.fileName, bytes)
-            && (since.map { $0 <= record.startedAt } ?? true)
-            && (untilTime.map { record.startedAt < $0 } ?? true)
-            && accepts(state: record) && acceptsDuration(of: record)
-            && values.allSatisfy { $0.accepts(record, in: bytes) }
-            && (search.map { $0.accepts(record, in: bytes) } ?? true)
+        query = parts.count > 1 ? .all(parts) : parts.first
     }
 
-    private func accepts(state record: RecordView) -> Bool {
+    private static func narrow(
+        _ since: Timestamp?, _ until: Timestamp?, to range: ClosedRange<Timestamp>
+    ) -> (Timestamp?, Timestamp?) {
+        let first: Timestamp = max(since ?? .absent, range.lowerBound)
+        let end: Timestamp = range.upperBound.advanced(byMicroseconds: 1)
+        return (
+            first == .absent ? nil : first, end == range.upperBound ? until : min(until ?? end, end)
+        )
+    }
+
+    /// All conditions on a record as one tree. Resources, reach and `newestBefore` stay outside it.
+    package var expression: QueryExpression {
+        var parts: [QueryExpression] = []
+        let named: [(AttributeValue.Attribute, [UInt8]?)] = [
+            (.uniqueID, uniqueID), (.scriptName, scriptName), (.hostName, hostName),
+            (.fileName, fileName),
+        ]
+        for case (let attribute, let value?) in named {
+            parts.append(.term(.exact(attribute, value)))
+        }
+        parts += Self.times(since, untilTime, isRecorded: false)
+        parts += Self.times(recordedSince, recordedUntil, isRecorded: true)
         switch state {
-        case .any: true
-        case .running: record.stopTime == nil
-        case .finished: record.stopTime != nil
-        case .neither: false
+        case .any: break
+        case .running: parts.append(.not(.term(.finished)))
+        case .finished: parts.append(.term(.finished))
+        case .neither: parts.append(.any([]))
         }
+        if let longerThan {
+            parts.append(.duration(QueryComparison.greater.range(longerThan...longerThan)))
+        }
+        if let shorterThan {
+            parts.append(.duration(QueryComparison.less.range(shorterThan...shorterThan)))
+        }
+        for value in values {
+            let term: QueryExpression = .term(.exact(value.attribute, value.value))
+            parts.append(value.isExcluded ? .not(term) : term)
+        }
+        if let search { parts.append(.term(.text(search))) }
+        return .all(parts + (query?.conjuncts ?? []))
     }
 
-    private func acceptsDuration(of record: RecordView) -> Bool {
-        guard longerThan != nil || shorterThan != nil else { return true }
-        guard record.stoppedAt != .absent else { return false }
-        let (start, stop) = (record.startedAt.microseconds, record.stoppedAt.microseconds)
-        let duration = UInt64(clamping: stop.subtractingReportingOverflow(start).partialValue)
-        return (longerThan.map { duration > $0 } ?? true)
-            && (shorterThan.map { duration < $0 } ?? true)
+    private static func times(
+        _ since: Timestamp?, _ until: Timestamp?, isRecorded: Bool
+    ) -> [QueryExpression] {
+        guard since != nil || until != nil else { return [] }
+        let first: Int64 = (since ?? .absent).microseconds
+        guard let end = until?.microseconds else {
+            return [.time(first...Int64.max, isRecorded: isRecorded)]
+        }
+        return [.time(first < end ? first...(end - 1) : nil, isRecorded: isRecorded)]
     }
 
     /// Whether an erased event is wanted, of which nothing is known but its place. `isNamed`: it was
@@ -113,13 +144,7 @@ package struct EventFilter: Equatable, Sendable {
             && state == .any && search == nil && (uniqueID == nil || isNamed) && scriptName == nil
             && hostName == nil && fileName == nil && since == nil && untilTime == nil
             && values.isEmpty && longerThan == nil && shorterThan == nil
-    }
-
-    private static func matches(
-        _ wanted: [UInt8]?, _ range: Range<Int>, _ bytes: Span<UInt8>
-    ) -> Bool {
-        guard let wanted else { return true }
-        return bytes.equals(wanted.span, in: range)
+            && (query?.isRecordingPeriod ?? true)
     }
 }
 
@@ -145,16 +170,11 @@ package struct AttributeValue: Equatable, Sendable {
         self.value = value
         self.isExcluded = isExcluded
     }
-
-    func accepts(_ record: RecordView, in bytes: Span<UInt8>) -> Bool {
-        let range: Range<Int>? = record.range(of: attribute)
-        return (range.map { bytes.equals(value.span, in: $0) } ?? false) != isExcluded
-    }
 }
 
 extension RecordView {
     /// nil if the record does not have the attribute.
-    func range(of attribute: AttributeValue.Attribute) -> Range<Int>? {
+    package func range(of attribute: AttributeValue.Attribute) -> Range<Int>? {
         switch attribute {
         case .uniqueID: uniqueID
         case .scriptName: scriptName

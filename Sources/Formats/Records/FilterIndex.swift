@@ -1,24 +1,25 @@
 import Bytes
 
 // Invariant: `candidates` names every filter that accepts the record. It may name others too, so
-// `EventFilter.accepts` still decides.
+// `CompiledFilter` still decides.
 
 /// Finds, among many filters, the few that may accept a record.
 ///
 /// Each filter is listed under one thing that all its matches have: an exact value, or three
-/// consecutive characters of its search term. A filter with neither is a candidate for every record.
+/// consecutive characters of a text. Alternatives are listed under one such thing each. Any other filter
+/// is a candidate for every record.
 package struct FilterIndex: Sendable {
     /// Hashes of values and trigrams share the buckets. A collision only adds a candidate.
     private static let bucketBits: UInt64 = 14
 
-    private struct Listing: Sendable {
+    private struct Listing: Equatable, Sendable {
         let bucket: Int
         let isTrigram: Bool
     }
 
     /// Empty until a filter is listed.
     private var buckets: [[Int]] = []
-    private var listings: [Int: Listing] = [:]
+    private var listings: [Int: [Listing]] = [:]
     private var unlisted: [Int] = []
     private var trigramCount: Int = 0
 
@@ -27,20 +28,21 @@ package struct FilterIndex: Sendable {
     /// `id` must not be in the index.
     package mutating func insert(_ filter: EventFilter, id: Int) {
         if buckets.isEmpty { buckets = Array(repeating: [], count: 1 << Self.bucketBits) }
-        let choices: [Listing] = Self.listings(of: filter)
-        guard let listing = choices.min(by: { buckets[$0.bucket].count < buckets[$1.bucket].count })
-        else { return unlisted.append(id) }
-        buckets[listing.bucket].append(id)
-        listings[id] = listing
-        if listing.isTrigram { trigramCount += 1 }
+        // Administrative records pass such a filter without meeting its conditions.
+        guard !filter.wantsAllAdministration, let cover = cover(of: filter.expression) else {
+            return unlisted.append(id)
+        }
+        for listing in cover { buckets[listing.bucket].append(id) }
+        listings[id] = cover
+        trigramCount += cover.count(where: \.isTrigram)
     }
 
     package mutating func remove(id: Int) {
-        guard let listing = listings.removeValue(forKey: id) else {
+        guard let cover = listings.removeValue(forKey: id) else {
             return unlisted.removeAll { $0 == id }
         }
-        buckets[listing.bucket].removeAll { $0 == id }
-        if listing.isTrigram { trigramCount -= 1 }
+        for listing in cover { buckets[listing.bucket].removeAll { $0 == id } }
+        trigramCount -= cover.count(where: \.isTrigram)
     }
 
     /// The ids of the filters that may accept `record`, which is in `bytes`; each once.
@@ -48,9 +50,10 @@ package struct FilterIndex: Sendable {
         guard !listings.isEmpty else { return unlisted }
         var found: [Int] = unlisted
         var visited: Set<Int> = []
+        var named: Set<Int> = []
         func visit(_ bucket: Int) {
             if !buckets[bucket].isEmpty, visited.insert(bucket).inserted {
-                found += buckets[bucket]
+                for id in buckets[bucket] where named.insert(id).inserted { found.append(id) }
             }
         }
         for attribute in AttributeValue.Attribute.allCases {
@@ -64,22 +67,45 @@ package struct FilterIndex: Sendable {
         return found
     }
 
-    /// Everything that the filter could be listed under, values first.
-    private static func listings(of filter: EventFilter) -> [Listing] {
-        // Administrative records pass such a filter without meeting its conditions.
-        guard !filter.wantsAllAdministration else { return [] }
-        let values: [(AttributeValue.Attribute, [UInt8]?)] =
-            [
-                (.uniqueID, filter.uniqueID), (.scriptName, filter.scriptName),
-                (.hostName, filter.hostName), (.fileName, filter.fileName),
-            ] + filter.values.filter { !$0.isExcluded }.map { ($0.attribute, $0.value) }
-        var listings: [Listing] = []
-        for case (let attribute, let value?) in values {
-            listings.append(Listing(bucket: bucket(of: attribute, value.span), isTrigram: false))
+    /// Listings of which every match has one, in buckets as empty as can be; nil if there are none.
+    private func cover(of expression: QueryExpression) -> [Listing]? {
+        switch expression {
+        case .all(let operands):
+            return operands.compactMap { cover(of: $0) }.min { load(of: $0) < load(of: $1) }
+        case .any(let operands):
+            var union: [Listing] = []
+            for operand in operands {
+                guard let listings = cover(of: operand) else { return nil }
+                for listing in listings where !union.contains(listing) { union.append(listing) }
+            }
+            return union
+        case .not: return nil
+        case .term(let term):
+            let choices: [Listing] = Self.listings(of: term)
+            return choices.min { buckets[$0.bucket].count < buckets[$1.bucket].count }.map { [$0] }
         }
-        // A term with a backslash is also looked for in the escapes of notes.
-        if let term = filter.search?.folded, !term.contains(UInt8(ascii: "\\")) {
-            visitTrigrams(term.span, 0..<term.count, hasEscapes: false) {
+    }
+
+    private func load(of cover: [Listing]) -> Int {
+        cover.reduce(0) { $0 + 1 + buckets[$1.bucket].count }
+    }
+
+    /// Everything that all matches of the term have.
+    private static func listings(of term: QueryTerm) -> [Listing] {
+        let texts: [[UInt8]]
+        switch term {
+        case .exact(let attribute, let value):
+            return [Listing(bucket: bucket(of: attribute, value.span), isTrigram: false)]
+        case .word(let text), .text(let text):
+            // A text with a backslash is also looked for in the escapes of notes.
+            texts = text.folded.contains(UInt8(ascii: "\\")) ? [] : [text.folded]
+        case .pattern(_, let pattern): texts = pattern.parts
+        case .member(let member): texts = member.requiredTexts
+        case .duration, .started, .recorded, .outcome, .finished: texts = []
+        }
+        var listings: [Listing] = []
+        for text in texts {
+            visitTrigrams(text.span, 0..<text.count, hasEscapes: false) {
                 listings.append(Listing(bucket: $0, isTrigram: true))
             }
         }

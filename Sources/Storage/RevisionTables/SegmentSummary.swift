@@ -22,6 +22,12 @@ package struct SegmentSummary: Equatable, Sendable {
             greatest = max(greatest, time)
         }
 
+        /// nil if some may be and some may not.
+        fileprivate func areWithin(_ range: ClosedRange<Timestamp>) -> Bool? {
+            if greatest < range.lowerBound || range.upperBound < least { return false }
+            return range.contains(least) && range.contains(greatest) ? true : nil
+        }
+
         fileprivate func append(to output: inout [UInt8]) {
             output.append(littleEndian: least.microseconds)
             output.append(littleEndian: greatest.microseconds)
@@ -144,20 +150,31 @@ package struct SegmentSummary: Equatable, Sendable {
     package func mayBeWritten(by writer: [UInt8]) -> Bool { writers.mayContain(writer) }
 
     private func mayMatchAuditEvent(_ filter: EventFilter) -> Bool {
-        auditEventCount > 0
-            && (filter.since.map { $0 <= startedAt.greatest } ?? true)
-            && (filter.untilTime.map { startedAt.least < $0 } ?? true)
-            && (filter.scriptName.map { scriptNames.mayContain($0) } ?? true)
-            && (filter.hostName.map { hostNames.mayContain($0) } ?? true)
-            && (filter.fileName.map { fileNames.mayContain($0) } ?? true)
-            && mayMatch(filter.state) && (filter.search.map(mayMatch) ?? true)
+        auditEventCount > 0 && filter.expression.result(given: result(of:)) != false
     }
 
-    private func mayMatch(_ state: EventFilter.State) -> Bool {
-        switch state {
-        case .any, .running: true
-        case .finished: stoppedAt.least <= stoppedAt.greatest
-        case .neither: false
+    /// What the term is for every audit event of the segment; nil if that is unknown or differs.
+    private func result(of term: QueryTerm) -> Bool? {
+        switch term {
+        case .exact(let attribute, let value):
+            guard let values = values(of: attribute) else { return nil }
+            return values.mayContain(value) ? values.result { $0 == value } : false
+        case .pattern(let attribute, let pattern):
+            return values(of: attribute)?.result { pattern.matches($0.span) }
+        case .text(let search): return mayMatch(search) ? nil : false
+        case .started(let range): return startedAt.areWithin(range)
+        case .recorded(let range): return recordedAt.areWithin(range)
+        case .finished, .duration: return stoppedAt.least <= stoppedAt.greatest ? nil : false
+        case .word, .member, .outcome: return nil
+        }
+    }
+
+    private func values(of attribute: AttributeValue.Attribute) -> ValueSet? {
+        switch attribute {
+        case .scriptName: scriptNames
+        case .hostName: hostNames
+        case .fileName: fileNames
+        case .uniqueID, .application, .updatedIn: nil
         }
     }
 

@@ -54,6 +54,12 @@ struct ValueSet: Equatable, Sendable {
         !filter.isEmpty || values.contains { search.isFound(in: $0) }
     }
 
+    /// What `test` says of every value; nil if they differ, or a filter stands for them.
+    func result(_ test: ([UInt8]) -> Bool) -> Bool? {
+        guard let first = values.first.map(test) else { return nil }
+        return values.dropFirst().allSatisfy { test($0) == first } ? first : nil
+    }
+
     /// Halves the filter, one half upon the other, while it stays half empty.
     mutating func fold() {
         while filter.count > Self.smallestFilterByteCount {

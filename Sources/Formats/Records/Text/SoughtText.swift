@@ -112,7 +112,7 @@ struct SoughtText: Equatable, Sendable {
     @inline(__always)
     private static func zeros(_ word: UInt64) -> UInt64 { (word &- ones) & ~word }
 
-    private static func borders(of text: [UInt32]) -> [Int] {
+    static func borders(of text: [UInt32]) -> [Int] {
         var borders = [Int](repeating: 0, count: text.count)
         var matched = 0
         for place in text.indices.dropFirst() {

@@ -25,7 +25,7 @@ struct ReaderGroups {
     private(set) var index: FilterIndex = FilterIndex()
     private var readers: [ExchangeID: Reader] = [:]
     private var groups: [Int: Group] = [:]
-    private var filters: [Int: EventFilter] = [:]
+    private var filters: [Int: CompiledFilter] = [:]
     private var groupOfKey: [[UInt8]: Int] = [:]
     private var lastGroup: Int = 0
     /// No reader's `until` is lower.
@@ -60,11 +60,11 @@ struct ReaderGroups {
 
     /// False for a group whose readers have left.
     func accepts(
-        _ group: Int, _ record: RecordView, in bytes: Span<UInt8>, recordedAt: Timestamp
+        _ group: Int, _ record: RecordView, in bytes: Span<UInt8>, recordedAt: Timestamp,
+        work: inout Int
     ) -> Bool {
         guard let index = filters.index(forKey: group) else { return false }
-        return filters.values[index].accepts(recordedAt: recordedAt)
-            && filters.values[index].accepts(record, in: bytes)
+        return filters.values[index].accepts(record, in: bytes, recordedAt: recordedAt, work: &work)
     }
 
     /// The readers who have rows in the batch, may have some, or end within it.
@@ -94,7 +94,7 @@ struct ReaderGroups {
         if let known = groupOfKey[key] { return known }
         lastGroup += 1
         groups[lastGroup] = Group(key: key, showsRemoved: request.showsRemoved)
-        filters[lastGroup] = request.filter
+        filters[lastGroup] = CompiledFilter(request.filter)
         groupOfKey[key] = lastGroup
         index.insert(request.filter, id: lastGroup)
         return lastGroup

@@ -57,16 +57,17 @@ struct TailBatch {
         }
         let index: Int = begunCount - 1
         let (record, place): (RecordView, EventPlace) = (records[index], places[index])
-        let cost: Int = 1 + record.range.count / 256
-        guard groups.accepts(group, record, in: bytes.span, recordedAt: place.startedAt) else {
-            return cost
-        }
+        var work: Int = 0
+        let isAccepted: Bool = groups.accepts(
+            group, record, in: bytes.span, recordedAt: place.startedAt, work: &work)
+        let cost: Int = 1 + max(record.range.count, work) / 256
+        guard isAccepted else { return cost }
         matches[group, default: []].append(index)
         if rows[index] == nil {
             var row: [UInt8] = []
             EventRow.append(
                 record, in: bytes.span, sequence: place.sequence, recordedAt: place.startedAt,
-                leaf: &leaf, to: &row)
+                leaf: &leaf, includesOutcome: true, to: &row)
             rows[index] = row
         }
         return cost

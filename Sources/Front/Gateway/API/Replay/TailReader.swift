@@ -39,6 +39,9 @@ package struct TailReader {
     static let startLagEvents: UInt64 = 4_096
     /// Batches in a row that erasures may overtake. Then the readers read alone, which cannot starve.
     static let overtakenLimit: Int = 8
+    /// Terms of a query that may each read all notes. With more, one test could hold the loop for too
+    /// long, and the reader reads alone.
+    static let scanLimit: Int = 16
     /// For so long readers read alone after a node could not give the records.
     static let pauseNanoseconds: UInt64 = 10_000_000_000
 
@@ -96,6 +99,7 @@ package struct TailReader {
         let from: Sequence = follower.request.from
         // One that has not seen the end may have begun after an erasure that the batch still shows.
         guard context.time.now >= pausedUntil, follower.request.waits || served.contains(reader),
+            follower.request.filter.query?.scanCount ?? 0 <= Self.scanLimit,
             checks.admits(follower, context, gateway)
         else { return false }
         if state == .idle, readers.isEmpty {

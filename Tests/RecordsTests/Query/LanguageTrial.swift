@@ -1,0 +1,45 @@
+import Bytes
+import Records
+
+// Also built into `tools/fuzz`, as its target `language`.
+
+/// Reads any bytes as the text of a query, as its wire form, and as notes. Traps if an invariant fails.
+enum LanguageTrial {
+    static func decode(_ bytes: [UInt8]) -> QueryExpression? {
+        var cursor: ByteCursor = ByteCursor(0..<bytes.count)
+        guard let expression = try? QueryExpression(&cursor, bytes.span), cursor.remaining == 0
+        else { return nil }
+        return expression
+    }
+
+    /// Returns how many of the two forms were valid.
+    @discardableResult
+    static func run(_ input: [UInt8]) -> Int {
+        var expressions: [QueryExpression] = []
+        if let decoded = decode(input) {
+            precondition(decoded.encoded == input, "the wire form has two spellings")
+            expressions.append(decoded)
+        }
+        let text: String = String(decoding: input, as: UTF8.self)
+        do throws(QueryError) {
+            let now: Timestamp = Timestamp(microseconds: 0)
+            let query: EventQuery = try EventQuery(parsing: text, now: now, times: TimeReading())
+            precondition(decode(query.expression.encoded) == query.expression, "a node refuses it")
+            expressions.append(query.expression)
+        } catch {
+            precondition((1...text.unicodeScalars.count + 1).contains(error.position), "\(error)")
+        }
+        for expression in expressions { evaluate(expression, on: input) }
+        return expressions.count
+    }
+
+    private static func evaluate(_ expression: QueryExpression, on value: [UInt8]) {
+        var filter: EventFilter = EventFilter()
+        filter.require(expression)
+        _ = CompiledFilter(filter)
+        for term in expression.terms {
+            if case .pattern(_, let pattern) = term { _ = pattern.matches(value.span) }
+            if case .member(let member) = term { _ = member.matches(value.span) }
+        }
+    }
+}

@@ -1,0 +1,1 @@
+../../Tests/RecordsTests/Query/LanguageTrial.swift
