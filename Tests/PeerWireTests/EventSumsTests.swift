@@ -38,24 +38,24 @@ import Testing
     }
 
     @Test(arguments: UInt64(0)..<20)
-    func `sums of parts are those of the whole, also on their way between processes`(_ seed: UInt64)
-        throws
+    func `sums survive the wire, and make an aggregate with the same figures`(_ seed: UInt64) throws
     {
         var random = RandomSource(seed: seed)
-        let events = Self.events(200, &random)
-        let cut = random.below(200)
-        var parts = try Self.sums(Array(events[..<cut]))
+        let whole: EventSums = try Self.sums(Self.events(200, &random))
         var bytes: [UInt8] = []
-        try Self.sums(Array(events[cut...]), from: UInt64(cut)).append(to: &bytes)
-        parts.add(try EventSums(bytes.span), by: Array(EventSums.attributes.indices))
-        let whole = try Self.sums(events)
-        #expect(parts.total == whole.total && parts.quarters == whole.quarters)
-        for (part, all) in zip(parts.values, whole.values) {
-            let sorted = part.all.sorted { $0.value < $1.value }
-            let expected = all.all.sorted { $0.value < $1.value }
-            #expect(sorted.map(\.value) == expected.map(\.value))
-            #expect(sorted.map(\.sum) == expected.map(\.sum))
+        whole.append(to: &bytes)
+        let read: EventSums = try EventSums(bytes.span)
+        #expect(read == whole)
+        var grouping: Grouping = Grouping()
+        grouping.attributes = [.hostName]
+        var aggregate: Aggregate = Aggregate(grouping)
+        let isMerged: Bool = aggregate.merge(read)
+        #expect(isMerged && aggregate.total()[0].microseconds == whole.total.microseconds)
+        let hosts: ValueGroups = aggregate.values[0]
+        let counts: [UInt64] = (0..<hosts.count).map {
+            UInt64(aggregate.table[hosts.group(at: $0)].count)
         }
+        #expect(counts == whole.values[1].all.map(\.sum.count))
         // Cut anywhere, it is a defect and no trap.
         let end = random.below(bytes.count)
         #expect(throws: ByteDefect.self) { try EventSums(Array(bytes[..<end]).span) }

@@ -78,7 +78,7 @@ def count(suite: Suite, cluster: Cluster) -> None:
             equal(found, dict(Counter(form(time) for time in times)), every)
     with suite.check("filters count, and what nobody knows is refused"):
         equal(counts(cluster, filters=["host_name:fms-1", "running"])["count"], 25, "running ones of a host")
-        for wrong in ({"by": ["color"]}, {"every": "week"}, {"time_zone": "Europe/Wien"}, {"sort.by": "x"}):
+        for wrong in ({"by": ["color"]}, {"every": "year"}, {"time_zone": "Europe/Wien"}, {"sort.by": "x"}):
             body = json.dumps({"token": cluster.token, **wrong}).encode()
             answer = ask(PORT, "POST", COUNTS, body, HEADERS)
             equal([fault["attr"] for fault in answer.json["errors"]], list(wrong), "faults")

@@ -66,7 +66,7 @@ def script_rows(amounts: Amounts) -> list[Row]:
             row = replace(row, inputs=(*files, inputs.AMOUNTS))
         if name in WAITING_SCRIPTS:
             row = replace(row, lane=Lane.WAITING)
-        if name == "upgrade":
+        if name in ("upgrade", "count_figures"):
             row = replace(row, needs=(*row.needs, "previous"))
         if name == "hostile" and amounts.is_timed:
             row = replace(row, lane=Lane.ALONE)
@@ -90,7 +90,9 @@ def simulation_rows(amounts: Amounts) -> list[Row]:
 def default_rows() -> list[Row]:
     return [
         *build_rows(),
-        Row("format", tree.formatted, ("setup",), inputs=("*.swift", ".swift-format", "tools/checks/tree.py")),
+        Row(
+            "format", tree.formatted, ("setup",), inputs=("*.swift", ".swift-format", "tools/checks/tree.py")
+        ),
         Row("tidy", tree.tidy, ("setup",), inputs=inputs.EVERYTHING),
         Row("python", tree.python, ("setup",), inputs=inputs.EVERYTHING),
         Row("javascript", tree.javascript, ("setup",), inputs=("Sources/Front/CConsole/*", "tools/*")),
@@ -98,7 +100,7 @@ def default_rows() -> list[Row]:
         Row("tools", tree.tools, ("setup",)),
         # Not in the background: some of them run servers with real timers.
         Row("tests", swift.tests, ("test-build",), inputs=inputs.SWIFT_TESTS),
-        program_row("model", script("Tests/model/run.py"), "Tests/model/*"),
+        program_row("model", script("Tests/model/run.py"), "Tests/model/*", "docs/reference/outcome.md"),
         program_row("drill", clusters.drill(SAMPLE), inputs.AMOUNTS),
         *script_rows(SAMPLE),
         program_row("conformance", script("tools/conformance/run")),

@@ -1,10 +1,8 @@
 package import Bytes
 package import Records
 
-// Invariant: sums of parts, added up, are the sums of the whole, but for which values are told apart where there are
-// more than `valueLimit` and `valueBytes` allow.
-
-/// What many events come to, in place of their rows.
+/// What many events come to, in place of their rows: the form `sums`, which `Aggregate` replaces from
+/// `PeerVersion.v6` on.
 package struct EventSums: Equatable, Sendable {
     /// Whose values are told apart.
     package static let attributes: [AttributeValue.Attribute] = [
@@ -75,16 +73,6 @@ package struct EventSums: Equatable, Sendable {
         quarters[quarter, default: 0] += 1
     }
 
-    /// Adds the sums of other events, with the values of the `wanted` ones of `attributes` only.
-    package mutating func add(_ part: EventSums, by wanted: [Int]) {
-        total += part.total
-        for attribute in wanted { values[attribute] += part.values[attribute] }
-        for (quarter, count) in part.quarters { quarters[quarter, default: 0] &+= count }
-    }
-
-    /// Roughly the memory that it takes.
-    package var heldBytes: Int { values.reduce(quarters.count * 32) { $0 + $1.heldBytes } }
-
     package init(_ bytes: Span<UInt8>) throws(ByteDefect) {
         var cursor = ByteCursor(0..<bytes.count)
         total = try Sum(&cursor, bytes)
@@ -112,11 +100,7 @@ package struct EventSums: Equatable, Sendable {
     package static func appendFacts(
         _ record: RecordView, in bytes: Span<UInt8>, to output: inout [UInt8]
     ) {
-        // Times that nobody could read are absent, and far from all others.
-        let (length, isUnknown) = record.stoppedAt.microseconds.subtractingReportingOverflow(
-            record.startedAt.microseconds)
-        let duration = isUnknown ? 0 : UInt64(max(length, 0))
-        output.append(littleEndian: record.stopTime == nil ? .max : duration)
+        output.append(littleEndian: CountedRun.duration(of: record))
         for range in [
             record.scriptName, record.hostName, record.fileName, record.application,
             record.updatedIn ?? 0..<0,
@@ -145,8 +129,6 @@ package struct ValueSums: Equatable, Sendable {
 
     package init() {}
 
-    var heldBytes: Int { text.count + rows.count * (MemoryLayout<Row>.stride + 32) }
-
     /// In the order in which they came.
     package var all: [(value: String, sum: EventSums.Sum)] {
         rows.map { (String(decoding: text[$0.value], as: UTF8.self), $0.sum) }
@@ -173,11 +155,6 @@ package struct ValueSums: Equatable, Sendable {
         places[key] = rows.count
         rows.append(Row(value: text.count..<text.count + value.count, sum: sum))
         text.append(value)
-    }
-
-    static func += (left: inout ValueSums, right: ValueSums) {
-        for row in right.rows { left.add(row.sum, to: row.value, of: right.text.span) }
-        left.others += right.others
     }
 
     package static func == (left: ValueSums, right: ValueSums) -> Bool {

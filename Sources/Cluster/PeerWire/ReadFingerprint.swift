@@ -28,6 +28,7 @@ package struct ReadFingerprint: Hashable, Sendable {
         var plain = SliceRequest(
             from: .zero, until: nil, form: slice.form, byteLimit: 0, filter: slice.filter)
         plain.isFalling = slice.isFalling
+        plain.grouping = slice.grouping
         plain.filter.newestBefore = slice.filter.newestBefore.map { _ in .greatest }
         return .slice(plain)
     }

@@ -38,6 +38,8 @@ package struct SliceRequest: Equatable, Sendable {
         /// Of each event that is not removed, its place with when it was recorded, and the stored
         /// record.
         case records = 12
+        /// Nothing of each: an `Aggregate` of all of them.
+        case aggregate = 13
 
         /// Whether it has a row for every sequence, whatever the filter says.
         package var isEvidence: Bool { self == .evidence || self == .signedEvidence }
@@ -58,6 +60,8 @@ package struct SliceRequest: Equatable, Sendable {
     package var form: Form
     /// Sent only with the form `export`.
     package var export: ExportOptions = ExportOptions()
+    /// Sent only with the form `aggregate`.
+    package var grouping: Grouping = Grouping()
     /// Matches after which the slice ends.
     package var matchLimit = UInt32.max
     /// Bytes of rows after which it ends.
@@ -86,6 +90,7 @@ package struct SliceRequest: Equatable, Sendable {
         }
         self.form = form
         if form == .export { export = try ExportOptions(&cursor, bytes) }
+        if form == .aggregate { grouping = try Grouping(&cursor, bytes) }
         matchLimit = try cursor.integer(bytes)
         byteLimit = try cursor.integer(bytes)
         waits = try cursor.integer(bytes, as: UInt8.self) != 0
@@ -107,6 +112,7 @@ package struct SliceRequest: Equatable, Sendable {
         payload.append(isFalling ? 1 : 0)
         payload.append(form.rawValue)
         if form == .export { export.append(to: &payload) }
+        if form == .aggregate { grouping.append(to: &payload) }
         payload.append(littleEndian: matchLimit)
         payload.append(littleEndian: byteLimit)
         payload.append(waits ? 1 : 0)

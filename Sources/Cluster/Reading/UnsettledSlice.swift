@@ -133,6 +133,7 @@ package struct UnsettledSlice: Sendable {
                 switch request.form {
                 case .count: break
                 case .sums: rows = sums
+                case .aggregate: rows = AggregateFacts.aggregate(found, request.grouping)
                 case .places, .rows, .summaries, .moments, .listings, .evidence, .signedEvidence,
                     .removed, .removalRecords, .records:
                     slice.places = matches.map(\.place)

@@ -31,6 +31,14 @@ package enum GatewayLimits {
     package static let pageBytes: UInt32 = 128 * 1_024
     /// Bytes of facts that nodes add up for one answer of a report.
     package static let factBytes: UInt32 = 4 * 1_024 * 1_024
+    /// Buckets in the response of a count, and those of all its listed values. More is `invalid-param`,
+    /// but plain hours and days then have only `time` and `count`.
+    package static let countBuckets: Int = 100_000
+    /// Buckets of all values of a count, listed or not. More is `invalid-param`.
+    package static let countCells: Int = 500_000
+    /// The default for the memory of all searches and counts of a gateway. Beyond it the largest one of
+    /// a loop is `not-ready`, or `invalid-param` if it needs that much alone.
+    package static let queryBytesHeld: Int = 256 * 1_024 * 1_024
     /// Bytes of output of one connection above which a replay asks for no further page, and a bulk request
     /// goes on with no further window.
     package static let replayOutputBytes = 256 * 1_024

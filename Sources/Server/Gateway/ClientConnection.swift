@@ -61,6 +61,8 @@ final class ClientConnection {
     var access: AccessRecord?
     /// What it held when that was counted last.
     var heldBytes = 0
+    /// The part of it that a search or a count held.
+    var queryBytes: Int = 0
     var admittedAt = Instant.zero
     /// What the current request was admitted with; nil without a good credential.
     var credentialID: TokenID?
@@ -93,6 +95,17 @@ final class ClientConnection {
         self.poller = poller
         http = HTTPConnection(now: now.nanoseconds)
         try poller.register(self.socket.descriptor, token: token, interest: interest)
+    }
+
+    var isSearching: Bool {
+        if case .index = exchange { true } else { false }
+    }
+
+    /// Moves the search out of the exchange.
+    func takeSearch() -> SearchRun? {
+        guard case .index(let search) = exchange else { return nil }
+        exchange = .none
+        return search
     }
 
     /// Bytes that are kept for this client.

@@ -228,7 +228,7 @@ extension GatewayServer {
                 ReadResponse.response(
                     head, rows: rows, read, requestID: connection.requestID, now: now, core.state),
                 on: connection, now: now)
-        case .index(let search): continueIndex(search, head, rows, connection, now: now)
+        case .index: continueIndex(head, rows, connection, now: now) { $0.take(head, rows) }
         case .none, .directory, .thread, .event, .command, .cluster, .bulk, .replay, .period,
             .position, .quotes,
             .proof:
@@ -237,10 +237,12 @@ extension GatewayServer {
     }
 
     private func deliver(_ slice: Slice, _ connection: ClientConnection, now: Instant) {
-        switch connection.exchange {
-        case .index(let search):
+        // A switch would keep a second reference to the search, and each slice would copy its state.
+        if connection.isSearching {
             guard reauthorize(connection, now: now) else { return }
-            continueIndex(search, slice, connection, now: now)
+            return continueIndex(slice.head, slice.rows, connection, now: now) { $0.take(slice) }
+        }
+        switch connection.exchange {
         case .replay:
             advanceReplay(.slice(slice), connection, now: now)
             // What it holds is counted, also if nothing was written.
@@ -251,7 +253,7 @@ extension GatewayServer {
             advance(period, connection, now: now) { period throws(Refusal) in
                 try period.take(slice)
             }
-        case .none, .directory, .thread, .event, .read, .command, .cluster, .bulk, .proof:
+        case .none, .directory, .thread, .event, .read, .command, .cluster, .bulk, .proof, .index:
             log.write(.error, "a slice for a request that reads none")
         }
     }

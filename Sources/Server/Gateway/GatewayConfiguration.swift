@@ -32,6 +32,9 @@ package struct GatewayConfiguration: Sendable {
     package var loopCount = 1
     /// Of each loop.
     package var memory = MemoryBudget.full
+    /// Of the searches and counts of all loops.
+    package var queryByteLimit: Int = GatewayLimits.queryBytesHeld
+    let queryMemory: QueryMemory = QueryMemory()
     /// Connections at once.
     package private(set) var connectionLimit = GatewayServer.connectionLimit
 

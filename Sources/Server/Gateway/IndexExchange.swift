@@ -27,17 +27,10 @@ extension GatewayServer {
     }
 
     func continueIndex(
-        _ search: SearchRun, _ slice: Slice, _ connection: ClientConnection, now: Instant
+        _ head: RowsHead, _ rows: [UInt8], _ connection: ClientConnection, now: Instant,
+        take: (inout SearchRun) -> Bool
     ) {
-        continueIndex(search, slice.head, slice.rows, connection, now: now) { $0.take(slice) }
-    }
-
-    func continueIndex(
-        _ search: SearchRun, _ head: RowsHead, _ rows: [UInt8], _ connection: ClientConnection,
-        now: Instant, take: (inout SearchRun) -> Bool
-    ) {
-        connection.exchange = .none
-        var search = search
+        guard var search = connection.takeSearch() else { return }
         if head.outcome != .found {
             let text = String(decoding: rows, as: UTF8.self)
             refuse(

@@ -9,6 +9,7 @@ extension GatewayServer {
     /// Counts what the connection holds. When all of them hold too much, the one that holds most goes; a
     /// client that sends its request and reads its answer holds little, and for a short time.
     func countHeld(_ connection: ClientConnection, now: Instant) {
+        countQuery(connection, now: now)
         let held = connection.isClosed ? 0 : connection.memoryBytes
         if connection.bulkSince == nil {
             heldBytes += held - connection.heldBytes
@@ -28,6 +29,31 @@ extension GatewayServer {
         }
     }
 
+    /// Keeps the searches and counts of all loops within their limit. Only one that has grown can have
+    /// exceeded it, so ending that one or a larger one of this loop is enough.
+    private func countQuery(_ connection: ClientConnection, now: Instant) {
+        var held: Int = 0
+        if !connection.isClosed, case .index(let search) = connection.exchange {
+            held = search.heldBytes
+        }
+        let growth: Int = held - connection.queryBytes
+        guard growth != 0 else { return }
+        configuration.queryMemory.add(growth)
+        connection.queryBytes = held
+        let limit: Int = configuration.queryByteLimit
+        guard growth > 0, configuration.queryMemory.heldBytes > limit else { return }
+        guard held <= limit else {
+            let message: String =
+                "This query needs more than the gateway's \(limit >> 20) MiB for queries. Add filters, "
+                + "ask for fewer rows, attributes or buckets, or raise --query-memory-mib."
+            cluster.abandon(connection.exchangeID)
+            return failIndex(connection, Refusal(.invalidParam, message), now: now)
+        }
+        var largest: ClientConnection = connection
+        for case let other? in slots where other.queryBytes > largest.queryBytes { largest = other }
+        shed(largest, now: now)
+    }
+
     /// The connection's request is over, or becomes a bulk one: what it holds is counted anew.
     func forgetHeld(_ connection: ClientConnection) {
         if connection.bulkSince == nil {
@@ -36,6 +62,8 @@ extension GatewayServer {
             bulkBytes -= connection.heldBytes
         }
         connection.heldBytes = 0
+        if connection.queryBytes > 0 { configuration.queryMemory.add(-connection.queryBytes) }
+        connection.queryBytes = 0
         connection.bulkSince = nil
     }
 

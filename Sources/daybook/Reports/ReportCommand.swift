@@ -1,6 +1,8 @@
 import Bytes
 import JSON
 import Linux
+import Records
+import Server
 
 /// `daybook report`: what events come to, drawn in the terminal.
 enum ReportCommand {
@@ -10,19 +12,21 @@ enum ReportCommand {
             summary: "count events by script, host or time, and show which scripts run longest",
             details: """
                 WHAT is scripts (default), hosts, files, applications, slowest, longest, running,
-                hours, days or recorded. recorded shows how much all applications recorded over
-                time. The other reports count each event once.
+                failed, minutes, hours, days, weeks, months or recorded. recorded shows how much all
+                applications recorded over time. The other reports count each event once.
                 """,
             flags: Flag.connection + [
-                .filter, .value("search", "TEXT", "only events that contain this text"),
-                .value("limit", "N", "number of rows, except for hours and days (default: 20)"),
+                .query, .filter, .value("search", "TEXT", "only events that contain this text"),
+                .value("limit", "N", "number of rows, except for minutes to months (default: 20)"),
                 .value(
-                    "time-zone", "ZONE", "time zone for hours and days (default: the application's)"
-                ), .json,
+                    "time-zone", "ZONE",
+                    "time zone of rows, filters and the query (default: the application's)"),
+                .toggle("empty-buckets", "also list minutes to months without events"), .json,
             ],
             examples: [
                 "daybook report slowest --filter since:2026-11-24",
                 "daybook report hours --filter script_name:Import --time-zone Europe/Vienna",
+                "daybook report weeks --query outcome:failed --empty-buckets",
                 "daybook report recorded --filter recorded_since:2026-11-01 --limit 30",
             ], run: run)
     ]
@@ -43,7 +47,10 @@ enum ReportCommand {
         Kind(name: "slowest", by: "script_name", order: "average", bar: "average"),
         Kind(name: "longest", by: "script_name", order: "longest", bar: "longest_seconds"),
         Kind(name: "running", by: "script_name", order: "running", bar: "running"),
-        Kind(name: "hours", every: "hour"), Kind(name: "days", every: "day"),
+        Kind(name: "failed", by: "script_name", order: "failed", bar: "failed"),
+        Kind(name: "minutes", every: "minute"), Kind(name: "hours", every: "hour"),
+        Kind(name: "days", every: "day"), Kind(name: "weeks", every: "week"),
+        Kind(name: "months", every: "month"),
     ]
     /// Characters of the longest bar.
     private static let barWidth = 40
@@ -54,6 +61,9 @@ enum ReportCommand {
         guard let kind = kinds.first(where: { $0.name == name }) else {
             let names = kinds.map(\.name).joined(separator: ", ")
             throw UsageError("WHAT must be one of \(names) or recorded, not \"\(name)\"")
+        }
+        guard kind.every != nil || !arguments.isSet("empty-buckets") else {
+            throw UsageError("--empty-buckets needs minutes, hours, days, weeks or months")
         }
         let answer = try JSONAnswer(
             try HTTPClient(arguments).answer(to: try request(kind, arguments)))
@@ -66,7 +76,13 @@ enum ReportCommand {
             kind.by == nil
             ? answer.elements("buckets", data) : answer.onlyElements(of: "values", data)
         StandardStream.output.write(
-            kind.by == nil ? times(rows, answer) : values(rows, kind, answer, data))
+            kind.by == nil
+                ? times(rows, answer) : values(rows, kind, answer, data, zone: zone(arguments)))
+        // Beside older nodes a newer gateway refuses the parameter; an older one ignores it.
+        if arguments.isSet("empty-buckets"), answer.member("failed", data) == nil {
+            StandardStream.error.write(
+                "the gateway runs an older release, which does not list empty buckets\n")
+        }
         ExpiryWarning(answer, data)?.print()
         if answer.member("too_many_values", data) != nil {
             StandardStream.error.write(
@@ -92,16 +108,32 @@ enum ReportCommand {
         let limit = try arguments.number("limit", in: 1...1_000) ?? 20
         object.member("page.size", limit, to: &body)
         if let term = arguments.value("search") { object.member("search.term", term, to: &body) }
-        if let zone = arguments.value("time-zone") { object.member("time_zone", zone, to: &body) }
+        let query: String = arguments.value("query") ?? ""
+        if !query.isEmpty { object.member("q", query, to: &body) }
+        if let zone = arguments.value("time-zone") {
+            object.member("time_zone", zone, to: &body)
+            object.member("filters_in_time_zone", true, to: &body)
+        }
+        if arguments.isSet("empty-buckets") { object.member("empty_buckets", true, to: &body) }
         object.member("filters", arguments.all("filter"), to: &body)
         object.close(to: &body)
         return HTTPRequest(
             method: "POST", target: "/api/v1/audit_events_fmp/counts",
-            contentType: "application/json", body: body)
+            contentType: "application/json", body: body, hasQuery: !query.isEmpty)
+    }
+
+    /// The rules of `--time-zone`, a name that the gateway has accepted; nil if this machine lacks them.
+    private static func zone(_ arguments: Arguments) -> ZoneRules? {
+        guard let name = arguments.value("time-zone") else { return nil }
+        let path: String = "\(ZoneDatabase.standardPath)/\(name)"
+        guard let file = try? SmallFile.read(path, limit: ZoneFile.byteLimit) else {
+            return TimeZones.utc[name]
+        }
+        return try? ZoneFile.rules(file.span)
     }
 
     private static func values(
-        _ rows: [Int], _ kind: Kind, _ answer: JSONAnswer, _ data: Int
+        _ rows: [Int], _ kind: Kind, _ answer: JSONAnswer, _ data: Int, zone: ZoneRules?
     ) -> String {
         func number(_ name: StaticString, _ row: Int) -> Double {
             answer.amount(name, row)
@@ -109,17 +141,26 @@ enum ReportCommand {
         func average(_ row: Int) -> Double {
             number("seconds", row) / max(number("count", row) - number("running", row), 1)
         }
+        func time(_ name: StaticString, _ row: Int) -> String {
+            guard let zone, let time = EventTimes.moment(answer.text(name, row)) else {
+                return EventTimes.local(name, row, answer)
+            }
+            return RFC3339.text(time, secondsAhead: zone.secondsAhead(at: time))
+        }
         let lengths = rows.map { kind.order == "average" ? average($0) : number(kind.bar, $0) }
         var table = Table([
             ("EVENTS", .right), ("RUNNING", .right), ("AVERAGE", .right), ("LONGEST", .right),
-            ("VALUE", .left), ("", .left),
+            ("VALUE", .left), ("", .left), ("FAILED", .right), ("MEDIAN", .right), ("P95", .right),
+            ("FIRST START", .left), ("LAST START", .left),
         ])
         for (row, length) in zip(rows, lengths) {
             let value = answer.text("value", row)
             table.append([
                 answer.text("count", row), answer.text("running", row), seconds(average(row)),
                 seconds(number("longest_seconds", row)), value.isEmpty ? "-" : value,
-                bar(length, of: lengths.max() ?? 0),
+                bar(length, of: lengths.max() ?? 0), answer.text("failed", row),
+                duration("median_seconds", row, answer), duration("p95_seconds", row, answer),
+                time("first_start_time", row), time("last_start_time", row),
             ])
         }
         let total = answer.text("count", data)
@@ -129,18 +170,31 @@ enum ReportCommand {
 
     private static func times(_ rows: [Int], _ answer: JSONAnswer) -> String {
         let counts = rows.map { answer.amount("count", $0) }
-        var table = Table([("TIME", .left), ("EVENTS", .right), ("", .left)])
+        let highest: Double = counts.max() ?? 0
+        var table = Table([
+            ("TIME", .left), ("EVENTS", .right), ("", .left), ("FAILED", .right),
+            ("RUNNING", .right), ("MEDIAN", .right), ("P95", .right),
+        ])
         for (row, count) in zip(rows, counts) {
             table.append([
                 answer.text("time", row), answer.text("count", row),
-                bar(count, of: counts.max() ?? 0),
+                bar(count, of: highest), answer.text("failed", row), answer.text("running", row),
+                duration("median_seconds", row, answer), duration("p95_seconds", row, answer),
             ])
         }
         return table.text()
     }
 
+    /// `-` if no run has finished, or an older server does not send the member.
+    private static func duration(_ name: StaticString, _ row: Int, _ answer: JSONAnswer) -> String {
+        answer.member(name, row) == nil ? "-" : seconds(answer.amount(name, row))
+    }
+
     /// What was recorded over time, whoever did.
     private static func volume(_ arguments: Arguments) throws -> ExitCode {
+        guard arguments.value("query") == nil else {
+            throw UsageError("`report recorded` does not support --query")
+        }
         var query = ["buckets=\(try arguments.number("limit", in: 1...1_000) ?? 20)"]
         for filter in arguments.all("filter") {
             let filter = try FilterArgument(filter)

@@ -11,6 +11,9 @@ enum AbuseFlags {
         .value(
             "requests-per-second-per-token", "N|off",
             "rate limit for each token or session", standard: "5000"),
+        .value(
+            "query-memory-mib", "N", "memory for all searches and counts in progress",
+            standard: "256"),
         .repeated(
             "trusted-proxy", "ADDRESS[/BITS]",
             "trust X-Forwarded-For from this proxy; may be repeated"),

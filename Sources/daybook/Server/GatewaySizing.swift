@@ -13,13 +13,20 @@ extension GatewayConfiguration {
         let cores = min(Process.coreCount, limits.cores ?? .max)
         let byMemory = limits.memoryBytes.map(MemoryBudget.loops(within:)) ?? .max
         loopCount = loops ?? min(max(1, cores / 2), byMemory, Self.defaultLoopLimit)
+        makeRoomForQueries()
         guard let limitBytes = limits.memoryBytes else { return }
         memory = MemoryBudget(limitBytes: limitBytes, loops: loopCount)
+        makeRoomForQueries()
         let neededBytes = memory.totalBytes * loopCount
         guard neededBytes > limitBytes else { return }
         StandardStream.error.write(
             "daybook: warning: the memory limit is \(limitBytes >> 20) MiB, and under heavy load "
                 + "the gateway can need \(neededBytes >> 20) MiB; raise the limit"
                 + (loopCount > 1 ? " or lower --loops\n" : "\n"))
+    }
+
+    /// Queries also count as memory of their loop's connections, so a raised limit raises that one.
+    private mutating func makeRoomForQueries() {
+        memory.connectionBytes += max(queryByteLimit - GatewayLimits.queryBytesHeld, 0)
     }
 }

@@ -236,6 +236,9 @@ enum ServerCommands {
             try .web(files)
         }
         configuration.settings = try gatewaySettings(arguments)
+        if let mebibytes = try arguments.number("query-memory-mib", in: 1...65_536) {
+            configuration.queryByteLimit = Int(mebibytes) << 20
+        }
         configuration.mail = try MailFlags.delivery(arguments)
         configuration.sinks = try SinkFlags.delivery(arguments)
         configuration.witnesses = try WitnessFlags.witnesses(arguments)

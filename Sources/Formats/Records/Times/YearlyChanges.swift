@@ -20,7 +20,7 @@ struct YearlyChanges: Equatable, Sendable {
     /// In seconds ahead of UTC.
     let offset: Int
     /// Daylight saving time with its offset, if there is any.
-    private let summer: (offset: Int, start: Time, end: Time)?
+    let summer: (offset: Int, start: Time, end: Time)?
 
     init(offset: Int, summer: (offset: Int, start: Time, end: Time)? = nil) {
         self.offset = offset

@@ -22,10 +22,10 @@ package struct ZoneRules: Equatable, Sendable {
     static let utc = ZoneRules(firstOffset: 0, changes: [], yearly: YearlyChanges(offset: 0))
 
     /// Before the first change.
-    private let firstOffset: Int
-    private let changes: [Change]
+    let firstOffset: Int
+    let changes: [Change]
     /// Behind the last change; nil where its offset stays.
-    private let yearly: YearlyChanges?
+    let yearly: YearlyChanges?
     /// The only offset of a zone that never changed it, such as UTC.
     private let onlyOffset: Int?
 

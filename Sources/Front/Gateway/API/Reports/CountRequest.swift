@@ -1,22 +1,42 @@
 import Ledger
+import PeerWire
 import Records
 
 /// How a count groups and sorts events.
 struct CountRequest {
-    enum Every: String, CaseIterable { case hour, day }
-    enum Order: String, CaseIterable { case count, running, seconds, longest, average }
+    enum Every: String, CaseIterable {
+        case minute, hour, day, week, month
 
-    static let names: [String] = [
-        "script_name", "host_name", "file_name", "application", "updated_in",
+        var unit: TimeBuckets.Unit {
+            switch self {
+            case .minute: .minute
+            case .hour: .hour
+            case .day: .day
+            case .week: .week
+            case .month: .month
+            }
+        }
+    }
+
+    enum Order: String, CaseIterable {
+        case count, running, seconds, longest, average, failed, median, p95, last
+    }
+
+    static let attributes: [(name: String, attribute: AttributeValue.Attribute)] = [
+        ("script_name", .scriptName), ("host_name", .hostName), ("file_name", .fileName),
+        ("application", .application), ("updated_in", .updatedIn),
     ]
 
-    /// Indexes into `names` and `EventSums.attributes`.
-    var attributes: [Int] = []
-    var every: Every?
-    var zone: ZoneRules?
+    var grouping: Grouping = Grouping()
+    /// Of the grouping's attributes.
+    var names: [String] = []
     var order: Order = .count
     /// The number of values listed for each attribute.
     var size: Int = 100
+    var hasEmptyBuckets: Bool = false
+    /// The filter's bounds of start_time, between which empty buckets are listed.
+    var since: Timestamp?
+    var until: Timestamp?
 
     /// Adds errors to `parameters`. The time zone defaults to that of `application`.
     static func read(
@@ -24,27 +44,50 @@ struct CountRequest {
         _ state: GatewayState
     ) -> CountRequest {
         var request: CountRequest = CountRequest()
-        for name in parameters.texts(.by, bytes) ?? [] {
-            guard let index = names.firstIndex(of: name) else {
-                parameters.fault(.by, .unrecognized, names.joined(separator: ", "))
+        for name in parameters.texts(.by, bytes) ?? [] where !request.names.contains(name) {
+            guard let known = attributes.first(where: { $0.name == name }) else {
+                parameters.fault(.by, .unrecognized, attributes.map(\.name).joined(separator: ", "))
                 continue
             }
-            if !request.attributes.contains(index) { request.attributes.append(index) }
+            request.names.append(name)
+            request.grouping.attributes.append(known.attribute)
         }
-        if parameters.set[.every] != .absent {
-            request.every = parameters.choice(.every, Every.day)
-        }
+        let every: Every? =
+            parameters.set[.every] == .absent ? nil : parameters.choice(.every, Every.day)
         request.order = parameters.choice(.sortBy, Order.count)
         request.size =
             parameters.number(.pageSize, in: 1...1_000, bytes).map(Int.init) ?? request.size
         let zone: String =
             parameters.text(.timeZone)
             ?? state.directory?.application(application)?.times.timeZone ?? "UTC"
-        request.zone = state.zones[zone]
-        if request.zone == nil {
+        if let rules = state.zones[zone] {
+            request.grouping.buckets = every.map { TimeBuckets($0.unit, in: rules) }
+        } else {
             let hint: String = state.zones.nearest(to: zone).map { ", such as \($0)" } ?? ""
             parameters.fault(.timeZone, .unrecognized, "a name of the tz database\(hint)")
         }
+        request.grouping.hasCells =
+            parameters.flag(.valueBuckets) == true && every != nil && !request.names.isEmpty
+        request.hasEmptyBuckets = parameters.flag(.emptyBuckets) == true && every != nil
         return request
+    }
+
+    /// The parameters for buckets that came with `PeerVersion.v6`.
+    var newerBucketParameters: [String] {
+        var names: [String] = []
+        if let unit = grouping.buckets?.unit, unit != .hour, unit != .day {
+            names.append("every=\(unit)")
+        }
+        if grouping.hasCells { names.append(ParameterName.valueBuckets.text) }
+        if hasEmptyBuckets { names.append(ParameterName.emptyBuckets.text) }
+        return names
+    }
+
+    /// All parameters that need nodes of `PeerVersion.v6`.
+    var newerParameters: [String] {
+        switch order {
+        case .count, .running, .seconds, .longest, .average: newerBucketParameters
+        case .failed, .median, .p95, .last: newerBucketParameters + ["sort.by=\(order.rawValue)"]
+        }
     }
 }

@@ -3,35 +3,98 @@ import PeerWire
 import Records
 
 /// The response of `audit_events_fmp/counts`.
-enum CountsResponse {
-    private typealias Group = (value: String, sum: EventSums.Sum)
-
-    private static let sumMembers: [Schema.Member] = [
-        .required("count", .integer()), .required("running", .integer()),
-        .required("seconds", .number), .optional("longest_seconds", .number),
-        .optional("longest_sequence", .integer()),
-    ]
-    private static let groups: Schema = .array(.object([.required("value", .text())] + sumMembers))
+struct CountsResponse {
+    private static let buckets: Schema = .array(
+        .object(
+            [.required("time", .text())] + SumJSON.members(isBucket: true) + [
+                .optional("start", .time), .optional("end", .time),
+            ]))
+    private static let groups: Schema = .array(
+        .object(
+            [.required("value", .text())] + SumJSON.members(isBucket: false) + [
+                .optional("buckets", buckets)
+            ]))
+    private static let names: [String] = CountRequest.attributes.map(\.name)
 
     static let schema: Schema = .object(
-        sumMembers + [
-            .optional("values", .object(CountRequest.names.map { .optional($0, groups) })),
-            .optional("others", .object(CountRequest.names.map { .optional($0, .integer()) })),
-            .optional(
-                "buckets",
-                .array(.object([.required("time", .text()), .required("count", .integer())]))),
+        SumJSON.members(isBucket: false) + [
+            .optional("values", .object(names.map { .optional($0, groups) })),
+            .optional("others", .object(names.map { .optional($0, .integer()) })),
+            .optional("buckets", buckets),
             .required("complete", .flag), .optional("searched", SearchResponse.searchedSchema),
             .optional("too_many_values", .array(.text())),
             .optional("expired", ExpiryHorizon.schema),
         ])
 
-    static func response(
-        _ search: CountSearch, _ request: CountRequest, horizon: ExpiryHorizon? = nil,
-        views: Views, requestID: String
-    ) -> Response {
-        let searched: (events: UInt64, all: UInt64)? = search.searched
-        let overflowed: [Int] = request.attributes.filter {
-            search.sums.values[$0].others.count > 0
+    private let aggregate: Aggregate
+    private let request: CountRequest
+    private let searched: (events: UInt64, all: UInt64)?
+    /// For each attribute, the indexes of its listed values in order.
+    private let listed: [[Int]]
+    private let keys: [TimeBuckets.Key]
+    /// By the group of each listed value.
+    private let cells: [Int: [TimeBuckets.Key: Int]]
+
+    /// Refuses if the count has failed, or has too many buckets.
+    init(_ search: CountSearch) throws(Refusal) {
+        if let refusal = search.refusal { throw refusal }
+        let (aggregate, request): (Aggregate, CountRequest) = (search.aggregate, search.request)
+        let listed: [[Int]] = aggregate.values.map { Self.list($0, of: aggregate.table, request) }
+        let keys: [TimeBuckets.Key] = try BucketList.keys(of: aggregate, request)
+        var cells: [Int: [TimeBuckets.Key: Int]] = [:]
+        if request.grouping.hasCells {
+            cells = aggregate.cells(
+                of: zip(aggregate.values, listed).flatMap { $1.map($0.group(at:)) })
+            try BucketList.validate(
+                listedCells: cells.values.reduce(0) {
+                    $0 + (request.hasEmptyBuckets ? keys.count : $1.count)
+                })
+        }
+        self.aggregate = aggregate
+        self.request = request
+        self.listed = listed
+        self.keys = keys
+        self.cells = cells
+        searched = search.searched
+    }
+
+    /// The heaviest values first, and equal ones by their bytes.
+    private static func list(_ values: ValueGroups, of table: SumTable, _ request: CountRequest)
+        -> [Int]
+    {
+        let weights: [UInt128] = (0..<values.count).map {
+            weight(of: values.group(at: $0), in: table, request.order)
+        }
+        let sorted: [Int] = weights.indices.sorted {
+            weights[$0] == weights[$1]
+                ? values.value(at: $0).lexicographicallyPrecedes(values.value(at: $1))
+                : weights[$0] > weights[$1]
+        }
+        return Array(sorted.prefix(request.size))
+    }
+
+    private static func weight(of group: Int, in table: SumTable, _ order: CountRequest.Order)
+        -> UInt128
+    {
+        let sum: RunSum = table[group]
+        switch order {
+        case .count: return UInt128(sum.count)
+        case .running: return UInt128(sum.running)
+        case .seconds: return sum.microseconds
+        case .longest: return UInt128(sum.longest)
+        case .average: return sum.microseconds / UInt128(max(sum.finished, 1))
+        case .failed: return UInt128(sum.failed)
+        case .median: return UInt128(table.percentile(50, of: group) ?? 0)
+        case .p95: return UInt128(table.percentile(95, of: group) ?? 0)
+        case .last:
+            let last: Timestamp = sum.starts?.upperBound ?? .absent
+            return UInt128(Int128(last.microseconds) - Int128(Int64.min))
+        }
+    }
+
+    func response(horizon: ExpiryHorizon?, views: Views, requestID: String) -> Response {
+        let overflowed: [String] = zip(request.names, aggregate.values).compactMap {
+            $1.hasOverflowed ? $0 : nil
         }
         let message: String =
             if searched != nil {
@@ -46,19 +109,12 @@ enum CountsResponse {
             message: message, views: views, requestID: requestID, to: &body
         ) { output in
             var object: JSONObjectWriter = JSONObjectWriter(to: &output)
-            append(search.sums.total, in: &object, to: &output)
-            if !request.attributes.isEmpty {
-                appendValues(search.sums, request, in: &object, to: &output)
-            }
-            if let every = request.every, let zone = request.zone {
-                object.name("buckets", to: &output)
-                appendBuckets(search.sums.quarters, every, zone, to: &output)
-            }
+            SumJSON.append(
+                0, of: aggregate.total(), isBasic: aggregate.isBasic, in: &object, to: &output)
+            if !listed.isEmpty { appendValues(in: &object, to: &output) }
+            appendBuckets(keys, groups: aggregate.buckets, in: &object, to: &output)
             object.member("complete", searched == nil && overflowed.isEmpty, to: &output)
-            if !overflowed.isEmpty {
-                object.member(
-                    "too_many_values", overflowed.map { CountRequest.names[$0] }, to: &output)
-            }
+            if !overflowed.isEmpty { object.member("too_many_values", overflowed, to: &output) }
             if let searched { SearchResponse.append(searched, in: &object, to: &output) }
             horizon?.append(in: &object, to: &output)
             object.close(to: &output)
@@ -69,97 +125,70 @@ enum CountsResponse {
     }
 
     /// The members `values` and `others`.
-    private static func appendValues(
-        _ sums: EventSums, _ request: CountRequest, in object: inout JSONObjectWriter,
-        to output: inout [UInt8]
-    ) {
-        var others: [(name: String, sum: EventSums.Sum)] = []
+    private func appendValues(in object: inout JSONObjectWriter, to output: inout [UInt8]) {
         object.name("values", to: &output)
-        var values: JSONObjectWriter = JSONObjectWriter(to: &output)
-        for attribute in request.attributes {
-            values.name(CountRequest.names[attribute], to: &output)
-            let all: [Group] = sums.values[attribute].all.sorted {
-                let left: UInt128 = weight($0.sum, request.order)
-                let right: UInt128 = weight($1.sum, request.order)
-                return left == right
-                    ? $0.value.utf8.lexicographicallyPrecedes($1.value.utf8) : left > right
-            }
+        var lists: JSONObjectWriter = JSONObjectWriter(to: &output)
+        for (attribute, values) in aggregate.values.enumerated() {
+            lists.name(request.names[attribute], to: &output)
             var array: JSONArrayWriter = JSONArrayWriter(to: &output)
-            for (value, sum) in all.prefix(request.size) {
+            for index in listed[attribute] {
                 array.element(to: &output)
-                var row: JSONObjectWriter = JSONObjectWriter(to: &output)
-                row.member("value", value, to: &output)
-                append(sum, in: &row, to: &output)
-                row.close(to: &output)
+                appendValue(values.value(at: index), group: values.group(at: index), to: &output)
             }
             array.close(to: &output)
-            var rest: EventSums.Sum = sums.values[attribute].others
-            for (_, sum) in all.dropFirst(request.size) { rest += sum }
-            others.append((CountRequest.names[attribute], rest))
         }
-        values.close(to: &output)
+        lists.close(to: &output)
         object.name("others", to: &output)
         var unlisted: JSONObjectWriter = JSONObjectWriter(to: &output)
-        for (name, sum) in others {
-            unlisted.name(name, to: &output)
-            JSONWriter.append(sum.count, to: &output)
+        for (attribute, values) in aggregate.values.enumerated() {
+            let shown: UInt64 = listed[attribute].reduce(0) {
+                $0 + UInt64(aggregate.table[values.group(at: $1)].count)
+            }
+            unlisted.name(request.names[attribute], to: &output)
+            JSONWriter.append(UInt64(aggregate.runCount) - shown, to: &output)
         }
         unlisted.close(to: &output)
     }
 
-    /// Values are sorted by it, highest first.
-    private static func weight(_ sum: EventSums.Sum, _ order: CountRequest.Order) -> UInt128 {
-        switch order {
-        case .count: UInt128(sum.count)
-        case .running: UInt128(sum.running)
-        case .seconds: sum.microseconds
-        case .longest: UInt128(sum.longest)
-        case .average: sum.hasFinished ? sum.microseconds / UInt128(sum.count - sum.running) : 0
+    private func appendValue(_ value: ArraySlice<UInt8>, group: Int, to output: inout [UInt8]) {
+        var row: JSONObjectWriter = JSONObjectWriter(to: &output)
+        row.member("value", String(decoding: value, as: UTF8.self), to: &output)
+        SumJSON.append(
+            group, of: aggregate.table, isBasic: aggregate.isBasic, in: &row, to: &output)
+        if let own = cells[group] {
+            appendBuckets(
+                request.hasEmptyBuckets ? keys : own.keys.sorted(), groups: own, in: &row,
+                to: &output)
         }
+        row.close(to: &output)
     }
 
-    private static func append(
-        _ sum: EventSums.Sum, in object: inout JSONObjectWriter, to output: inout [UInt8]
+    /// The member `buckets`, if there is a unit.
+    private func appendBuckets(
+        _ keys: [TimeBuckets.Key], groups: [TimeBuckets.Key: Int],
+        in object: inout JSONObjectWriter, to output: inout [UInt8]
     ) {
-        object.member("count", sum.count, to: &output)
-        object.member("running", sum.running, to: &output)
-        object.name("seconds", to: &output)
-        appendSeconds(microseconds: sum.microseconds, to: &output)
-        guard sum.hasFinished else { return }
-        object.name("longest_seconds", to: &output)
-        appendSeconds(microseconds: UInt128(sum.longest), to: &output)
-        object.member("longest_sequence", sum.longestAt.value, to: &output)
-    }
-
-    /// With three decimal places.
-    private static func appendSeconds(microseconds: UInt128, to output: inout [UInt8]) {
-        let milliseconds: Substring = "\(microseconds / 1_000 % 1_000 + 1_000)".dropFirst()
-        output += Array("\(microseconds / 1_000_000).\(milliseconds)".utf8)
-    }
-
-    /// Adds up quarter hours to the local hours or days of `zone`.
-    private static func appendBuckets(
-        _ quarters: [Int64: UInt64], _ every: CountRequest.Every, _ zone: ZoneRules,
-        to output: inout [UInt8]
-    ) {
-        var counts: [String: UInt64] = [:]
-        for (quarter, count) in quarters {
-            let start: Timestamp = Timestamp(microseconds: quarter * EventSums.quarterMicroseconds)
-            let text: String = RFC3339.text(start, secondsAhead: zone.secondsAhead(at: start))
-            // A date, or an hour with its offset from UTC.
-            let label: String =
-                every == .day
-                ? String(text.prefix(10))
-                : "\(text.prefix(10))T\(text.dropFirst(11).prefix(2)):00:00\(text.suffix(6))"
-            counts[label, default: 0] += count
-        }
+        guard let buckets = request.grouping.buckets else { return }
+        // So many hours or days are not refused, but their response must not grow sevenfold.
+        let isTerse: Bool = keys.count > GatewayLimits.countBuckets
+        object.name("buckets", to: &output)
         var array: JSONArrayWriter = JSONArrayWriter(to: &output)
-        for (time, count) in counts.sorted(by: { $0.key < $1.key }) {
+        for key in keys {
             array.element(to: &output)
-            var object: JSONObjectWriter = JSONObjectWriter(to: &output)
-            object.member("time", time, to: &output)
-            object.member("count", count, to: &output)
-            object.close(to: &output)
+            var row: JSONObjectWriter = JSONObjectWriter(to: &output)
+            row.member("time", buckets.label(of: key), to: &output)
+            if isTerse || aggregate.isBasic {
+                let count: UInt32 = groups[key].map { aggregate.table[$0].count } ?? 0
+                row.member("count", UInt64(count), to: &output)
+            } else {
+                SumJSON.append(
+                    groups[key], of: aggregate.table, isBasic: false, in: &row, to: &output)
+            }
+            if !isTerse, let range = buckets.range(of: key) {
+                row.member("start", RFC3339.text(range.lowerBound), to: &output)
+                row.member("end", RFC3339.text(range.upperBound), to: &output)
+            }
+            row.close(to: &output)
         }
         array.close(to: &output)
     }

@@ -11,11 +11,11 @@ enum ReportRoutes {
         compatible: "audit_events_fmp", "counts",
         summary: "Count events and sum their durations, by attribute or by time",
         permittedBy: "index",
-        parameters: [
-            .optional(.searchTerm, .searchTerm), .optional(.searchAttributes, .texts),
-            .optional(.filters, .filters), .optional(.by, .texts), .optional(.every, .slug),
-            .optional(.timeZone, .slug), .optional(.sortBy, .slug), .optional(.pageSize, .integer),
-            .optional(.pageSeconds, .integer),
+        parameters: EventSelection.countParameters + [
+            .optional(.by, .texts), .optional(.every, .slug), .optional(.valueBuckets, .flag),
+            .optional(.emptyBuckets, .flag), .optional(.timeZone, .slug),
+            .optional(.filtersInTimeZone, .flag), .optional(.sortBy, .slug),
+            .optional(.pageSize, .integer), .optional(.pageSeconds, .integer),
         ], data: CountsResponse.schema
     ) { request, bytes, state, _ throws(Refusal) in
         .index(try countSearch(&request, bytes, state))
@@ -38,23 +38,21 @@ enum ReportRoutes {
     private static func countSearch(
         _ request: inout Request, _ bytes: Span<UInt8>, _ state: GatewayState
     ) throws(Refusal) -> SearchRun {
-        let application: String = request.credential.application
-        var wanted: IndexRequest = IndexRequest()
-        wanted.term = request.parameters.text(.searchTerm) ?? ""
-        wanted.attributes = request.parameters.texts(.searchAttributes, bytes)
-        wanted.filters =
-            request.parameters.texts(.filters, bytes, limit: IndexRequest.filterLimit) ?? []
+        let inTimeZone: Bool = request.parameters.flag(.filtersInTimeZone) ?? false
+        var (filter, wanted): (EventFilter, IndexRequest) = EventSelection.countFilter(
+            &request, bytes, inTimeZone: inTimeZone, state)
         wanted.seconds = UInt64(request.parameters.number(.pageSeconds, in: 1...60, bytes) ?? 60)
-        var filter: EventFilter = EventSelection.searchFilter(
-            &request.parameters, wanted, state.times(of: application))
-        let grouping: CountRequest = CountRequest.read(
-            &request.parameters, bytes, for: application, state)
+        var count: CountRequest = CountRequest.read(
+            &request.parameters, bytes, for: request.credential.application, state)
+        (count.since, count.until) = (filter.since, filter.untilTime)
         request.parameters.readViews()
         let access: EventAccess = try EventAccess(request.credential, to: .index, state)
         filter.reach = access.reach
         try request.parameters.validateInDeclaredOrder()
+        let search: CountSearch = CountSearch(count)
+        try BucketList.validateSize(of: search.aggregate, count)
         return SearchRun(
-            .counts(CountSearch(), grouping), filter, wanted, access, surface: .compatible,
+            .counts(search), filter, wanted, access, surface: .compatible,
             views: request.views(state), now: request.time.now)
     }
 

@@ -33,12 +33,14 @@ package struct SearchRun: Sendable {
         case byStart(StartTimeSearch)
         /// The leader runs the last release.
         case older(PageSearch)
-        case report(Report)
+        /// Its state is in `counts`.
+        case counts
+        case volume(VolumeSearch)
     }
 
     /// Sums in place of rows.
     enum Report {
-        case counts(CountSearch, CountRequest)
+        case counts(CountSearch)
         case volume(VolumeSearch)
     }
 
@@ -51,6 +53,8 @@ package struct SearchRun: Sendable {
     private let from: SearchPosition?
     private let deadline: Instant?
     private var way: Way
+    /// Outside `way`, so that a slice changes it in place: it can hold many megabytes.
+    private var counts: CountSearch?
     /// Slices that were read for it.
     package private(set) var sliceCount = 0
     private var end: Sequence?
@@ -88,19 +92,22 @@ package struct SearchRun: Sendable {
         binding = SearchBinding(cluster: 0, search: 0, sort: .sequence, isFalling: false)
         from = nil
         deadline = request.seconds.map { now.advanced(byNanoseconds: $0 * 1_000_000_000) }
-        way = .report(report)
+        switch report {
+        case .counts(let search): (way, counts) = (.counts, search)
+        case .volume(let search): way = .volume(search)
+        }
     }
 
     /// What a report has come to; nil for a search.
     var report: Report? {
-        guard case .report(let report) = way else { return nil }
-        return report
+        if case .volume(let search) = way { return .volume(search) }
+        return counts.map(Report.counts)
     }
 
     package var isOver: Bool {
         switch way {
-        case .report(.counts(let search, _)): search.isOver
-        case .report(.volume(let search)): search.isOver
+        case .counts: counts?.isOver ?? true
+        case .volume(let search): search.isOver
         case .bySequence(let search): search.isOver
         case .byStart(let search): search.isOver
         case .older(let scan): scan.isOver
@@ -117,8 +124,8 @@ package struct SearchRun: Sendable {
         case .bySequence(let search): search.rowBytes
         case .byStart(let search): search.heldBytes
         case .older(let scan): scan.heldBytes
-        case .report(.counts(let search, _)): search.sums.heldBytes
-        case .report(.volume): 0
+        case .counts: counts?.aggregate.heldBytes ?? 0
+        case .volume: 0
         }
     }
 
@@ -129,8 +136,10 @@ package struct SearchRun: Sendable {
         case .bySequence(let search): return slice(search.next(filter))
         case .byStart(let search): return slice(search.next(filter))
         case .older(let scan): return .page(scan.nextPage)
-        case .report(.counts(let search, _)): return .slice(search.question(filter))
-        case .report(.volume(let search)): return .slice(search.question)
+        case .counts:
+            guard let counts else { preconditionFailure("a count without its state") }
+            return .slice(counts.question(filter))
+        case .volume(let search): return .slice(search.question)
         }
     }
 
@@ -154,12 +163,10 @@ package struct SearchRun: Sendable {
         case .byStart(var search):
             search.take(slice, end: end)
             way = .byStart(search)
-        case .report(.counts(var search, let request)):
-            search.take(slice, end: end, by: request.attributes)
-            way = .report(.counts(search, request))
-        case .report(.volume(var search)):
+        case .counts: counts?.take(slice, end: end)
+        case .volume(var search):
             search.take(slice)
-            way = .report(.volume(search))
+            way = .volume(search)
         case .older: preconditionFailure("a slice of a node that knows none")
         }
         return true
@@ -169,10 +176,7 @@ package struct SearchRun: Sendable {
     /// was read in parts is sorted in parts.
     package mutating func end(by now: Instant) {
         guard let deadline, deadline <= now else { return }
-        if case .report(.counts(var search, let request)) = way {
-            search.stop()
-            way = .report(.counts(search, request))
-        }
+        counts?.stop()
         guard case .bySequence(var search) = way else { return }
         search.stop()
         way = .bySequence(search)
@@ -185,7 +189,7 @@ package struct SearchRun: Sendable {
             case .bySequence(let search): search.finish()
             case .byStart(let search): search.finish()
             case .older(var scan): scan.finish()
-            case .report: preconditionFailure("a report has no rows")
+            case .counts, .volume: preconditionFailure("a report has no rows")
             }
         if !result.isComplete, let next = result.next {
             result.searched = (next.searched(binding), next.end.value)
@@ -196,8 +200,12 @@ package struct SearchRun: Sendable {
 
 // Goes with the last nodes that know no slices.
 extension SearchRun {
+    /// The parameters of a count for which `fallBack` has no older form.
+    package var newerParameters: [String] { counts?.request.newerParameters ?? [] }
+
     /// The leader knows no slices: begins anew in its words. False when it has none for this search.
     package mutating func fallBack() -> Bool {
+        if filter.spoken < .v6, counts?.fallBack() == true { return true }
         guard report == nil, filter.spoken < .v5, from?.goesDown(binding) != true else {
             return false
         }

@@ -8,7 +8,7 @@ package struct MemoryBudget: Equatable, Sendable {
     /// Without a memory limit.
     package static let full = MemoryBudget(sixteenths: 16)
 
-    package let connectionBytes: Int
+    package var connectionBytes: Int
     package let packingBytes: Int
     package let bulkBytes: Int
     package let waitingBytes: Int

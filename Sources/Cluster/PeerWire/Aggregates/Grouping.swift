@@ -1,0 +1,34 @@
+import Bytes
+package import Records
+
+/// What an `Aggregate` groups runs by: the options of a slice in the form `aggregate`.
+package struct Grouping: Equatable, Sendable {
+    /// Each one groups all runs by itself. None occurs twice, and `uniqueID` is not among them.
+    package var attributes: [AttributeValue.Attribute] = []
+    /// Groups runs by their start.
+    package var buckets: TimeBuckets?
+    /// Each value has buckets of its own, called cells.
+    package var hasCells: Bool = false
+
+    package init() {}
+
+    init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
+        for _ in 0..<(try cursor.integer(bytes, as: UInt8.self)) {
+            guard let attribute = AttributeValue.Attribute(rawValue: try cursor.integer(bytes)),
+                attribute != .uniqueID, !attributes.contains(attribute)
+            else { throw ByteDefect(offset: cursor.offset - 1) }
+            attributes.append(attribute)
+        }
+        let depth: UInt8 = try cursor.integer(bytes)
+        guard depth <= 2 else { throw ByteDefect(offset: cursor.offset - 1) }
+        if depth > 0 { buckets = try TimeBuckets(&cursor, bytes) }
+        hasCells = depth == 2
+    }
+
+    func append(to bytes: inout [UInt8]) {
+        bytes.append(UInt8(attributes.count))
+        bytes += attributes.map(\.rawValue)
+        bytes.append(buckets == nil ? 0 : hasCells ? 2 : 1)
+        buckets?.append(to: &bytes)
+    }
+}
