@@ -170,6 +170,7 @@ struct OpenAPITests {
         #expect(
             streaming.map(\.label) == [
                 "POST /v1/events", "POST /v1/events/dry-run", "GET /v1/events", "GET /v1/export",
+                "GET /v1/erasures/matches",
             ])
     }
 }

@@ -217,7 +217,7 @@ def requests(suite: Suite, cluster: Cluster) -> None:
         equal(len(quoting(cluster, f"{token[:-43]}[redacted]")), 3, "records with the token's id")
     with suite.check("ignored parameters are not recorded, and a mistaken application is erased"):
         for path in ("export", "events"):
-            for name in ("q", "application", "not_application"):
+            for name in ("query", "application", "not_application"):
                 succeed(cluster, "GET", f"/v1/{path}?until=1&{name}=jutta")
         succeed(cluster, "GET", "/v1/export?until=1&application=planox2")
         equal(len(quoting(cluster, "jutta")), 4, "records with the text")

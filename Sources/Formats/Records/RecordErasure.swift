@@ -116,6 +116,7 @@ extension DirectoryCommand {
         case .changeSink(let id, .update(var update)):
             update.filters = update.filters.map { _ in [] }
             update.term = update.term.map { _ in "" }
+            update.query = update.query.map { _ in "" }
             stripped = .changeSink(id, .update(update))
         case .mail(.rules): stripped = .mail(.rules(""))
         case .mail(.reports(let reports)):

@@ -5,6 +5,7 @@ package struct SinkUpdate: Equatable, Sendable {
     package var address: String?
     package var filters: [String]?
     package var term: String?
+    package var query: String?
     package var enabled: Sink.Options = []
     package var disabled: Sink.Options = []
 
@@ -17,11 +18,16 @@ package struct SinkUpdate: Equatable, Sendable {
         row.sink = sink
         row.filters = filters ?? row.filters
         row.term = term ?? row.term
+        row.query = query ?? row.query
     }
 
     fileprivate init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
         address = try cursor.flag(bytes) ? try cursor.text(bytes) : nil
         filters = try cursor.flag(bytes) ? try cursor.texts(bytes) : nil
+        if var entries = filters, let text = ReservedFilter.removeQuery(from: &entries) {
+            query = text
+            filters = entries == [ReservedFilter.unchanged] ? nil : entries
+        }
         term = try cursor.flag(bytes) ? try cursor.text(bytes) : nil
         enabled = Sink.Options(rawValue: try cursor.integer(bytes))
         disabled = Sink.Options(rawValue: try cursor.integer(bytes))
@@ -30,8 +36,12 @@ package struct SinkUpdate: Equatable, Sendable {
     fileprivate func append(to bytes: inout [UInt8]) {
         bytes.append(address == nil ? 0 : 1)
         if let address { bytes.append(counted: address) }
-        bytes.append(filters == nil ? 0 : 1)
-        if let filters { bytes.append(texts: filters) }
+        var entries: [String]? = filters
+        if let query {
+            entries = (filters ?? [ReservedFilter.unchanged]) + [ReservedFilter.entry(for: query)]
+        }
+        bytes.append(entries == nil ? 0 : 1)
+        if let entries { bytes.append(texts: entries) }
         bytes.append(term == nil ? 0 : 1)
         if let term { bytes.append(counted: term) }
         bytes.append(enabled.rawValue)

@@ -33,6 +33,8 @@ package struct SubscriptionRow: Equatable, Identifiable, Sendable {
     package var filters: [String]
     /// A text that events have; empty for any.
     package var term: String
+    /// A text of the query language without relative times; empty for none. From `LogRules.v4` on.
+    package var query: String
     /// Who made it, as records name writers.
     package let maker: String
     package var createdAt = Timestamp.absent
@@ -48,7 +50,7 @@ package struct SubscriptionRow: Equatable, Identifiable, Sendable {
 
     package init(
         name: String, application: String, reach: Reach, filters: [String],
-        term: String, maker: String, position: Sequence, sink: Sink? = nil
+        term: String, query: String = "", maker: String, position: Sequence, sink: Sink? = nil
     ) {
         id = SubscriptionID(name, of: application)
         self.name = name
@@ -56,6 +58,7 @@ package struct SubscriptionRow: Equatable, Identifiable, Sendable {
         self.reach = reach
         self.filters = filters
         self.term = term
+        self.query = query
         self.maker = maker
         self.position = position
         self.sink = sink
@@ -66,7 +69,9 @@ package struct SubscriptionRow: Equatable, Identifiable, Sendable {
         application = try cursor.text(bytes)
         id = SubscriptionID(name, of: application)
         reach = try Reach(&cursor, bytes)
-        filters = try cursor.texts(bytes)
+        var entries: [String] = try cursor.texts(bytes)
+        query = ReservedFilter.removeQuery(from: &entries) ?? ""
+        filters = entries
         term = try cursor.text(bytes)
         maker = try cursor.text(bytes)
         createdAt = Timestamp(microseconds: try cursor.integer(bytes))
@@ -80,7 +85,7 @@ package struct SubscriptionRow: Equatable, Identifiable, Sendable {
         bytes.append(counted: name)
         bytes.append(counted: application)
         bytes.append(reach.rawValue)
-        bytes.append(texts: filters)
+        bytes.append(texts: query.isEmpty ? filters : filters + [ReservedFilter.entry(for: query)])
         bytes.append(counted: term)
         bytes.append(counted: maker)
         bytes.append(littleEndian: createdAt.microseconds)
@@ -89,6 +94,23 @@ package struct SubscriptionRow: Equatable, Identifiable, Sendable {
         bytes.append(littleEndian: readUntil.microseconds)
         bytes.append(sink == nil ? 0 : 1)
         sink?.append(to: &bytes)
+    }
+}
+
+/// Entries of a stored list of filters that are no filters. No release accepts them in a request.
+enum ReservedFilter {
+    /// In an update, in place of the filters: they stay as they are.
+    static let unchanged: String = "="
+    private static let queryPrefix: String = "q:"
+
+    /// The last entry of a list that has a query.
+    static func entry(for query: String) -> String { queryPrefix + query }
+
+    /// Compares bytes: a query that begins with an accent would join the colon in one character.
+    static func removeQuery(from entries: inout [String]) -> String? {
+        guard let last = entries.last, last.utf8.starts(with: queryPrefix.utf8) else { return nil }
+        entries.removeLast()
+        return String(decoding: last.utf8.dropFirst(queryPrefix.utf8.count), as: UTF8.self)
     }
 }
 

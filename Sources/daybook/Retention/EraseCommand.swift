@@ -1,5 +1,4 @@
 import Bytes
-import Gateway
 import HTTPWire
 import JSON
 import Linux
@@ -23,8 +22,11 @@ enum EraseCommand {
                 Without UNIQUE_ID, --search and --filter select the events of which any revision
                 matches. List them with --dry-run, then confirm their number with --at-most.
 
-                --search also erases the records of exports, reads and subscriptions that quote
-                the text, and lists where else the text remains.
+                With --query, each text and field may match a different revision. Outcome,
+                duration and negations are tested on the newest one.
+
+                --search and --query also erase the records of exports, reads and subscriptions
+                that quote the text, and list where else the text remains.
                 """,
             flags: Flag.connection + [
                 .reason,
@@ -32,6 +34,7 @@ enum EraseCommand {
                     "ids-from", "FILE", "erase these unique_ids, one a line (- for standard input)"),
                 .value("search", "TERM", "only events that contain this text"),
                 .value("attribute", "NAME", "apply --search to this attribute only"), .filter,
+                .query,
                 .toggle("dry-run", "list the unique_ids that would be erased, and change nothing"),
                 .value("at-most", "N", "erase nothing if more than N unique_ids match"),
                 .value(
@@ -43,17 +46,19 @@ enum EraseCommand {
                 "daybook erase --ids-from ids.txt --reason 'request 12' --receipt receipt.tar",
                 "daybook erase --search ada@example.com --dry-run",
                 "daybook erase --search ada@example.com --at-most 1277 --reason 'request 12'",
+                "daybook erase --query 'ada@example.com OR \"Ada Lovelace\"' --dry-run",
             ], isDestructive: { !$0.isSet("dry-run") }, run: run)
     ]
 
     static func run(_ arguments: Arguments) throws -> ExitCode {
+        if let query = arguments.value("query") { return try erase(matching: query, arguments) }
         let selects =
             arguments.value("search") != nil || !arguments.all("filter").isEmpty
         let file: String? = arguments.value("ids-from")
         guard file != nil || !arguments.positional.isEmpty else {
             guard selects else {
                 throw UsageError(
-                    "nothing to erase: give a UNIQUE_ID, --ids-from, --search or --filter")
+                    "nothing to erase: give a UNIQUE_ID, --ids-from, --search, --query or --filter")
             }
             return try eraseMatching(arguments)
         }
@@ -104,7 +109,7 @@ enum EraseCommand {
             )
         }
         try ErasureReceipt.validate(path: arguments.value("receipt"))
-        return try erase(ids, areMatches: false, reason, try HTTPClient(arguments), arguments)
+        return try erase(ids, foundBy: nil, reason, try HTTPClient(arguments), arguments)
     }
 
     private static func reason(_ arguments: Arguments) throws(UsageError) -> String {
@@ -171,7 +176,8 @@ enum EraseCommand {
         through index: UInt64?, _ client: HTTPClient, _ arguments: Arguments
     ) throws -> CheckedNodes? {
         guard arguments.isSet("wait") else { return nil }
-        let end: UInt64 = index == nil ? try nextSequence(client) : 0
+        let end: UInt64 =
+            index == nil ? try nextSequence(client, consequence: "no node was checked") ?? 0 : 0
         // What others erase after this entry is not waited for.
         var last: UInt64?
         let state: ClusterState = try Settling.wait(client) { state in
@@ -184,15 +190,16 @@ enum EraseCommand {
         return CheckedNodes(state)
     }
 
-    /// The end of the log, which a replay from beyond it reports; 0 from an older gateway.
-    private static func nextSequence(_ client: HTTPClient) throws -> UInt64 {
+    /// The end of the log, which a replay from beyond it reports; nil from an older gateway.
+    /// `consequence` ends the message of a failure.
+    static func nextSequence(_ client: HTTPClient, consequence: String) throws -> UInt64? {
         do {
             let head = try client.send(HTTPRequest(target: "/v1/events?from=\(UInt64(1) << 52)"))
             let body: [UInt8] = try client.collectBody(limit: HTTPClient.answerLimit)
             guard head.status == 200 else { throw ServiceRefusal(head, body).failure }
-            return head.value("daybook-end").flatMap { UInt64($0) } ?? 0
+            return head.value("daybook-end").flatMap { UInt64($0) }
         } catch let failure as HTTPFailure {
-            throw CommandFailure(.notReady, "\(failure); no node was checked")
+            throw CommandFailure(.notReady, "\(failure); \(consequence)")
         }
     }
 
@@ -204,6 +211,20 @@ enum EraseCommand {
     }
 
     // MARK: By conditions
+
+    private static func erase(matching query: String, _ arguments: Arguments) throws -> ExitCode {
+        guard arguments.positional.isEmpty, arguments.value("ids-from") == nil else {
+            throw UsageError(
+                "--query cannot be combined with UNIQUE_ID or --ids-from; put the query in quotes")
+        }
+        guard !query.allSatisfy(\.isWhitespace) else {
+            throw UsageError("--query is blank, and would match every event")
+        }
+        guard arguments.value("attribute") == nil || arguments.value("search") != nil else {
+            throw UsageError("--attribute only limits --search: name the field in the query")
+        }
+        return try eraseMatching(arguments)
+    }
 
     private static func eraseMatching(_ arguments: Arguments) throws -> ExitCode {
         let isTrial = arguments.isSet("dry-run")
@@ -217,20 +238,11 @@ enum EraseCommand {
         }
         if !isTrial { try ErasureReceipt.validate(path: arguments.value("receipt")) }
         let client = try HTTPClient(arguments)
-        let matched = MatchedEvents()
-        var query: ReplayQuery = try ReplayQuery(arguments)
-        query.conditions.append(("purpose", "erasure"))
-        warnIfReasonHasText(arguments)
-        if arguments.value("search") == "" {
-            StandardStream.error.write("warning: --search is empty, and matches every event\n")
-        }
-        var replay = ReplayRun(
-            client: client, query: query, output: MatchedRows(matched),
-            patience: Patience(
-                seconds: Patience.standardSeconds, now: Clock.monotonicNanoseconds()))
-        try replay.carryOut()
+        let search: ErasureSelection = try ErasureSelection(arguments, client)
+        search.printWarnings(reason: arguments.value("reason") ?? "")
+        let matched: MatchedEvents = try search.events()
         if isTrial {
-            let quotes: ErasedQuotes = try quotes(erasingFor: nil, client, arguments)
+            let quotes: ErasedQuotes = try search.quotes(erasingFor: nil, retries: false)
             StandardStream.output.write(
                 arguments.isSet("json") ? matched.json(quotes) : Array(matched.text(quotes).utf8))
             return .done
@@ -241,57 +253,22 @@ enum EraseCommand {
                 "\(Counted.text(matched.ids.count, "unique_id matches", "unique_ids match")), more than "
                     + "--at-most \(most ?? 0): nothing was erased")
         }
-        return try erase(matched.ids, areMatches: true, reason, client, arguments)
+        return try erase(matched.ids, foundBy: search, reason, client, arguments)
     }
 
-    /// The texts of events by which the command selects: its search, or else its filters' values.
-    private static func texts(_ arguments: Arguments) -> [String] {
-        if let term = arguments.value("search"), !term.isEmpty { return [term] }
-        return arguments.all("filter").compactMap { filter in
-            guard let (condition, value) = EventCondition.named(in: filter), condition.quotesEvents,
-                !filter.hasPrefix("not_"), value != ""
-            else { return nil }
-            return value
-        }
-    }
-
-    private static func warnIfReasonHasText(_ arguments: Arguments) {
-        let reason: [UInt8] = Array((arguments.value("reason") ?? "").utf8)
-        let isQuoted: Bool = texts(arguments).contains {
-            TextCondition(term: $0, in: .all).isFound(in: reason)
-        }
-        guard isQuoted else { return }
-        StandardStream.error.write(
-            "warning: --reason contains the text to be erased, and a reason stays in the log for "
-                + "good\n"
-        )
-    }
-
-    /// Searches the cluster's own records. Only `--search` with a reason erases them.
-    private static func quotes(
-        erasingFor reason: String?, retries: Bool = false, _ client: HTTPClient,
-        _ arguments: Arguments
-    ) throws -> ErasedQuotes {
-        let isSearch: Bool = !(arguments.value("search") ?? "").isEmpty
-        var quotes: ErasedQuotes = ErasedQuotes()
-        for text in texts(arguments) {
-            try quotes.search(for: text, reason: isSearch ? reason : nil, retries: retries, client)
-        }
-        if !isSearch { quotes.keep(because: "only --search erases these") }
-        return quotes
-    }
-
-    /// `areMatches`: a search found the unique_ids, so none of them was erased before.
+    /// If a search found the unique_ids, none of them was erased before.
     private static func erase(
-        _ ids: [String], areMatches: Bool, _ reason: String, _ client: HTTPClient,
+        _ ids: [String], foundBy search: ErasureSelection?, _ reason: String, _ client: HTTPClient,
         _ arguments: Arguments
     ) throws -> ExitCode {
+        let areMatches: Bool = search != nil
         var run: ErasureRun = ErasureRun(ids, reason: reason, client)
         try run.run()
         // Who looked for an event that has to stay is part of its history.
-        var quotes: ErasedQuotes = try quotes(
-            erasingFor: run.refused.isEmpty ? reason : nil, retries: run.erasedCount > 0, client,
-            arguments)
+        var quotes: ErasedQuotes =
+            try search?.quotes(
+                erasingFor: run.refused.isEmpty ? reason : nil, retries: run.erasedCount > 0)
+            ?? ErasedQuotes()
         if !run.refused.isEmpty { quotes.keep(because: "they are kept while a matching event is") }
         let index: UInt64 = max(run.logIndex, quotes.logIndex)
         // Also if nothing matched: what an earlier command hid may still be in files.
@@ -347,9 +324,15 @@ final class MatchedEvents {
     /// Most that one command erases.
     static let limit = 1_000_000
 
-    private(set) var ids: [String] = []
+    private(set) var ids: [String]
     private var known: Set<[UInt8]> = []
-    private var revisions = 0
+    private var revisions: Int
+
+    /// Without arguments, it is filled by `take`.
+    init(ids: [String] = [], revisions: Int = 0) {
+        self.ids = ids
+        self.revisions = revisions
+    }
 
     func take(_ row: [UInt8]) {
         guard let answer = try? JSONAnswer(row) else { return }

@@ -10,6 +10,8 @@ struct ErasedQuotes {
 
     /// The erasable records, as JSON objects and as lines for people.
     private var records: [(json: String, line: String)] = []
+    /// The records and holders so far, which the search for another text may find again.
+    private var listed: Set<String> = []
     private var erasedCount: UInt64 = 0
     /// Of the pages of which anything was erased.
     private(set) var erasedSequences: [UInt64] = []
@@ -21,6 +23,8 @@ struct ErasedQuotes {
     private var keptRecords: [String: [String]] = [:]
     /// Records that can be erased once the upgrade is finished.
     private var waitingRecords: [String: [String]] = [:]
+    /// Records that quote only a part of a query.
+    private var sparedRecords: [String: [String]] = [:]
     /// Why the records were not searched.
     private var unchecked: String?
     private var canErase: Bool = true
@@ -31,15 +35,17 @@ struct ErasedQuotes {
     var isIncomplete: Bool { unchecked != nil || !remaining.isEmpty }
     var isEmpty: Bool { records.isEmpty && notificationCount == 0 }
 
-    /// Searches for `text`, and with a `reason` erases what can be erased.
+    /// Searches for `text`, and with a `reason` erases what can be erased. `parameter` is
+    /// `search.term` or `q`.
     mutating func search(
-        for text: String, reason: String?, retries: Bool, _ client: HTTPClient
+        for text: String, as parameter: StaticString, reason: String?, retries: Bool,
+        _ client: HTTPClient
     ) throws {
         var from: UInt64? = 0
         while let start = from {
             let page: JSONAnswer
             do throws(CommandFailure) {
-                let request: HTTPRequest = Self.request(text, reason, start)
+                let request: HTTPRequest = Self.request(parameter, text, reason, start)
                 page = try ErasureRun.send(request, retries: retries, client)
             } catch {
                 // An older gateway does not have the route, and the user may lack the permission.
@@ -57,10 +63,12 @@ struct ErasedQuotes {
         }
     }
 
-    private static func request(_ text: String, _ reason: String?, _ from: UInt64) -> HTTPRequest {
+    private static func request(
+        _ parameter: StaticString, _ text: String, _ reason: String?, _ from: UInt64
+    ) -> HTTPRequest {
         var body: [UInt8] = []
         var object: JSONObjectWriter = JSONObjectWriter(to: &body)
-        object.member("search.term", text, to: &body)
+        object.member(parameter, text, to: &body)
         if let reason { object.member("reason", reason, to: &body) }
         object.member("dry_run", reason == nil, to: &body)
         object.member("from", from, to: &body)
@@ -73,7 +81,8 @@ struct ErasedQuotes {
         func number(_ name: StaticString) -> UInt64 { UInt64(page.text(name, root)) ?? 0 }
         canErase = page.isTrue("can_erase", root)
         let found: [Int] = page.elements("records", root)
-        records += found.map { record in
+        let unlisted: [Int] = found.filter { listed.insert(page.raw($0)).inserted }
+        records += unlisted.map { record in
             let line: String =
                 "record \(page.text("sequence", record)): \(page.text("action", record)) "
                 + "by \(page.text("written_by", record)) at \(page.text("recorded_at", record))"
@@ -94,11 +103,14 @@ struct ErasedQuotes {
     }
 
     private mutating func take(_ holder: Int, of page: JSONAnswer) {
+        guard listed.insert(page.raw(holder)).inserted else { return }
         remaining.append(page.raw(holder))
         let name: String = page.text("name", holder)
         switch page.text("kind", holder) {
         case "record" where page.isTrue("awaits_upgrade", holder):
             waitingRecords[name, default: []].append(page.text("sequence", holder))
+        case "record" where page.isTrue("spared", holder):
+            sparedRecords[name, default: []].append(page.text("sequence", holder))
         case "record": keptRecords[name, default: []].append(page.text("sequence", holder))
         case "sink": notes.append("the sink \(name): delete or update it, then repeat this command")
         case "subscription":
@@ -155,6 +167,9 @@ struct ErasedQuotes {
             about: waitingRecords,
             ending: "which this command erases after `daybook upgrade finish`"
         )
+        lines += Self.lines(
+            about: sparedRecords,
+            ending: "with only a part of the query: `erase --search` with that part erases them")
         if !canErase {
             lines.append(
                 "until `daybook upgrade finish`, the text stays in any administrative record, "

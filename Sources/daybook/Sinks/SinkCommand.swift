@@ -18,7 +18,7 @@ enum SinkCommand {
                 """,
             flags: Flag.connection + [
                 .value("kind", "KIND", "kind of receiver", isRequired: true), .filter,
-                .value("search", "TEXT", "only events that contain this text"),
+                .value("search", "TEXT", "only events that contain this text"), .query,
                 .value(
                     "from", "SEQUENCE", "first sequence to deliver (default: the next new event)"),
                 .toggle("batch", "webhook and json: send several events per request"),
@@ -75,6 +75,7 @@ enum SinkCommand {
         object.member("kind", kind, to: &body)
         object.member("filters", arguments.all("filter"), to: &body)
         if let term = arguments.value("search") { object.member("search.term", term, to: &body) }
+        if let query = try query(arguments) { object.member("q", query, to: &body) }
         if let from = try arguments.number("from", in: 0...(.max >> 2)) {
             object.member("from", from, to: &body)
         }
@@ -83,9 +84,40 @@ enum SinkCommand {
             JSONWriter.append(true, to: &body)
         }
         object.close(to: &body)
-        let request = IdempotentRequest.post("/v1/sinks", body)
-        return try HTTPClient.show(request, arguments) { answer throws(CommandFailure) in
-            "created \(try Self.line(JSONAnswer(answer)))\n"
+        let client: HTTPClient = try HTTPClient(arguments)
+        if arguments.value("query") != nil { try requireQueries(client) }
+        let request = IdempotentRequest.post("/v1/sinks" + strictness(arguments), body)
+        let sink: JSONAnswer = try JSONAnswer(try client.answer(to: request))
+        StandardStream.output.write(
+            arguments.isSet("json")
+                ? sink.raw(sink.document.root) + "\n" : "created \(line(sink))\n")
+        return .done
+    }
+
+    /// A blank query, as from an unset variable of a script, would deliver every event.
+    static func query(_ arguments: Arguments) throws(UsageError) -> String? {
+        guard let query = arguments.value("query") else { return nil }
+        guard !query.allSatisfy(\.isWhitespace) else {
+            throw UsageError("--query is blank, and would match every event")
+        }
+        return query
+    }
+
+    /// The query string that makes a gateway refuse `q` if it does not know it.
+    static func strictness(_ arguments: Arguments) -> String {
+        arguments.value("query") != nil || arguments.isSet("no-query") ? "?strict=true" : ""
+    }
+
+    /// Gateways of release 0.2.0 ignore both `q` and `strict`. None of them serves under rules 4.
+    private static func requireQueries(_ client: HTTPClient) throws {
+        let status: JSONAnswer = try JSONAnswer(
+            try client.answer(to: HTTPRequest(target: "/v1/cluster")))
+        let rules: UInt64? = status.member("upgrade", status.document.root).flatMap {
+            UInt64(status.text("rules", $0))
+        }
+        guard rules ?? 0 >= UInt64(LogRules.v4.rawValue) else {
+            throw CommandFailure(
+                .refused, "--query needs `daybook upgrade finish` first: no sink was created")
         }
     }
 

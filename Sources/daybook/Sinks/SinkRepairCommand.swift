@@ -31,7 +31,8 @@ enum SinkRepairCommand {
                 .value("address", "ADDRESS", "the receiver's new address"), .filter,
                 .toggle("no-filter", "remove its filters; --filter replaces them"),
                 .value("search", "TEXT", "only events that contain this text"),
-                .toggle("no-search", "remove its search text"),
+                .toggle("no-search", "remove its search text"), .query,
+                .toggle("no-query", "remove its query"),
                 .repeated("enable", "OPTION", "turn an option on"),
                 .repeated("disable", "OPTION", "turn an option off"), .json,
             ],
@@ -83,6 +84,10 @@ enum SinkRepairCommand {
         if try isChanged("search", isGiven: term != nil, arguments) {
             object.member("search.term", term ?? "", to: &body)
         }
+        let query: String? = try SinkCommand.query(arguments)
+        if try isChanged("query", isGiven: query != nil, arguments) {
+            object.member("q", query ?? "", to: &body)
+        }
         for (member, isOn) in try options(arguments) {
             object.name(member, to: &body)
             JSONWriter.append(isOn, to: &body)
@@ -91,7 +96,8 @@ enum SinkRepairCommand {
         guard body.count > 2 else {
             throw UsageError("nothing to update: give at least one setting, such as --address")
         }
-        let request: HTTPRequest = IdempotentRequest.post(target(arguments, "update"), body)
+        let request: HTTPRequest = IdempotentRequest.post(
+            target(arguments, "update") + SinkCommand.strictness(arguments), body)
         return try HTTPClient.show(request, arguments) { response throws(CommandFailure) in
             "updated \(try SinkCommand.line(JSONAnswer(response)))\n"
         }

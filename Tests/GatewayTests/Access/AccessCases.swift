@@ -315,6 +315,8 @@ enum AccessCases {
             route: "POST /v1/erasures/batch", body: "{\"unique_ids\":[\"a\"],\"reason\":\"r\"}"),
         AccessCase(
             route: "POST /v1/erasures/records", body: "{\"search.term\":\"a\",\"reason\":\"r\"}"),
+        AccessCase(route: "POST /v1/erasures/plan", body: "{\"q\":\"a\"}"),
+        AccessCase(route: "GET /v1/erasures/matches", path: "?q=a"),
         AccessCase(route: "GET /tlog/checkpoint"),
         AccessCase(route: "GET /tlog/vkey"),
         AccessCase(route: "GET /tlog/proof", path: "?sequence=1"),

@@ -141,18 +141,26 @@ extension GatewayServer {
         sinks.desk.advance(directory, at: moment(now))
         sinks.deadline = sinks.desk.deadline
         sinks.perform(now: now)
-        for question in sinks.desk.questions {
-            cluster.query(
-                .after(question.known),
-                .slice(
-                    question.slice(filter: SubscriptionFilter.filter(of: question.row, core.state))),
-                exchange: question.exchange, now: now)
-        }
+        for question in sinks.desk.questions { readEvents(for: question, now: now) }
         sinks.desk.questions.removeAll(keepingCapacity: true)
         cluster.report(sinks.desk.reports)
         sinks.desk.reports.removeAll(keepingCapacity: true)
         cluster.report(sinks.desk.leaseRequests)
         sinks.desk.leaseRequests.removeAll(keepingCapacity: true)
+    }
+
+    /// Pauses the sink instead if its conditions cannot be parsed.
+    private func readEvents(for question: SinkScheduler.Question, now: Instant) {
+        do throws(SubscriptionFilter.StoredConditionError) {
+            let filter: EventFilter = try SubscriptionFilter.filter(of: question.row, core.state)
+            cluster.query(
+                .after(question.known), .slice(question.slice(filter: filter)),
+                exchange: question.exchange, now: now)
+        } catch {
+            log.write(
+                .warning, "a sink is paused", [("sink", question.row.name), ("why", error.message)])
+            sinks.desk.refuseRead(of: question.exchange, error.message, now: now)
+        }
     }
 
     /// An attempt is over.

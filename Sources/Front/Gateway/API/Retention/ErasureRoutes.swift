@@ -3,7 +3,9 @@ import Records
 
 /// Erasure of events, and of the administrative records that quote a text.
 enum ErasureRoutes {
-    static let all: [Route] = [compatibleErase, erase, eraseBatch, eraseRecords]
+    static let all: [Route] = [
+        compatibleErase, erase, eraseBatch, eraseRecords, planQuery, listMatches,
+    ]
 
     static let compatibleErase: Route = Route(
         compatible: "audit_events_fmp", "erase", summary: "Erase an event with all its revisions",
@@ -38,13 +40,33 @@ enum ErasureRoutes {
         summary: "Erase the records of exports, reads and subscriptions that quote a text",
         permission: ("audit_events_fmp", "erase"), body: .parameters,
         parameters: [
-            .required(.searchTerm, .text(GatewayLimits.searchTermBytes)),
+            .optional(.searchTerm, .searchTerm), .optional(.query, .query),
             .optional(.reason, .text(EventAndReason.reasonBytes)), .optional(.dryRun, .flag),
             .optional(.from, .integer),
         ], options: .destructive, response: .json(QuotePage.schema)
     ) { request, bytes, state, _ throws(Refusal) in
         try request.readBody(bytes)
         return .searchQuotes(try QuoteSearch(&request, bytes, state))
+    }
+
+    /// This route and the next only read, but their handlers also require the permission to erase.
+    static let planQuery: Route = Route(
+        [.post], "/v1/erasures/plan", summary: "Split the query of an erasure into parts to list",
+        permission: ("events", "replay"), body: .parameters,
+        parameters: [.required(.query, .query)], response: .json(ErasureQuery.planSchema)
+    ) { request, bytes, state, _ throws(Refusal) in
+        try ErasureQuery.authorize(request)
+        try request.readBody(bytes)
+        return .respond(try ErasureQuery.plan(&request, state))
+    }
+
+    static let listMatches: Route = Route(
+        [.get], "/v1/erasures/matches",
+        summary: "List the events that match a part of an erasure's query",
+        permission: ("events", "replay"), query: ErasureQuery.listingParameters,
+        options: .streaming, response: .media("application/x-ndjson")
+    ) { request, _, state, _ throws(Refusal) in
+        .replay(try ErasureQuery.listing(request, state))
     }
 
     private static func planErasure(

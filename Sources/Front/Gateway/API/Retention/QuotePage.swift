@@ -14,6 +14,8 @@ package struct QuotePage: Sendable {
         var sequence: Sequence?
         /// Whether only the log's older rules keep it.
         var awaitsUpgrade: Bool = false
+        /// Whether it stays only because it quotes too little of a query.
+        var isSpared: Bool = false
     }
 
     private(set) var erasable: [QuotingRecord] = []
@@ -28,7 +30,7 @@ package struct QuotePage: Sendable {
 
     /// Takes the rows that fit into one order. `live` are the subscriptions that have the text.
     mutating func take(
-        _ slice: Slice, _ text: TextCondition, live: [SubscriptionRow], applications: Set<String>
+        _ slice: Slice, _ text: QuotedText, live: [SubscriptionRow], applications: Set<String>
     ) {
         next = slice.head.next < slice.head.end ? slice.head.next : nil
         var byteCount: Int = 0
@@ -45,7 +47,7 @@ package struct QuotePage: Sendable {
                 remaining.append(
                     Holder(
                         kind: "record", name: record.action, sequence: record.sequence,
-                        awaitsUpgrade: record.isErasable))
+                        awaitsUpgrade: record.isErasable, isSpared: record.isSpared))
                 continue
             }
             guard byteCount < RecordErasure.summaryBytes, erasable.count < RecordErasure.limit
@@ -57,7 +59,7 @@ package struct QuotePage: Sendable {
 
     /// Adds what the directory has of the text.
     mutating func take(
-        _ directory: Directory, _ text: TextCondition, live: [SubscriptionRow], showsUsers: Bool
+        _ directory: Directory, _ text: QuotedText, live: [SubscriptionRow], showsUsers: Bool
     ) {
         func has(_ texts: [String]) -> Bool { texts.contains { text.isFound(in: Array($0.utf8)) } }
         for row in live {
@@ -78,19 +80,25 @@ package struct QuotePage: Sendable {
             guard has([user.email, name, user.phone, user.companyName]) else { continue }
             remaining.append(Holder(kind: "user", name: user.id.description))
         }
+        takeNotifications(of: directory, text)
+    }
+
+    private mutating func takeNotifications(of directory: Directory, _ text: QuotedText) {
         let standing: Set<UInt64> = Set(directory.doubts.map(\.notification))
         // Once a setting is fixed, only the notification's sentence has the host.
-        let settled: [UInt64] = directory.mail.notifications.filter {
+        let settled: [(id: UInt64, text: String)] = directory.mail.notifications.filter {
             $0.state == .wrongSetting && !standing.contains($0.id)
-                && text.isFound(in: Array($0.reason.utf8))
-        }.map(\.id)
-        let named: [UInt64] = directory.doubts.filter {
-            text.isFound(in: Array($0.doubt.host.utf8))
-        }.map(\.notification)
-        let ids: [UInt64] = (settled + named).sorted()
-        notifications = canErase ? Array(ids.prefix(RecordErasure.limit)) : []
-        remaining += ids.dropFirst(notifications.count).map {
-            Holder(kind: "notification", name: "\($0)")
+        }.map { (id: $0.id, text: $0.reason) }
+        let named: [(id: UInt64, text: String)] = directory.doubts.map {
+            (id: $0.notification, text: $0.doubt.host)
+        }
+        for found in (settled + named).sorted(by: { $0.id < $1.id })
+        where text.isFound(in: Array(found.text.utf8)) {
+            if canErase, notifications.count < RecordErasure.limit, text.selects([found.text]) {
+                notifications.append(found.id)
+            } else {
+                remaining.append(Holder(kind: "notification", name: "\(found.id)"))
+            }
         }
     }
 
@@ -128,6 +136,7 @@ package struct QuotePage: Sendable {
             ])),
         .required("name", .text()), .optional("application", .text()),
         .optional("sequence", .integer()), .optional("awaits_upgrade", .flag),
+        .optional("spared", .flag),
     ])
 
     /// `erased`: how many records the leader erased; nil in a dry run.
@@ -154,6 +163,7 @@ package struct QuotePage: Sendable {
                 member.member("sequence", sequence.value, to: &output)
             }
             if holder.awaitsUpgrade { member.member("awaits_upgrade", true, to: &output) }
+            if holder.isSpared { member.member("spared", true, to: &output) }
             member.close(to: &output)
         }
         array.close(to: &output)

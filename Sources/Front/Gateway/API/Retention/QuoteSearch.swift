@@ -8,7 +8,7 @@ import Records
 
 /// One page of the search for a text in the cluster's own records, and of their erasure.
 package struct QuoteSearch: Sendable {
-    private let text: TextCondition
+    private let text: QuotedText
     private let from: Sequence
     /// nil in a dry run.
     private let reason: String?
@@ -26,6 +26,8 @@ package struct QuoteSearch: Sendable {
                 "This needs audit_events_fmp/erase and administration/replay for all applications.")
         }
         let term: String = request.parameters.text(.searchTerm) ?? ""
+        let query: String = request.parameters.text(.query) ?? ""
+        Self.requireOneText(hasQuery: !query.isEmpty, &request.parameters)
         let reason: String? = request.parameters.text(.reason)
         let isDryRun: Bool = request.parameters.flag(.dryRun) ?? false
         let from: Int64 =
@@ -34,18 +36,41 @@ package struct QuoteSearch: Sendable {
         guard isDryRun || reason != nil else {
             throw Refusal.judging([ParameterFault("reason", .missing, "it is required")])
         }
-        text = TextCondition(term: term, in: [.scriptName, .notes])
+        text = query.isEmpty ? QuotedText(term: term) : try Self.text(of: query, request, state)
         self.from = Sequence(UInt64(from))
         self.reason = isDryRun ? nil : reason
         commandID = request.entropy().request
     }
 
+    private static func requireOneText(hasQuery: Bool, _ parameters: inout ParameterReader) {
+        let isAbsent: Bool = parameters.set[.searchTerm] == .absent
+        if hasQuery {
+            if !isAbsent { parameters.fault(.query, .notAllowed, "not together with search.term") }
+        } else if isAbsent {
+            guard parameters.faults.isEmpty else { return }
+            parameters.fault(.searchTerm, .missing, "it is required")
+        } else if parameters.set.isEmpty(.searchTerm) {
+            parameters.fault(.searchTerm, .empty, "at least one character")
+        }
+    }
+
+    private static func text(
+        of query: String, _ request: Request, _ state: GatewayState
+    ) throws(Refusal) -> QuotedText {
+        let text: QuotedText = try ErasureQuery(query, now: request.time.wall, request, state)
+            .quoted
+        guard !text.texts.isEmpty else {
+            throw Refusal.judging([
+                ParameterFault("q", .notAllowed, "at least one text or value that is not negated")
+            ])
+        }
+        return text
+    }
+
     package var question: SliceRequest {
-        var filter: EventFilter = EventFilter()
-        filter.resources = .administration
-        filter.search = text
-        return SliceRequest(
-            from: from, until: nil, form: .rows, byteLimit: GatewayLimits.pageBytes, filter: filter)
+        SliceRequest(
+            from: from, until: nil, form: .rows, byteLimit: GatewayLimits.pageBytes,
+            filter: text.filter)
     }
 
     /// The response to the search, or the command that erases what it found. The last page always
@@ -74,6 +99,7 @@ package struct QuoteSearch: Sendable {
         let live: [SubscriptionRow] = (state.directory?.subscriptions ?? []).filter { row in
             let texts: [String] =
                 [row.term] + QuotingRecord.quotations(inFilters: row.filters, applications)
+                + QuotingRecord.quotations(inQuery: row.query)
             return texts.contains { text.isFound(in: Array($0.utf8)) }
         }
         var page: QuotePage = QuotePage(canErase: state.logRules >= .v4)

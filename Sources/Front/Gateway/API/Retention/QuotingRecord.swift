@@ -29,15 +29,17 @@ struct QuotingRecord: Sendable {
     let action: String
     let subject: String
     let recordedAt: String
-    /// Whether the text is in a search term, a value that events were compared with, or an ignored
-    /// parameter.
+    /// Whether the text is in a search term, a query, a value that events were compared with, or an
+    /// ignored parameter.
     let isErasable: Bool
+    /// Whether it stays only because it quotes too little of a query.
+    let isSpared: Bool
     /// A JSON object without the text: who did what, and when.
     let summary: String
 
     /// Reads a row of a replay; nil if neither its subject nor a value of its details has the text.
     /// `applications` are the slugs of those that exist.
-    init?(_ row: [UInt8], containing text: TextCondition, applications: Set<String>) {
+    init?(_ row: [UInt8], containing text: QuotedText, applications: Set<String>) {
         var document: JSONDocument = JSONDocument()
         guard (try? document.parse(row.span)) != nil,
             let details = document.member("details", of: document.root, in: row.span)
@@ -50,17 +52,18 @@ struct QuotingRecord: Sendable {
         sequence = Sequence(RowSequence(row.span).value)
         // Marks and the records of removals consist of digests, which quote nothing.
         let isNamed: Bool = subject.utf8.count != 2 * Digest.byteCount && has(subject)
-        let isIgnored: Bool =
-            Self.knownParameters[action].map {
-                json.members(of: details, except: $0).contains(where: has)
-            } ?? false
+        var quotations: [String] =
+            Self.knownParameters[action].map { json.members(of: details, except: $0) } ?? []
+        if Self.erasableActions.contains(action) {
+            quotations += json.quotations(in: details, applications)
+        }
+        let isQuoted: Bool = quotations.contains(where: has)
         guard action != "audit_events_fmp/remove",
-            isNamed || isIgnored || json.strings(in: details).contains(where: has)
+            isNamed || isQuoted || json.strings(in: details).contains(where: has)
         else { return nil }
-        isErasable =
-            isIgnored
-            || Self.erasableActions.contains(action)
-                && json.quotations(in: details, applications).contains(where: has)
+        let isSelected: Bool = text.selects(quotations)
+        isErasable = isSelected
+        isSpared = isQuoted && !isSelected
         let address: String = json.string("address", of: details)
         summary = Self.summary(
             sequence,
@@ -92,6 +95,24 @@ struct QuotingRecord: Sendable {
             else { return nil }
             return condition.quotesEvents || !applications.contains(value) ? value : nil
         }
+    }
+
+    /// A query as it was written, and with the doubled quotes of its phrases as single ones.
+    static func quotations(inQuery query: String) -> [String] {
+        let quote: UInt8 = UInt8(ascii: "\"")
+        var unescaped: [UInt8] = []
+        var rest: ArraySlice<UInt8> = ArraySlice(query.utf8)
+        while let byte = rest.popFirst() {
+            unescaped.append(byte)
+            if byte == quote, rest.first == quote { rest.removeFirst() }
+        }
+        return [query, String(decoding: unescaped, as: UTF8.self)]
+    }
+
+    /// The longest part of `text` that a query has unchanged, also inside a phrase.
+    static func unescapedPart(of text: String) -> String {
+        let parts: [ArraySlice<UInt8>] = Array(text.utf8).split(separator: UInt8(ascii: "\""))
+        return String(decoding: parts.max { $0.count < $1.count } ?? [], as: UTF8.self)
     }
 
     private struct Row {
@@ -126,10 +147,11 @@ struct QuotingRecord: Sendable {
             return found
         }
 
-        /// The search term and the compared values of a request.
+        /// The search term, the query and the compared values of a request.
         func quotations(in details: Int, _ applications: Set<String>) -> [String] {
             parameters(in: details).flatMap { (name, values) -> [String] in
                 if name == "search.term" { return values }
+                if name == "q" { return values.flatMap(QuotingRecord.quotations(inQuery:)) }
                 let filters: [String] = name == "filters" ? values : values.map { "\(name):\($0)" }
                 return QuotingRecord.quotations(inFilters: filters, applications)
             }

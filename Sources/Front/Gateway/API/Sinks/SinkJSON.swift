@@ -7,7 +7,7 @@ enum SinkJSON {
     static let schema: Schema = .object([
         .required("name", .text()), .required("kind", .words(Sink.Kind.allCases.map(\.slug))),
         .required("address", .text()), .required("filters", .array(.text())),
-        .optional("search.term", .text()), .required("batch", .flag),
+        .optional("search.term", .text()), .optional("q", .text()), .required("batch", .flag),
         .required("without_notes", .flag), .required("administration", .flag),
         .required("newline_framing", .flag),
         .required("made_by", .text()), .required("created_at", .time),

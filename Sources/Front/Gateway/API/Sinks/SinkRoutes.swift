@@ -12,11 +12,7 @@ enum SinkRoutes {
     static let create: Route = Route(
         [.post], "/v1/sinks", summary: "Create a sink, which delivers events to a receiver",
         permission: ("sinks", "create"), body: .parameters,
-        parameters: [
-            .required(.name, .slug), .required(.kind, .slug), address,
-            .optional(.filters, .filters),
-            .optional(.searchTerm, .searchTerm), .optional(.from, .integer),
-        ] + options, response: .json(SinkJSON.schema)
+        parameters: createParameters, response: .json(SinkJSON.schema)
     ) { request, bytes, state, _ throws(Refusal) in
         try requireOwners(state)
         return try SinkSettings.create(&request, bytes, state)
@@ -58,8 +54,7 @@ enum SinkRoutes {
     static let update: Route = Route(
         [.post], "/v1/sinks/{name}/update", summary: "Change a sink's address, filters or options",
         permission: ("sinks", "update"), query: [name], body: .parameters,
-        parameters: [address, .optional(.filters, .filters), .optional(.searchTerm, .searchTerm)]
-            + options,
+        parameters: [address] + SubscriptionFilter.parameters + options,
         response: .json(SinkJSON.schema), handler: withSink(SinkSettings.update))
 
     static let indexSkipped: Route = Route(
@@ -93,6 +88,9 @@ enum SinkRoutes {
     private static let options: [RouteParameter] = Sink.Options.named.map {
         .optional($0.name, .flag)
     }
+    private static let createParameters: [RouteParameter] =
+        [.required(.name, .slug), .required(.kind, .slug), address]
+        + SubscriptionFilter.parameters + [.optional(.from, .integer)] + options
     private static let skippedRange: [NativeParameter] = [
         name, .sequence("from", "the first sequence"),
         .sequence("until", "the sequence to stop at, itself excluded"),

@@ -12,7 +12,8 @@ enum SinkSettings {
         try request.readBody(bytes)
         let name: String = SubscriptionCreation.name(&request.parameters)
         let sink: Sink = readSink(&request.parameters, rules: state.logRules)
-        let filter: SubscriptionFilter = SubscriptionFilter(&request, bytes, state)
+        let filter: SubscriptionFilter = SubscriptionFilter(
+            &request, bytes, application: Sink.application, state)
         let from: Sequence? = SubscriptionCreation.start(&request.parameters, bytes)
         let existing: SubscriptionRow? = state.directory?.sink(name)
         if let existing, !(existing.hasSettings(of: sink) && filter.isThat(of: existing)) {
@@ -23,7 +24,8 @@ enum SinkSettings {
         if let check = PositionCheck.plan(for: from, parameter: "from", state) { return check }
         let row: SubscriptionRow = SubscriptionRow(
             name: name, application: Sink.application, reach: .all, filters: filter.filters,
-            term: filter.term, maker: String(decoding: request.credential.writtenBy, as: UTF8.self),
+            term: filter.term, query: filter.query,
+            maker: String(decoding: request.credential.writtenBy, as: UTF8.self),
             position: from ?? .greatest, sink: sink)
         var details: [UInt8] = []
         SinkJSON.append(settingsOf: row, to: &details)
@@ -41,9 +43,11 @@ enum SinkSettings {
         try request.readBody(bytes)
         var update: SinkUpdate = readUpdate(
             &request.parameters, kind: row.sink?.kind, rules: state.logRules)
-        let filter: SubscriptionFilter = SubscriptionFilter(&request, bytes, state)
+        let filter: SubscriptionFilter = SubscriptionFilter(
+            &request, bytes, application: Sink.application, state)
         if request.parameters.set[.filters] != .absent { update.filters = filter.filters }
         if request.parameters.set[.searchTerm] != .absent { update.term = filter.term }
+        if request.parameters.set[.query] != .absent { update.query = filter.query }
         try request.parameters.validateInDeclaredOrder()
         guard update != SinkUpdate() else { return .subscription(row.name, of: Sink.application) }
         let change: DirectoryChange = .changeSink(row.id, .update(update))
@@ -124,6 +128,7 @@ enum SinkSettings {
         if let address = update.address { object.member("address", address, to: &output) }
         if let filters = update.filters { object.member("filters", filters, to: &output) }
         if let term = update.term { object.member("search.term", term, to: &output) }
+        if let query = update.query { object.member("q", query, to: &output) }
         let changed: Sink.Options = update.enabled.union(update.disabled)
         for (name, option) in Sink.Options.named where changed.contains(option) {
             object.name(name.text, to: &output)

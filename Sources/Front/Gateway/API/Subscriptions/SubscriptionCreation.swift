@@ -10,7 +10,8 @@ enum SubscriptionCreation {
         try request.readBody(bytes)
         let credential: Credential = request.credential
         let name: String = name(&request.parameters)
-        let filter: SubscriptionFilter = SubscriptionFilter(&request, bytes, state)
+        let filter: SubscriptionFilter = SubscriptionFilter(
+            &request, bytes, application: credential.application, state)
         let from: Sequence? = start(&request.parameters, bytes)
         let existing: SubscriptionRow? = state.directory?.subscription(
             name, of: credential.application)
@@ -24,7 +25,7 @@ enum SubscriptionCreation {
         let row: SubscriptionRow = SubscriptionRow(
             name: name, application: credential.application,
             reach: credential.authority.reach("events", "subscribe") ?? .own,
-            filters: filter.filters, term: filter.term,
+            filters: filter.filters, term: filter.term, query: filter.query,
             maker: String(decoding: credential.writtenBy, as: UTF8.self),
             position: from ?? .greatest)
         var details: [UInt8] = []

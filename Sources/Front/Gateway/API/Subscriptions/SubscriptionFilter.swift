@@ -2,41 +2,74 @@ import Bytes
 import PeerWire
 package import Records
 
-/// Which events a subscription or sink selects: its `filters` and `search.term`.
+/// Which events a subscription or sink selects: its `filters`, `search.term` and `q`.
 package struct SubscriptionFilter {
+    /// A stored condition that this gateway cannot parse. Without it, more events would be selected.
+    package struct StoredConditionError: Error, Equatable {
+        /// Quotes nothing of the condition: as the reason of a pause it cannot be erased.
+        package let message: String
+    }
+
+    /// The parameters that set them.
+    static let parameters: [RouteParameter] = [
+        .optional(.filters, .filters), .optional(.searchTerm, .searchTerm),
+        .optional(.query, .query),
+    ]
+
     let filters: [String]
     let term: String
+    /// Empty if it was blank.
+    let query: String
 
-    /// Reads them from the body, and adds their errors to the request's.
-    init(_ request: inout Request, _ bytes: Span<UInt8>, _ state: GatewayState) {
+    /// Reads them from the body, and adds their errors to the request's. Times are read as those of
+    /// `application`, as they will be once they are stored.
+    init(
+        _ request: inout Request, _ bytes: Span<UInt8>, application: String, _ state: GatewayState
+    ) {
         term = request.parameters.text(.searchTerm) ?? ""
         filters = request.parameters.texts(.filters, bytes, limit: IndexRequest.filterLimit) ?? []
+        let text: String = request.parameters.text(.query) ?? ""
         if filters.reduce(0, { $0 + $1.utf8.count }) > GatewayLimits.storedFilterBytes {
             request.parameters.fault(
                 .filters, .tooLong, "\(GatewayLimits.storedFilterBytes) bytes in all at most")
         }
-        _ = Self.parse(
-            filters, term, of: request.credential.application, &request.parameters, state)
+        let times: TimeReading = state.times(of: application)
+        let plain: EventFilter = Self.parse(filters, term, "", times, &request.parameters)
+        let hasQuery: Bool = Self.parse([], "", text, times, &request.parameters).query != nil
+        query = hasQuery ? text : ""
+        // A gateway of release 0.2.0 would deliver as if these conditions were not there.
+        guard state.logRules < .v4 else { return }
+        let detail: String = "only after `daybook upgrade finish`"
+        if hasQuery { request.parameters.fault(.query, .notAllowed, detail) }
+        if plain.query != nil {
+            request.parameters.fault(.filters, .notAllowed, "outcome: \(detail)")
+        }
     }
 
     /// Whether the row has exactly these conditions.
     func isThat(of row: SubscriptionRow) -> Bool {
         row.filters.hasSameBytes(as: filters) && row.term.hasSameBytes(as: term)
+            && row.query.hasSameBytes(as: query)
     }
 
     /// The events that the row selects, whoever owns them.
-    package static func filter(of row: SubscriptionRow, _ state: GatewayState) -> EventFilter {
-        // Its conditions were validated when they were stored.
-        var unused: ParameterReader = ParameterReader(route: SubscriptionRoutes.create)
-        return parse(row.filters, row.term, of: row.application, &unused, state)
+    package static func filter(
+        of row: SubscriptionRow, _ state: GatewayState
+    ) throws(StoredConditionError) -> EventFilter {
+        var parameters: ParameterReader = ParameterReader(route: SubscriptionRoutes.create)
+        let filter: EventFilter = parse(
+            row.filters, row.term, row.query, state.times(of: row.application), &parameters)
+        guard let fault = parameters.faults.first else { return filter }
+        throw StoredConditionError(
+            message: "this gateway cannot parse the stored `\(fault.parameter)`")
     }
 
     private static func parse(
-        _ filters: [String], _ term: String, of application: String,
-        _ parameters: inout ParameterReader, _ state: GatewayState
+        _ filters: [String], _ term: String, _ query: String, _ times: TimeReading,
+        _ parameters: inout ParameterReader
     ) -> EventFilter {
         var search: IndexRequest = IndexRequest()
-        (search.term, search.filters) = (term, filters)
-        return EventSelection.searchFilter(&parameters, search, state.times(of: application))
+        (search.term, search.filters, search.query) = (term, filters, query)
+        return EventSelection.searchFilter(&parameters, search, times)
     }
 }

@@ -6,6 +6,7 @@ enum SubscriptionJSON {
     static let schema: Schema = .object([
         .required("name", .text()), .required("application", .text()),
         .required("filters", .array(.text())), .optional("search.term", .text()),
+        .optional("q", .text()),
         .required("reach", .reach), .required("made_by", .text()), .required("created_at", .time),
         .required("next_sequence", .integer()), .optional("read_until", .time),
         .optional("behind", .integer()),
@@ -67,6 +68,7 @@ enum SubscriptionJSON {
         }
         array.close(to: &output)
         if !row.term.isEmpty { object.member("search.term", row.term, to: &output) }
+        if !row.query.isEmpty { object.member("q", row.query, to: &output) }
     }
 }
 

@@ -17,13 +17,22 @@ enum SubscriptionReading {
         let page: EventPage = try requestedPage(request, state)
         let access: EventAccess = try EventAccess(
             request.credential, to: .subscription(row.reach), state)
+        var filter: EventFilter
+        do throws(SubscriptionFilter.StoredConditionError) {
+            filter = try SubscriptionFilter.filter(of: row, state)
+        } catch {
+            return request.problem(
+                409, "subscription-unreadable",
+                "No events are returned, because \(error.message). Check the application's time "
+                    + "zone and order of dates, or delete the subscription and create it again "
+                    + "from its `next_sequence`.")
+        }
         let use: LeaseChange = row.lease.change(.hold, by: page.reader)
         guard row.reader == page.reader else {
             guard row.readUntil <= request.time.wall else { return inUse(row, request) }
             return try record(use, request, &uses)
         }
         uses.renew(use, at: request.time.wall, state)
-        var filter: EventFilter = SubscriptionFilter.filter(of: row, state)
         filter.reach = access.reach
         let slice: SliceRequest = SliceRequest(
             from: row.position, until: nil, form: .rows, byteLimit: GatewayLimits.pageBytes,

@@ -10,10 +10,8 @@ enum SubscriptionRoutes {
         [.post], "/v1/subscriptions",
         summary: "Create a subscription, which remembers a reader's position",
         permission: ("events", "subscribe"), body: .parameters,
-        parameters: [
-            .required(.name, .slug), .optional(.filters, .filters),
-            .optional(.searchTerm, .searchTerm),
-            .optional(.from, .integer),
+        parameters: [.required(.name, .slug)] + SubscriptionFilter.parameters + [
+            .optional(.from, .integer)
         ], response: .json(SubscriptionJSON.schema)
     ) { request, bytes, state, _ throws(Refusal) in
         try requireOwners(state)

@@ -1,0 +1,99 @@
+import JSON
+import Ledger
+import PeerWire
+import Records
+
+/// The `q` of an erasure. No request with one records its text.
+struct ErasureQuery {
+    let expression: QueryExpression
+    let quoted: QuotedText
+
+    /// Refuses a blank query, which would match every event.
+    init(
+        _ text: String, now: Timestamp, _ request: Request, _ state: GatewayState
+    ) throws(Refusal) {
+        let times: TimeReading = state.times(of: request.credential.application)
+        let query: EventQuery
+        do throws(QueryError) {
+            query = try EventQuery(parsing: text, now: now, times: times)
+        } catch {
+            var fault: ParameterFault = ParameterFault("q", .unrecognized, error.description)
+            (fault.position, fault.suggestion) = (error.position, error.suggestion)
+            throw Refusal.judging([fault])
+        }
+        guard !query.isBlank else {
+            throw Refusal.judging([ParameterFault("q", .empty, "at least one condition")])
+        }
+        expression = query.expression
+        quoted = QuotedText(query: text, query.expression)
+    }
+
+    /// Only those who may erase can search without a record of their query.
+    static func authorize(_ request: Request) throws(Refusal) {
+        try Authorization.authorize(request.credential.authority, ("audit_events_fmp", "erase"))
+    }
+
+    static let planSchema: Schema = .object([
+        .required("query_time", .time), .required("texts", .array(.text())),
+        .required("plan", .object([], isOpen: true)),
+    ])
+
+    /// The response to `POST /v1/erasures/plan`, whose body was read.
+    static func plan(_ request: inout Request, _ state: GatewayState) throws(Refusal) -> Response {
+        let text: String = request.parameters.text(.query) ?? ""
+        try request.parameters.validateInDeclaredOrder()
+        let now: Timestamp = request.time.wall
+        let query: ErasureQuery = try ErasureQuery(text, now: now, request, state)
+        var output: [UInt8] = []
+        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        object.member("query_time", RFC3339.text(now), to: &output)
+        object.member("texts", query.quoted.texts, to: &output)
+        object.name("plan", to: &output)
+        ErasurePlan(query.expression).root.append(to: &output)
+        object.close(to: &output)
+        return .json(output)
+    }
+
+    static let listingParameters: [NativeParameter] = [
+        .query("q", .text, "the query of the plan"),
+        .query("query_time", .time, "the query_time of the plan"),
+        .query("part", .number(UInt64(UInt16.max)), "the number of a part of the plan"),
+        .sequence("from", "the first sequence"),
+        .sequence("until", "stop before this sequence, which also decides the newest revisions"),
+        .query("keep_alive", .flag, "send an empty line after 15 seconds of silence"),
+    ]
+
+    /// The replay for `GET /v1/erasures/matches`.
+    static func listing(_ request: Request, _ state: GatewayState) throws(Refusal) -> ReplayPlan {
+        try authorize(request)
+        let access: EventAccess = try EventAccess(
+            request.credential, to: .replay(.auditEvents), state)
+        let parameters: NativeQuery = request.query
+        var faults: [ParameterFault] = []
+        let now: Timestamp =
+            RequestedQuery.time(parameters.word("query_time"), &faults) ?? request.time.wall
+        let index: UInt64 = parameters.sequence("part", &faults)?.value ?? 0
+        let from: Sequence = parameters.sequence("from", &faults) ?? .zero
+        let until: Sequence? = parameters.sequence("until", &faults)
+        var form: StreamForm = StreamForm(keepsAlive: parameters.flag("keep_alive", &faults))
+        guard faults.isEmpty else { throw Refusal.judging(faults) }
+        let query: ErasureQuery = try ErasureQuery(
+            parameters.word("q") ?? "", now: now, request, state)
+        let parts: [ErasurePlan.Part] = ErasurePlan(query.expression).parts
+        guard index < UInt64(parts.count) else {
+            throw Refusal.judging([ParameterFault("part", .notAllowed, "0 to \(parts.count - 1)")])
+        }
+        let part: ErasurePlan.Part = parts[Int(index)]
+        var filter: EventFilter = EventFilter()
+        filter.require(part.expression)
+        filter.reach = access.reach
+        if part.scope == .newestRevision { filter.newestBefore = until ?? .greatest }
+        form.isErasureListing = true
+        let slice: SliceRequest = SliceRequest(
+            from: from, until: until, form: .rows, byteLimit: GatewayLimits.pageBytes,
+            filter: filter)
+        return ReplayPlan(
+            access: access, slice: slice, newest: nil, form: form, follow: false, stale: false,
+            after: nil)
+    }
+}

@@ -1,0 +1,116 @@
+import Records
+
+/// What an erasure looks for in the cluster's own records: a search term, or the texts of a query.
+///
+/// A record with any of the texts is reported. It is erased only if it quotes them as the query
+/// combines them, so that erasing `order 48213` keeps the records of searches for other orders.
+struct QuotedText: Sendable {
+    private indirect enum Condition: Sendable {
+        case text(TextCondition)
+        case all([Condition])
+        case any([Condition])
+
+        func accepts(_ quotations: [[UInt8]]) -> Bool {
+            switch self {
+            case .text(let text): quotations.contains { text.isFound(in: $0) }
+            case .all(let operands): operands.allSatisfy { $0.accepts(quotations) }
+            case .any(let operands): operands.contains { $0.accepts(quotations) }
+            }
+        }
+    }
+
+    /// Where an administrative record has its subject and its details.
+    private static let attributes: TextCondition.Attributes = [.scriptName, .notes]
+
+    /// The words, phrases and values that are not negated.
+    let texts: [String]
+    private let sought: [TextCondition]
+    /// nil if there are only values of fields. They can be as short as `5`, so they erase nothing.
+    private let condition: Condition?
+    /// A record of the very same query is always erased.
+    private let query: String?
+
+    init(term: String) {
+        let text: TextCondition = TextCondition(term: term, in: Self.attributes)
+        texts = [term]
+        sought = [text]
+        condition = .text(text)
+        query = nil
+    }
+
+    /// `expression` is the parsed `query`.
+    init(query: String, _ expression: QueryExpression) {
+        let found: [String] = Self.texts(in: expression).filter { !$0.isEmpty }
+            .map { String(decoding: $0, as: UTF8.self) }
+        texts = found
+        sought = found.map { TextCondition(term: $0, in: Self.attributes) }
+        condition = Self.condition(for: expression)
+        self.query = query
+    }
+
+    /// Whether `value` has any of the texts.
+    func isFound(in value: [UInt8]) -> Bool { sought.contains { $0.isFound(in: value) } }
+
+    /// Whether something that quotes these texts is to be erased.
+    func selects(_ quotations: [String]) -> Bool {
+        if let query, quotations.contains(query) { return true }
+        return condition?.accepts(quotations.map { Array($0.utf8) }) ?? false
+    }
+
+    /// Accepts every administrative record that may have one of the texts, however a query quotes it.
+    var filter: EventFilter {
+        var filter: EventFilter = EventFilter()
+        filter.resources = .administration
+        let parts: [String] = texts.map { QuotingRecord.unescapedPart(of: $0) }
+        guard !parts.contains("") else { return filter }
+        let wanted: [TextCondition] = parts.map { TextCondition(term: $0, in: Self.attributes) }
+        if wanted.count == 1 {
+            // Nodes of every release know this.
+            filter.search = wanted[0]
+        } else {
+            filter.require(.any(wanted.map { .term(.text($0)) }))
+        }
+        return filter
+    }
+
+    private static func texts(in expression: QueryExpression) -> [[UInt8]] {
+        switch expression {
+        case .all(let operands), .any(let operands): operands.flatMap { texts(in: $0) }
+        case .not: []
+        case .term(let term): [text(of: term)]
+        }
+    }
+
+    /// Empty if the term quotes nothing of an event. Of a pattern it is the longest literal part.
+    private static func text(of term: QueryTerm) -> [UInt8] {
+        switch term {
+        case .word(let text), .text(let text): return text.folded
+        case .exact(let attribute, let value): return attribute == .application ? [] : value
+        case .pattern(let attribute, let pattern):
+            return attribute == .application ? [] : longestPart(of: pattern)
+        case .member(let member):
+            guard case .matches(let pattern) = member.test else { return [] }
+            return longestPart(of: pattern)
+        case .duration, .started, .recorded, .outcome, .finished: return []
+        }
+    }
+
+    private static func longestPart(of pattern: TextPattern) -> [UInt8] {
+        pattern.parts.max { $0.count < $1.count } ?? []
+    }
+
+    /// The expression with only its words and phrases that are not negated.
+    private static func condition(for expression: QueryExpression) -> Condition? {
+        switch expression {
+        case .all(let operands):
+            let conditions: [Condition] = operands.compactMap { condition(for: $0) }
+            return conditions.isEmpty ? nil : Condition.all(conditions)
+        case .any(let operands):
+            let conditions: [Condition] = operands.compactMap { condition(for: $0) }
+            return conditions.isEmpty ? nil : Condition.any(conditions)
+        case .term(.word(let text)), .term(.text(let text)):
+            return text.folded.isEmpty ? nil : Condition.text(text)
+        case .not, .term: return nil
+        }
+    }
+}

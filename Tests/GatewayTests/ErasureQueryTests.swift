@@ -1,0 +1,80 @@
+import HTTPWire
+import Ledger
+import PeerWire
+import Records
+import Testing
+
+@testable import Gateway
+
+/// What the gateway makes of the query of an erasure.
+@Suite struct ErasureQueryTests {
+    private static func expression(_ text: String) throws -> QueryExpression {
+        try EventQuery(parsing: text, now: TestGateway.start, times: TimeReading()).expression
+    }
+
+    /// Each part as its scope's first letter and its number of terms.
+    private static func outline(_ step: ErasurePlan.Step, _ parts: [ErasurePlan.Part]) -> String {
+        switch step {
+        case .part(let index):
+            let letter: String = parts[index].scope == .anyRevision ? "a" : "n"
+            return "\(letter)\(parts[index].expression.terms.count)"
+        case .all(let steps):
+            return "(\(steps.map { outline($0, parts) }.joined(separator: " & ")))"
+        case .any(let steps):
+            return "(\(steps.map { outline($0, parts) }.joined(separator: " | ")))"
+        }
+    }
+
+    @Test(arguments: [
+        ("ada", "a1"), ("ada host:h", "(a1 & a1)"), ("ada OR notes.a:1 OR started:>-1h", "a3"),
+        ("outcome:failed duration:>1s -ada", "n3"), ("-(ada bob)", "n2"),
+        ("-bob ada outcome:ok", "(a1 & n2)"), ("ada OR outcome:ok OR bob", "(a2 | n1)"),
+        ("(ada bob) OR -eve", "((a1 & a1) | n1)"),
+    ])
+    func `terms share a part only where one revision decides them`(
+        query: String, expected: String
+    ) throws {
+        let plan: ErasurePlan = ErasurePlan(try Self.expression(query))
+        #expect(Self.outline(plan.root, plan.parts) == expected)
+    }
+
+    @Test(arguments: [
+        ("order 48213", "48213 of an ORDER", true), ("order 48213", "order 7", false),
+        ("ada OR bob", "bob", true), ("ada -bob", "bob", false), ("ada host:h", "ada", true),
+        ("notes.rows:5", "order 512", false), ("notes.rows:5", "notes.rows:5", true),
+    ])
+    func `a record is erased if it quotes the texts as the query combines them`(
+        query: String, quotation: String, isErased: Bool
+    ) throws {
+        let text: QuotedText = QuotedText(query: query, try Self.expression(query))
+        #expect(text.selects([quotation]) == isErased)
+    }
+
+    @Test func `a listing has its part and the plan's moment`() throws {
+        var gateway: TestGateway = TestGateway()
+        gateway.make(.knowOwners, at: gateway.wall)
+        let moment: String = RFC3339.text(TestGateway.start)
+        gateway.wall = gateway.wall.advanced(byMicroseconds: 5_000_000)
+        let target: String =
+            "/v1/erasures/matches?q=recorded:%3E%3D-1s+-bob&until=9&query_time=\(moment)&part="
+        var filters: [EventFilter] = []
+        for part in 0..<2 {
+            let request: TestRequest = TestRequest.get(
+                "\(target)\(part)", bearer: TestGateway.manager.text)
+            guard case .replay(let replay) = gateway.admit(request).admission else { break }
+            #expect(replay.form.isErasureListing)
+            filters.append(replay.slice.filter)
+        }
+        #expect(filters.map(\.newestBefore) == [nil, Sequence(9)])
+        let since: Timestamp = TestGateway.start.advanced(byMicroseconds: -1_000_000)
+        #expect(filters.first?.recordedSince == since)
+    }
+
+    @Test(arguments: ["", "q=+", "q=(a", "q=a&part=1"])
+    func `a listing without a valid query or part is refused`(parameters: String) {
+        var gateway: TestGateway = TestGateway()
+        let request: TestRequest = TestRequest.get(
+            "/v1/erasures/matches?\(parameters)", bearer: TestGateway.administrator.text)
+        #expect(gateway.answer(request).status == 400)
+    }
+}
