@@ -4,7 +4,8 @@
 Written from docs/reference/segment-format.md and record-format.md alone; nothing is shared with the
 server's code. It needs checksums.py, compressed_segments.py and pruned_runs.py beside it, and libzstd.
 Prints one JSON object an event, in sequence order, with the members that
-`daybook replay --resource all` gives it. What compaction left of an event has "compacted": true,
+`daybook replay --resource all` gives it, except the outcome and the writer's name, which are
+not stored. What compaction left of an event has "compacted": true,
 what an erasure left "erased": true, what an expiry left "expired": true, and no more than was left.
 A pruned run is one object with "count" and "subtrees". What an erasure hides and no
 compaction has taken away yet is printed: it is in the files.

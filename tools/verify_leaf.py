@@ -4,7 +4,8 @@
     verify_leaf.py SALT_HEX [--strict] < row.json
 
 Reads one JSON line as `GET /v1/events` gives it. Prints `ok` and the hash, then the members that the hash
-does not cover. verify_proof.py shows that this hash is in the log.
+does not cover. The outcome is covered if it follows from the notes by docs/reference/outcome.md.
+verify_proof.py shows that this hash is in the log.
 Exit codes: 0 the same hash; 1 another hash, no row, or with --strict a member that is not covered; 2 usage.
 The layout is docs/reference/record-format.md. This file needs no other, and shares no code with the server.
 """
@@ -17,6 +18,7 @@ import json
 import re
 import struct
 import sys
+import unicodedata
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
@@ -44,6 +46,49 @@ FIELDS = {
 PRESENCE = {"stop_time": 1, "notes": 2, "updated_in": 4}
 # These hold JSON as it was sent, and have a length of 32 bits.
 JSON_FIELDS = ("notes", "details")
+
+# The vocabulary of docs/reference/outcome.md.
+WORD_LISTS = {
+    "failure": """
+        error errors errored errorcode lasterror fail fails failed failure failures fatal fehler fehlern
+        fehlercode fehlernummer fehlerhaft fehlschlag fehlgeschlagen gescheitert erreur erreurs echec
+        echecs echoue echouee echoues echouees errore errori fallito fallita falliti fallite fallimento
+        errores fallo fallos falla fallas fallado fallido fallida fallidos fallidas erro erros falha
+        falhas falhou falharam fout fouten foutcode foutmelding mislukt mislukte fel felet felkod
+        misslyckades misslyckad misslyckat misslyckade エラー ｴﾗｰ 失敗 错误 錯誤 失败 出错 오류 에러
+        실패
+    """,
+    "negation": """
+        not never none null false nicht nein non nao niet inte ej 无 無 未 没 没有 沒有
+    """,
+    "wide negation": """
+        no without zero kein keine keinen keinem keiner ohne aucun aucune sans pas nessun nessuno nessuna
+        senza sin ningun ninguno ninguna sem nenhum nenhuma geen zonder inga inget ingen utan
+    """,
+    "trailing negation": """
+        free なし 無し ない ありません しません していません 없 없음 않
+    """,
+    "filler": """
+        code count number nr is was any は が も の 件 数 個 コード 番号 発生 个 条 码 代码 发生 发现 出现
+        任何 가 는 이 의 개 건 코드 발생 하지
+    """,
+}
+WORD_KINDS = {word: kind for kind, words in WORD_LISTS.items() for word in words.split()}
+LETTERS = "A-Za-z\u00c0-\u00d6\u00d8-\u00f6\u00f8-\u024f"
+CJK_WORDS = sorted((word for word in WORD_KINDS if not word.isascii()), key=len, reverse=True)
+TOKEN = re.compile(
+    f"(?P<word>[{LETTERS}][{LETTERS}\u0300-\u036f]*)"
+    f"|(?P<zero>0(?![.,:]?[0-9]|[{LETTERS}]))|(?P<number>[0-9]+(?:[.,:][0-9]+)*)"
+    f"|(?P<cjk>{'|'.join(CJK_WORDS)}|[\u3040-\ud7a3\uff66-\uff9f])"
+    f"|(?P<space>[ \u00a0\u202f\u3000'\u2019_]|-(?=[{LETTERS}]))"
+    r'|(?P<bracket>[()\[\]"#])|(?P<colon>[:=])|(?P<separator>.)',
+    re.DOTALL,
+)
+GAPS = ("space", "bracket", "colon", "separator")
+FULL_WIDTH = {code: code - 0xFEE0 for code in range(0xFF01, 0xFF5F)}
+UNACCENTED = {code: unicodedata.normalize("NFD", chr(code))[0] for code in range(0xC0, 0x100)} | {
+    code: "" for code in range(0x300, 0x370)
+}
 
 # The members of a JSON object: each name with the text of its value.
 Members = dict[str, str]
@@ -202,6 +247,95 @@ def derived_members(record: Record, salt: bytes) -> Members:
     }
 
 
+def tokens(text: str) -> list[tuple[str, str]]:
+    """The kind of each token, and the gap in front of it."""
+    found, gap = [], "space"
+    for match in TOKEN.finditer(text.translate(FULL_WIDTH)):
+        kind = str(match.lastgroup)
+        if kind in GAPS:
+            gap = max(gap, kind, key=GAPS.index)
+            continue
+        kind = WORD_KINDS.get(match[0].translate(UNACCENTED).lower(), kind)
+        if kind != "filler":
+            found.append((kind, gap))
+            gap = "space"
+    return found
+
+
+def text_reports_failure(text: str) -> bool:
+    found = tokens(text) + [("word", "separator")] * 2
+    phrase: list[str] = []
+    for (kind, gap), (following, next_gap), (_, last_gap) in zip(found, found[1:], found[2:], strict=False):
+        phrase = phrase[-3:] if gap == "space" else []
+        previous, ends_phrase = phrase[-1] if phrase else "", last_gap != "space"
+        has_count = previous in ("zero", "number")
+        has_code = following in ("zero", "number") and next_gap != "separator"
+        if (
+            kind != "failure"
+            or previous in ("negation", "wide negation")
+            or (next_gap == "space" and following == "trailing negation")
+            or (next_gap == "colon" and following.endswith("negation") and ends_phrase)
+        ):
+            counts = False
+        elif has_code and (next_gap == "colon" or ends_phrase or not has_count):
+            counts = following == "number"
+        else:
+            counts = previous == "number" if has_count else not {"wide negation", "zero"} & set(phrase)
+        if counts:
+            return True
+        phrase.append(kind)
+    return False
+
+
+def member_reports_failure(name: str, value: object) -> bool:
+    if name in ("status", "result", "level"):
+        return isinstance(value, str) and value.lower() in ("error", "failed", "failure", "fatal")
+    if name in ("success", "ok"):
+        return value is False
+    is_blank = not value.strip("0.- ") if isinstance(value, str) else not value
+    return name in ("error", "errors", "errorcode", "lasterror", "exitcode") and not is_blank
+
+
+def outcome_members(fields: dict[str, str]) -> Members:
+    """How a row shows the outcome of an audit event with these fields."""
+
+    def is_nonzero(number: str) -> int:
+        return int(bool(re.match(r"[-0.]*[1-9]", number)))
+
+    # Objects become tuples of their members, and numbers 0 or 1.
+    text = fields.get("notes", "[]")
+    notes = json.loads(text, object_pairs_hook=tuple, parse_int=is_nonzero, parse_float=is_nonzero)
+    notes = list(enumerate(notes if isinstance(notes, list) else []))
+    members = [
+        (index, name.replace("_", "").lower(), value)
+        for index, note in notes
+        if isinstance(note, tuple)
+        for name, value in note
+        if name.isascii()
+    ]
+    stated = [
+        (value.lower(), index, "stated")
+        for index, name, value in members
+        if name == "outcome"
+        and isinstance(value, str)
+        and value.isascii()
+        and value.lower() in ("ok", "failed")
+    ]
+    decisions = stated[-1:]
+    decisions += [
+        ("failed", index, "member") for index, *member in members if member_reports_failure(*member)
+    ]
+    decisions += [
+        ("failed", index, "text")
+        for index, note in notes
+        if isinstance(note, str) and text_reports_failure(note)
+    ]
+    if not decisions:
+        return {"outcome": quoted("ok" if "stop_time" in fields else "running")}
+    outcome, index, rule = decisions[0]
+    return {"outcome": quoted(outcome), "outcome_note": str(index), "outcome_rule": quoted(rule)}
+
+
 def verify_row(row: Members, salt: bytes) -> tuple[str, list[str]]:
     """The leaf hash, and the members that it does not cover. ValueError if the row contradicts itself."""
     record = Record.of_row(row)
@@ -215,6 +349,9 @@ def verify_row(row: Members, salt: bytes) -> tuple[str, list[str]]:
         if row.get(name, value) != value:
             raise ValueError(f"its {name} is not what its record says")
     covered = {*record.fields, *derived, "sequence", "revision", "recorded_at", "leaf_hash"}
+    if record.resource == AUDIT_EVENT:
+        # Another outcome is no contradiction: a later release may have other rules.
+        covered |= {name for name, value in outcome_members(record.fields).items() if row.get(name) == value}
     return found, [name for name in row if name not in covered]
 
 

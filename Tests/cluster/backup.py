@@ -14,7 +14,7 @@ from support import harness
 from support.files import fill, flip, small_disk
 from support.harness import BINARY, Cluster, Daybook, Suite, is_ready, until
 from support.load import Load, account_for
-from support.offline import daybook, listed, read_log
+from support.offline import as_stored, daybook, listed, read_log
 from support.ports import allocate
 from support.removal_records import ACTION as REMOVAL_ACTION
 from support.stored_files import flip_stored, holding
@@ -32,11 +32,8 @@ def backup(cluster, directory, expected=0):
 
 
 def events(port, token):
-    """As the log has them: names are the gateway's."""
-    rows = replay(port, token, "resource=all")
-    for row in rows:
-        row.pop("written_by_name", None)
-    return rows
+    """As the log has them."""
+    return as_stored(replay(port, token, "resource=all"))
 
 
 @contextlib.contextmanager

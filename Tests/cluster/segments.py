@@ -12,7 +12,7 @@ import tempfile
 from support.files import fill, flip, stop
 from support.harness import ROOT, Cluster, Suite, is_running, until
 from support.load import Load
-from support.offline import daybook, listed, read_log, snapshot
+from support.offline import as_stored, daybook, listed, read_log, snapshot
 from support.ports import allocate
 from support.stored_files import plain_bytes
 from support.wire import CREATE, ask, bearer, equal, event, holds, json_lines, post
@@ -76,13 +76,10 @@ def check_pictures(cluster):
 
 
 def replayed(cluster):
-    """What a replay prints of the log; the names of writers are the gateway's."""
+    """What a replay prints of the log."""
     out, _ = daybook("replay", "--resource", "all", "--to", f"http://127.0.0.1:{cluster.base}",
                      environment={"DAYBOOK_TOKEN": cluster.admin_token})
-    rows = [json.loads(line) for line in out.splitlines()]
-    for row in rows:
-        row.pop("written_by_name", None)
-    return rows
+    return as_stored(json.loads(line) for line in out.splitlines())
 
 
 def check_reader(cluster, node):

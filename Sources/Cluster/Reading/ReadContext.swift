@@ -1,5 +1,5 @@
 package import Ledger
-import PeerWire
+package import PeerWire
 package import Records
 package import RevisionTables
 package import SegmentLog
@@ -22,6 +22,8 @@ package struct ReadContext {
     private static let rowsPerLookup = 64
     /// Look-ups that were made in the index of revisions, beside those in blocks of tables.
     package private(set) var lookups = 0
+    /// Gateways before `PeerVersion.v6`.
+    package var olderClients: [ClientID] = []
 
     package init(
         _ ledger: Ledger, _ catalogue: Catalogue, _ tables: IndexTables, leader: NodeID?,
@@ -72,10 +74,12 @@ package struct ReadContext {
         _ request: SliceRequest, _ layout: ReadJob.Layout, _ client: ClientID, _ head: RowsHead,
         hidden: [Sequence], _ pieces: [ReadJob.Piece]
     ) -> ReadJob {
-        ReadJob(
+        var job: ReadJob = ReadJob(
             request, layout: layout, for: client, head: head, hidden: hidden, pieces: pieces,
             archive: catalogue.archive, tables: tables,
             indexed: min(ledger.index.firstSequence, tables.nextSequence))
+        job.includesOutcome = !olderClients.contains(client)
+        return job
     }
 
     // MARK: One event

@@ -51,6 +51,7 @@ extension Replica {
             log.ledger, log.catalogue, index.tables, leader: log.consensus.leader,
             staleMilliseconds: staleMilliseconds(now: turn.now), now: turn.now,
             held: { cache[$0] })
+        context.olderClients = clients.filter { $0.version < .v6 }.map(\.id)
         do throws(IndexDamage) {
             let isWhole = try reads.begin(
                 &context, patienceNanoseconds: log.settings.pageWaitNanoseconds, into: &turn.reads

@@ -5,10 +5,12 @@ import JSON
 /// One event as it is read: the parameters as sent, then what the log says of it, as a JSON object.
 package enum EventRow {
     /// Appends the row of `record` (in `bytes`) and a line feed to `output`. `noteBytes`: of notes there is their
-    /// beginning alone, as text.
+    /// beginning alone, as text. `includesOutcome` is false for rows whose bytes are frozen: those in
+    /// proofs, and those for gateways before `PeerVersion.v6`.
     package static func append(
         _ record: RecordView, in bytes: Span<UInt8>, sequence: Sequence, recordedAt: Timestamp,
-        leaf: inout Leaf, noteBytes: Int? = nil, to output: inout [UInt8]
+        leaf: inout Leaf, noteBytes: Int? = nil, includesOutcome: Bool = false,
+        to output: inout [UInt8]
     ) {
         output.append(UInt8(ascii: "{"))
         if record.resource == .administration {
@@ -18,6 +20,7 @@ package enum EventRow {
             if let details = record.notes { appendJSON(bytes, details, to: &output) }
         } else {
             appendParameters(record, bytes, noteBytes: noteBytes, to: &output)
+            if includesOutcome { OutcomeDecision(of: record, in: bytes).append(to: &output) }
         }
         JSONWriter.appendRaw(",\"sequence\":", to: &output)
         JSONWriter.append(sequence.value, to: &output)
@@ -46,7 +49,8 @@ package enum EventRow {
 
     /// Appends what names an event and says when it ran, as a row.
     package static func appendSummary(
-        _ record: RecordView, in bytes: Span<UInt8>, sequence: Sequence, to output: inout [UInt8]
+        _ record: RecordView, in bytes: Span<UInt8>, sequence: Sequence,
+        includesOutcome: Bool = false, to output: inout [UInt8]
     ) {
         member("{\"unique_id\":", bytes, record.uniqueID, to: &output)
         member(",\"script_name\":", bytes, record.scriptName, to: &output)
@@ -55,6 +59,9 @@ package enum EventRow {
             member(",\"stop_time\":", bytes, stopTime, to: &output)
         }
         appendTimes(record, to: &output)
+        if includesOutcome, record.resource == .auditEvent {
+            OutcomeDecision(of: record, in: bytes).append(to: &output)
+        }
         JSONWriter.appendRaw(",\"sequence\":", to: &output)
         JSONWriter.append(sequence.value, to: &output)
         JSONWriter.appendRaw(",\"revision\":", to: &output)

@@ -35,7 +35,8 @@ enum HistoryCommand {
     static func table(_ rows: [UInt8]) throws(CommandFailure) -> Table {
         var table = Table([
             ("REVISION", .right), ("SEQUENCE", .right), ("RECORDED AT", .left), ("STARTED", .left),
-            ("LASTED", .right), ("WRITTEN BY", .left), ("NAME", .left), ("NOTES", .left),
+            ("LASTED", .right), ("OUTCOME", .left), ("WRITTEN BY", .left), ("NAME", .left),
+            ("NOTES", .left),
         ])
         for line in rows.split(separator: 0x0A) {
             let answer = try JSONAnswer(Array(line))
@@ -46,7 +47,8 @@ enum HistoryCommand {
             table.append([
                 answer.text("revision", root), answer.text("sequence", root),
                 EventTimes.local("recorded_at", root, answer), EventTimes.started(root, answer),
-                EventTimes.lasted(root, answer), answer.text("written_by", root),
+                EventTimes.lasted(root, answer), answer.text("outcome", root),
+                answer.text("written_by", root),
                 answer.text("written_by_name", root), gone ?? answer.text("notes", root),
             ])
         }

@@ -32,6 +32,12 @@ def read_log(directory):
     return list(log.rows()), log.problems
 
 
+def as_stored(rows):
+    """Replayed rows without what is in no file: names of writers, and outcomes."""
+    derived = ("written_by_name", "outcome", "outcome_note", "outcome_rule")
+    return [{name: value for name, value in row.items() if name not in derived} for row in rows]
+
+
 def snapshot(directory):
     """Names, sizes and times of all files."""
     return sorted((entry.name, entry.stat().st_size, entry.stat().st_mtime_ns)

@@ -10,7 +10,8 @@ enum OTLPEncoder {
         ("daybook.unique_id", "unique_id"), ("daybook.script_name", "script_name"),
         ("daybook.file_name", "file_name"), ("daybook.start_time", "start_time"),
         ("daybook.stop_time", "stop_time"), ("daybook.action", "action"),
-        ("daybook.subject", "subject"),
+        ("daybook.subject", "subject"), ("daybook.outcome", "outcome"),
+        ("daybook.outcome_rule", "outcome_rule"),
     ]
 
     static func request(
@@ -84,6 +85,9 @@ enum OTLPEncoder {
         }
         if let text = facts.text("updated_in", rows) {
             record.append(attribute: "daybook.updated_in", text, 6)
+        }
+        if let note = facts.integer("outcome_note", rows) {
+            record.append(attribute: "daybook.outcome_note", note)
         }
         record.append(attribute: "daybook.sequence", sequence)
         if let revision = facts.integer("revision", rows) {

@@ -1,3 +1,5 @@
+import Records
+
 /// The schemas of events. Nodes write the rows (`EventRow`), and `Envelope` writes receipts.
 enum EventJSON {
     /// An audit event. One that was erased or compacted has only a few of the members.
@@ -10,13 +12,17 @@ enum EventJSON {
             .optional("notes", .array(.any)), .optional("notes_short", .text()),
             .optional("updated_in", .text()),
             .optional("start_time_utc", .time), .optional("stop_time_utc", .time),
-            .optional("duration_seconds", .number),
+            .optional("duration_seconds", .number), .optional("outcome", outcome),
+            .optional("outcome_note", .integer()), .optional("outcome_rule", outcomeRule),
             .optional("erased", .constant(true)), .optional("compacted", .constant(true)),
             .required("sequence", .integer()), .optional("revision", .integer()),
             .required("recorded_at", .time), .required("leaf_hash", .hexadecimal(64)),
             .optional("application", .text()), .optional("written_by", .text()),
             .optional("written_by_name", .text()),
         ]))
+
+    private static let outcome: Schema = .words(EventOutcome.allCases.map(\.name))
+    private static let outcomeRule: Schema = .words(["stated", "member", "text"])
 
     /// Consecutive expired events, from `first_sequence` through `sequence`.
     static let expired: Schema = .object([
@@ -29,7 +35,8 @@ enum EventJSON {
         .required("unique_id", .text()), .required("script_name", .text()),
         .required("start_time", .text()), .optional("stop_time", .text()),
         .optional("start_time_utc", .time), .optional("stop_time_utc", .time),
-        .optional("duration_seconds", .number),
+        .optional("duration_seconds", .number), .optional("outcome", outcome),
+        .optional("outcome_note", .integer()), .optional("outcome_rule", outcomeRule),
         .required("sequence", .integer()), .required("revision", .integer()),
     ])
 

@@ -40,10 +40,15 @@ struct EventSheet {
 
     /// The table of events always has the column `removed`. That of administrative events has it
     /// last and only with `includesRemoved`, because tars are verified against the one without.
-    init(ofAdministration: Bool, includesRemoved: Bool, guardsInnerSigns: Bool) {
+    /// `includesOutcome` adds a last column to the table of events.
+    init(
+        ofAdministration: Bool, includesRemoved: Bool, includesOutcome: Bool = false,
+        guardsInnerSigns: Bool
+    ) {
         cells = SheetCells(guardsInnerSigns: guardsInnerSigns)
         let removed: [Column] = includesRemoved ? [("removed", "", .removal)] : []
-        columns = ofAdministration ? Self.administration + removed : Self.events
+        let outcome: [Column] = includesOutcome ? [("outcome", "outcome", .text)] : []
+        columns = ofAdministration ? Self.administration + removed : Self.events + outcome
     }
 
     /// A mark by which Excel knows UTF-8, and the columns' names.

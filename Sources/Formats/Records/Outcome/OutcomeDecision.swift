@@ -1,0 +1,62 @@
+import JSON
+
+/// An outcome, and the note that decided it.
+package struct OutcomeDecision: Equatable, Sendable {
+    /// In the order of their precedence.
+    package enum Rule: Equatable, Sendable {
+        /// The member `outcome` of an object.
+        case stated
+        /// Another member of an object that reports a failure.
+        case member
+        /// A word for a failure in a string.
+        case text
+    }
+
+    package struct Reason: Equatable, Sendable {
+        package let rule: Rule
+        /// Index into the notes, from 0.
+        package let note: Int
+    }
+
+    package let outcome: EventOutcome
+    /// nil if no note decided.
+    package let reason: Reason?
+
+    package init(of record: RecordView, in bytes: Span<UInt8>) {
+        self.init(
+            notes: bytes.extracting(record.notes ?? 0..<0), hasStopTime: record.stopTime != nil)
+    }
+
+    /// `notes`: a JSON array as it was sent, or nothing.
+    package init(notes: Span<UInt8>, hasStopTime: Bool) {
+        let decided: OutcomeDecision? = notes.isEmpty ? nil : NotesScanner.decision(of: notes)
+        self = decided ?? OutcomeDecision(hasStopTime ? .ok : .running)
+    }
+
+    package init(_ outcome: EventOutcome) {
+        self.outcome = outcome
+        reason = nil
+    }
+
+    package init(_ outcome: EventOutcome, by rule: Rule, note: Int) {
+        self.outcome = outcome
+        reason = Reason(rule: rule, note: note)
+    }
+
+    /// Appends the members of a row, each after a comma.
+    func append(to output: inout [UInt8]) {
+        switch outcome {
+        case .ok: JSONWriter.appendRaw(",\"outcome\":\"ok\"", to: &output)
+        case .failed: JSONWriter.appendRaw(",\"outcome\":\"failed\"", to: &output)
+        case .running: JSONWriter.appendRaw(",\"outcome\":\"running\"", to: &output)
+        }
+        guard let reason else { return }
+        JSONWriter.appendRaw(",\"outcome_note\":", to: &output)
+        JSONWriter.append(UInt64(reason.note), to: &output)
+        switch reason.rule {
+        case .stated: JSONWriter.appendRaw(",\"outcome_rule\":\"stated\"", to: &output)
+        case .member: JSONWriter.appendRaw(",\"outcome_rule\":\"member\"", to: &output)
+        case .text: JSONWriter.appendRaw(",\"outcome_rule\":\"text\"", to: &output)
+        }
+    }
+}
