@@ -1,33 +1,33 @@
-"""Conditions and text search, as docs/reference/http-api.md defines them."""
+"""Conditions, text search and `q` of one request, as docs/reference/http-api.md defines them."""
 
-import json
-import unicodedata
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import times
+from expressions import And, Context, Expression, conjuncts, required_times
+from outcome_rules import OUTCOMES
+from texts import contains
+from violations import expect
 
 EXACT = ("unique_id", "script_name", "host_name", "file_name", "updated_in", "application")
 NEGATED = tuple(f"not_{name}" for name in EXACT[1:])
 FLAGS = ("running", "finished")
 TIMES = ("since", "until_time", "recorded_since", "recorded_until")
 DURATIONS = ("longer_than", "shorter_than")
-CONDITIONS = (*EXACT, *NEGATED, *FLAGS, *TIMES, *DURATIONS)
+CONDITIONS = (*EXACT, *NEGATED, *FLAGS, *TIMES, *DURATIONS, "outcome")
 SEARCHED = ("unique_id", "script_name", "host_name", "file_name", "notes", "updated_in")
 # These can be decided for an entry whose content is gone.
 WITHOUT_CONTENT = ("unique_id", "recorded_since", "recorded_until")
 LONGEST_DURATION = 10**12
+QUERY_TIME: str = "daybook-query-time"
 
 
-def fold(text):
-    return unicodedata.normalize("NFC", unicodedata.normalize("NFD", text).casefold())
+def read_time(text: str, zone: str) -> int:
+    """The only times without an offset that conditions get are dates."""
+    return int(times.parse(text) if "T" in text else times.from_local(times.parse(text), zone))
 
 
-def searched_text(value):
-    return value if isinstance(value, str) else json.dumps(value, ensure_ascii=False)
-
-
-def holds(name, value, entry):
-    if name in EXACT:
+def holds(name, value, entry, zone="UTC"):
+    if name in (*EXACT, "outcome"):
         return entry.row.get(name) == value
     if name in NEGATED:
         return entry.row.get(name.removeprefix("not_")) != value
@@ -35,7 +35,7 @@ def holds(name, value, entry):
         return (entry.duration is None) == (name == "running")
     if name in TIMES:
         moment = entry.recorded_at if name.startswith("recorded") else entry.start
-        return (moment >= times.parse(value)) == name.endswith("since")
+        return (moment >= read_time(value, zone)) == name.endswith("since")
     if entry.duration is None:
         return False
     limit = int(value) * times.SECOND
@@ -43,6 +43,8 @@ def holds(name, value, entry):
 
 
 def is_valid(name, value):
+    if name == "outcome":
+        return value in OUTCOMES
     if name in DURATIONS:
         return str(value).isdigit() and int(value) <= LONGEST_DURATION
     if name in TIMES:
@@ -51,6 +53,10 @@ def is_valid(name, value):
         except ValueError:
             return False
     return name in CONDITIONS and value != ""
+
+
+def is_valid_query_time(text: str) -> bool:
+    return "T" in text and times.parse(text) >= 0
 
 
 def as_list(value):
@@ -62,6 +68,9 @@ class Query(NamedTuple):
     term: str = ""
     attributes: tuple = SEARCHED
     is_valid: bool = True
+    # The value of `q`, which is a `QueryText` unless it is empty.
+    text: str = ""
+    context: Context = Context()
 
     @classmethod
     def of_replay(cls, parameters):
@@ -81,27 +90,64 @@ class Query(NamedTuple):
     def build(cls, conditions, filters, parameters):
         term = parameters.get("search.term", "")
         attributes = tuple(as_list(parameters.get("search.attributes", []))) or SEARCHED
+        text: Any = parameters.get("q", "")
         valid = (
             all(is_valid(*condition) for condition in conditions)
             and len(filters) <= 16
             and len(term.encode()) <= 1024
-            and all(len(text.encode()) <= 1040 for text in filters)
+            and all(len(each.encode()) <= 1040 for each in filters)
             and set(attributes) <= set(SEARCHED)
+            and (not text or text.tree is not None)
         )
-        return cls(tuple(conditions), term, attributes, valid)
+        zone: str = parameters.get("time_zone", "UTC") if parameters.get("filters_in_time_zone") else "UTC"
+        return cls(tuple(conditions), term, attributes, valid, text, Context(zone=zone))
+
+    @property
+    def tree(self) -> Expression:
+        return self.text.tree if self.text else And()
+
+    def at(self, header: str | None, given: dict[str, Any]) -> "Query":
+        """With the moment of relative times that a response has in `Daybook-Query-Time`."""
+        if not self.text.strip():
+            return self
+        expect(header is not None, True, "a response does not confirm its query")
+        now: int = times.parse(header)
+        expect(now, times.parse(given.get("query_time", header)), "a wrong `Daybook-Query-Time`")
+        return self._replace(context=self.context._replace(now=now))
 
     @property
     def needs_content(self):
-        return bool(self.term) or any(name not in WITHOUT_CONTENT for name, _ in self.conditions)
+        return (
+            bool(self.term)
+            or any(name not in WITHOUT_CONTENT for name, _ in self.conditions)
+            or len(required_times(self.tree, "recorded")) < len(conjuncts(self.tree))
+        )
+
+    def start_bounds(self) -> tuple[int | None, int | None]:
+        """The period of start times to which the request limits itself; None where that is open."""
+        bounds: list[Any] = [term.bounds(self.context) for term in required_times(self.tree, "started")]
+        for name, value in self.conditions:
+            if name in ("since", "until_time"):
+                moment: int = read_time(value, self.context.zone)
+                bounds.append((moment, None) if name == "since" else (None, moment))
+        return (
+            max((since for since, _ in bounds if since is not None), default=None),
+            min((until for _, until in bounds if until is not None), default=None),
+        )
+
+    def meets(self, entry: Any, names: tuple[str, ...]) -> bool:
+        """The conditions with these names, and the recording times that `q` requires."""
+        named: list[Any] = [condition for condition in self.conditions if condition[0] in names]
+        return all(holds(*condition, entry, self.context.zone) for condition in named) and all(
+            term.holds(entry, self.context) for term in required_times(self.tree, "recorded")
+        )
 
     def matches(self, entry):
         """True or False; None where the manual does not say."""
         if entry.content is None and self.needs_content:
-            decidable = [condition for condition in self.conditions if condition[0] in WITHOUT_CONTENT]
-            return None if all(holds(*condition, entry) for condition in decidable) else False
+            return None if self.meets(entry, WITHOUT_CONTENT) else False
         if entry.state != "live" and self.needs_content:
             return False
-        if not all(holds(name, value, entry) for name, value in self.conditions):
+        if not self.meets(entry, CONDITIONS) or not self.tree.holds(entry, self.context):
             return False
-        texts = (searched_text(entry.row[name]) for name in self.attributes if name in entry.row)
-        return not self.term or any(fold(self.term) in fold(text) for text in texts)
+        return not self.term or any(contains(entry, name, self.term) for name in self.attributes)

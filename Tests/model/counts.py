@@ -1,83 +1,61 @@
 """Counts and volume."""
 
 import collections
-import re
-import zoneinfo
 
 import horizon
 import times
-from conditions import SEARCHED, Query, as_list
+from buckets import Buckets
+from conditions import QUERY_TIME, SEARCHED, Query, as_list
+from drawn_queries import count_use
 from searches import matches
-from violations import Violation, brief, expect, expect_status
-
-# Outside of these years, zones have offsets with seconds, and Python's dates overflow.
-ORDINARY_TIMES = range(times.parse("1996-01-01"), times.parse("2100-01-01"))
+from sums import PERCENTILE_ERROR, PERCENTILES, RANKS, compare_sums
+from violations import Violation, expect, expect_status
 
 
-def durations(entries):
-    return [entry.duration for entry in entries if entry.duration is not None]
-
-
-RANKS = {
-    "count": len,
-    "running": lambda entries: len(entries) - len(durations(entries)),
-    "seconds": lambda entries: sum(durations(entries)),
-    "longest": lambda entries: max(durations(entries), default=0),
-    "average": lambda entries: sum(durations(entries)) // max(len(durations(entries)), 1),
-}
-
-
-def expect_seconds(found, microseconds, problem):
-    """Responses have three decimals, and a float of 10^12 seconds has hardly more."""
-    expected = microseconds / times.SECOND
-    if found is None or abs(found - expected) > 0.002 + expected * 1e-14:
-        raise Violation("equal", problem, f"found {found}, expected {expected}")
-
-
-def compare_totals(totals, entries):
-    expect(totals["count"], len(entries), "a wrong `count`")
-    expect(totals["running"], RANKS["running"](entries), "a wrong `running`")
-    expect_seconds(totals["seconds"], RANKS["seconds"](entries), "a wrong `seconds`")
-    if durations(entries):
-        longest = RANKS["longest"](entries)
-        expect_seconds(totals.get("longest_seconds"), longest, "a wrong `longest_seconds`")
-        candidates = [entry.sequence for entry in entries if entry.duration == longest]
-        if totals.get("longest_sequence") not in candidates:
-            raise Violation("equal", "a wrong `longest_sequence`", f"{brief(totals)}, not of {candidates}")
-
-
-def compare_values(data, name, entries, given):
-    groups = collections.defaultdict(list)
+def groups_by(name: str, entries: list) -> dict[str, list]:
+    groups: dict[str, list] = collections.defaultdict(list)
     for entry in entries:
         groups[entry.row.get(name, "")].append(entry)
-    listed = data["values"][name]
-    for totals in listed:
-        compare_totals(totals, groups.get(totals["value"], []))
-    rank = RANKS[given.get("sort.by", "count")]
-    best = sorted(map(rank, groups.values()), reverse=True)[: given.get("page.size", 100)]
-    expect([rank(groups[totals["value"]]) for totals in listed], best, "a wrong top list")
-    unlisted = len(entries) - sum(totals["count"] for totals in listed)
+    return groups
+
+
+def compare_values(data, name, entries, given, buckets):
+    groups, listed = groups_by(name, entries), data["values"][name]
+    for sums in listed:
+        compare_sums(sums, groups.get(sums["value"], []))
+        expect("buckets" in sums, bool(buckets and given.get("value_buckets")), "wrong lists of buckets")
+        if "buckets" in sums:
+            buckets.compare(sums["buckets"], groups[sums["value"]])
+    order: str = given.get("sort.by", "count")
+    best = sorted(map(RANKS[order], groups.values()), reverse=True)[: given.get("page.size", 100)]
+    found: list[int] = [RANKS[order](groups[sums["value"]]) for sums in listed]
+    # Two approximate figures can change places if they are close.
+    error: float = 2.1 * PERCENTILE_ERROR if order in PERCENTILES else 0
+    if len(found) != len(best) or any(abs(a - b) > error * abs(b) for a, b in zip(found, best)):
+        raise Violation("equal", "a wrong top list", f"found {found}, expected {best}")
+    if not error and order != "average":
+        ranked: list[str] = sorted(groups, key=lambda value: (-RANKS[order](groups[value]), value.encode()))
+        expect([sums["value"] for sums in listed], ranked[: len(listed)], "equal values are in a wrong order")
+    unlisted = len(entries) - sum(sums["count"] for sums in listed)
     expect(data["others"][name], unlisted, "a wrong `others`")
 
 
-def compare_buckets(buckets, entries, given):
-    zone = zoneinfo.ZoneInfo(given.get("time_zone", "UTC"))
-    expected = collections.Counter()
-    for entry in entries:
-        if entry.start in ORDINARY_TIMES:
-            local = times.to_datetime(entry.start).astimezone(zone)
-            hour = local.replace(minute=0, second=0, microsecond=0)
-            expected[hour.isoformat() if given["every"] == "hour" else local.date().isoformat()] += 1
-    for bucket in buckets:
-        if not re.match(r"[+-]?\d{4,}-\d\d-\d\d", bucket["time"]):
-            raise Violation("equal", "a bucket's time is no date", brief(bucket))
-    found = {bucket["time"]: bucket["count"] for bucket in buckets if bucket["time"].startswith("20")}
-    expect(found, dict(expected), "wrong buckets")
-    expect(sum(bucket["count"] for bucket in buckets), len(entries), "the buckets do not add up")
+def may_have_too_many_buckets(world, read, given: dict, query: Query) -> bool:
+    """A refusal does not say from when relative times counted."""
+    moment: str = given.get("query_time", times.to_text(world.clock.now()))
+    query = query.at(moment, given)
+    entries: list = matches(world.model, read.reader, query)
+    listed: int = sum(
+        min(len(groups_by(name, entries)), given.get("page.size", 100))
+        for name in as_list(given.get("by", []))
+    )
+    lists: int = max(listed if given.get("value_buckets") else 0, 1)
+    return "every" in given and Buckets(given, query, entries).may_be_too_many(lists)
 
 
 def check_counts(world, read):
-    given = read.given
+    # The one parameter that is not missing when it is empty.
+    given = read.given | ({"every": "day"} if read.drawn.get("every") == "" else {})
     response = read.send(world)
     query = Query.of_search(given)
     if response.status == 200 and not set(query.attributes) <= set(SEARCHED):
@@ -86,7 +64,11 @@ def check_counts(world, read):
     if refusals := read.refusals(invalid=not query.is_valid):
         expect_status(response, *refusals)
         return
+    if response.status == 400 and may_have_too_many_buckets(world, read, given, query):
+        expect([error["attr"] for error in response.json["errors"]], ["every"], "a wrong error of counts")
+        return
     data = expect_status(response, 200).json["data"]
+    query = query.at(response.header(QUERY_TIME), given)
     horizon.check(world.model, data.get("expired"), query)
     entries = matches(world.model, read.reader, query)
     if not data["complete"]:
@@ -94,11 +76,13 @@ def check_counts(world, read):
         has_excuse = "page.seconds" in given or RANKS["seconds"](entries) >= 2**63
         expect(has_excuse and data["count"] <= len(entries), True, "counts are incomplete")
         return
-    compare_totals(data, entries)
+    compare_sums(data, entries)
+    count_use(world, "counts", query, len(entries))
+    buckets: Buckets | None = Buckets(given, query, entries) if "every" in given else None
     for name in as_list(given.get("by", [])):
-        compare_values(data, name, entries, given)
-    if "every" in given:
-        compare_buckets(data["buckets"], entries, given)
+        compare_values(data, name, entries, given, buckets)
+    if buckets:
+        buckets.compare(data["buckets"], entries)
 
 
 def check_volume(world, read):

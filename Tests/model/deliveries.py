@@ -6,6 +6,7 @@ from typing import NamedTuple
 
 import retention
 from conditions import Query
+from drawn_queries import count_use
 from model import Entry, Reader
 from rows import compare_row
 from violations import Violation, brief, expect, expect_status
@@ -104,6 +105,7 @@ def check_received(world) -> None:
                 world.report(Violation("erased", "a sink sent an event after its erasure", brief(row)))
             if entry.state == "live":
                 check_settings(sink, entry, delivery)
+                count_use(world, "sink", sink.settings_for(entry)[0].query, bool(entry.content))
         sink.checked = len(deliveries)
 
 
@@ -123,8 +125,7 @@ def check_settings(sink: Sink, entry: Entry, delivery) -> None:
     if not any(map(explains, sink.settings_for(entry))):
         detail = f"{brief(delivery)}\n{sink.settings_for(entry)}"
         raise Violation("delivered", "a sink sent an event against its settings", detail)
-    absent = {"written_by_name", *([] if has_notes else ["notes"])}
-    compare_row(delivery.row, entry, entry.row.keys() - absent)
+    compare_row(delivery.row, entry, ignored=() if has_notes else ("notes",))
 
 
 def undelivered(world, sink: Sink, state: str = "live") -> set[int]:

@@ -4,11 +4,15 @@ import contextlib
 import json
 import time
 
+import drawn_queries
+import query_text
 import retention
 import values
-from conditions import EXACT, NEGATED, Query, fold
+from conditions import EXACT, NEGATED, Query
+from expressions import And, Context, Expression, Field, holds_for_erasure
 from processes import NODES
 from support.stored_files import searchable_bytes
+from texts import fold
 from violations import Violation, brief, expect, expect_status
 from world import quote
 
@@ -23,9 +27,9 @@ def requests(model):
 
 
 def quotes(details, term):
-    """Whether a request's search term, or a value that it compared with events, has the term."""
+    """Whether a request's search term, its query, or a value that it compared with events, has the term."""
     compared = [text.partition(":")[::2] for text in details.get("filters", [])] + list(details.items())
-    names = {"search.term", *EXACT, *NEGATED} - {"application", "not_application"}
+    names = {"search.term", "q", *EXACT, *NEGATED} - {"application", "not_application"}
     return any(name in names and fold(term) in fold(value) for name, value in compared)
 
 
@@ -171,6 +175,57 @@ def erase_by_search(world):
     done = world.command("erase", *selection, *limit, "--reason", "request", "--wait", "--json")
     world.sync()
     kept = sorted(sequence for sequence in certain if model.log[sequence].state != "erased")
+    expect(kept, [], "a record that quotes an erased text stays", "erased")
+    confirm(world, ids, json.loads(done.stdout))
+    return True
+
+
+def erasable(model, tree: Expression) -> list[str]:
+    return sorted(
+        name for name, revisions in model.events.items() if holds_for_erasure(tree, revisions, Context())
+    )
+
+
+def preview_query(world, tree: Expression) -> tuple[str, list[str]]:
+    """Returns the text of the query, and the ids that it would erase."""
+    text: str = query_text.write(tree, world.random)
+    retention.compare_log(world)
+    listed: dict = json.loads(world.command("erase", f"--query={text}", "--dry-run", "--json").stdout)
+    ids: list[str] = erasable(world.model, tree)
+    world.record.checked.add("previews")
+    expect(sorted(listed["unique_ids"]), ids, "the dry run of an erasure lists other events", "previews")
+    drawn_queries.count_use(world, "erasure", Query(text=text), len(ids))
+    return text, ids
+
+
+def erase_by_query(world) -> bool:
+    """Previews a query, and erases by one that is narrowed to ten events at most."""
+    model = world.model
+    trees: list[Expression] = [drawn_queries.draw_tree(world) for _ in range(8)]
+    newest: dict[str, list] = {name: revisions[-1:] for name, revisions in model.events.items()}
+
+    def needs_history(tree: Expression) -> bool:
+        return any(not holds_for_erasure(tree, newest[name], Context()) for name in erasable(model, tree))
+
+    tree: Expression = next(filter(needs_history, trees), trees[0])
+    _, ids = preview_query(world, tree)
+    free: list[str] = [name for name in ids if not model.is_held(name)]
+    if not (name := values.pick(world, free)):
+        return False
+    # The number of the event, or all but its last digit unless that takes in a hold.
+    narrowed: list[And] = [And((tree, Field("unique_id", (name[:end], "")))) for end in (8, 9)]
+    unheld: list[And] = [each for each in narrowed if not any(map(model.is_held, erasable(model, each)))]
+    if not unheld:
+        return False
+    text, ids = preview_query(world, world.random.choice(unheld))
+    # An access request usually comes first.
+    start: int = model.end
+    world.get(f"/v1/export?format=ndjson&q={quote(text)}")
+    world.sync()
+    limit: tuple[str, int] = ("--at-most", len(ids))
+    done = world.command("erase", f"--query={text}", *limit, "--reason", "request", "--wait", "--json")
+    world.sync()
+    kept: list[int] = [entry.sequence for entry in requests(model) if entry.sequence >= start]
     expect(kept, [], "a record that quotes an erased text stays", "erased")
     confirm(world, ids, json.loads(done.stdout))
     return True

@@ -7,17 +7,19 @@ import re
 import tarfile
 
 import horizon
+import outcome_rules
 import proofs
 import times
-from conditions import Query
+from conditions import QUERY_TIME, Query
+from drawn_queries import count_use
 from replays import resource_is_denied
-from rows import compare_rows, compare_sequences, removed_matches, select, select_with_removed
+from rows import compare_row, compare_rows, compare_sequences, removed_matches, select, select_with_removed
 from violations import Violation, expect, expect_status
 
 TABLE_COLUMNS = ("unique_id", "script_name", "host_name", "file_name", "start_time", "stop_time", "leaf_hash")
 # What a complete export takes, besides `resource=all`.
 COMPLETE_PARAMETERS = (
-    *("complete", "format", "omit_names", "revisions"),
+    *("complete", "format", "omit_names", "revisions", "query_time"),
     *("from", "until", "recorded_since", "recorded_until"),
 )
 
@@ -38,6 +40,7 @@ def check_export(world, read):
         or (resource == "all" and form in ("csv", "tar") and not is_complete)
         or (is_complete and (form != "tar" or selects))
         or (form == "tar" and (only_newest or given.get("include_removed") or "count_from" in given))
+        or ("columns" in given and (form != "csv" or resource == "administration"))
     )
     end_before, time_before = model.end, world.clock.now()
     # The period of a tar may never be signed; `proofs.export_period` waits for one that will be.
@@ -60,6 +63,7 @@ def check_export(world, read):
         # A period that has not ended cannot be proven.
         return
     if form == "tar" and response.status == 400 and b"has to end after it begins" in response.body:
+        query = query.at(given.get("query_time", times.to_text(time_before)), given)
         required, _ = select(
             model.log[given.get("from", 0) : given.get("until")], read.reader, query, resource
         )
@@ -68,7 +72,7 @@ def check_export(world, read):
     edges = (given.get("from"), given.get("until"))
     if form == "tar" and response.status == 400 and horizon.is_refused_edge(model, response.body, *edges):
         return
-    expect_status(response, 200)
+    query = query.at(expect_status(response, 200).header(QUERY_TIME), given)
     if given.get("omit_names") is True:
         expect(b'"written_by_name":' in response.body, False, "an export has names that it should omit")
     if is_complete:
@@ -77,7 +81,7 @@ def check_export(world, read):
         proofs.verify_file(world, path, "--strict")
         return
     if form == "tar":
-        check_tar(world, response.body, read.reader, given)
+        check_tar(world, response.body, read.reader, given, query)
         return
     required, optional = expected_rows(model, read, query, resource)
     # An export may or may not include the administrative event that records it.
@@ -86,9 +90,10 @@ def check_export(world, read):
     left_out = left_out_bounds(model, read, query, resource, required)
     ranges, left_out["expired"] = expired_bounds(model, read, query, resource)
     if form == "csv":
-        check_table(model, response.body, required, optional, left_out, ranges)
+        check_table(model, response.body, required, optional, left_out, ranges, "columns" in given)
     else:
         check_json(model, response, form, required, optional, left_out, ranges)
+    count_use(world, "export", query, len(required))
     check_horizon(model, horizon.from_headers(response), query, given)
 
 
@@ -188,8 +193,10 @@ def table_cell(text: str) -> str:
     return re.sub(r'(^ *|;[ "]*)(?=[=+@-])', r"\1'", text)
 
 
-def check_table(model, body, required, optional, left_out, ranges):
+def check_table(model, body, required, optional, left_out, ranges, has_outcome):
     *rows, last = csv.DictReader(io.StringIO(body.decode("utf-8-sig"), newline=""))
+    places: list[int] = [index for index, name in enumerate(last) if name.startswith("outcome")]
+    expect(places, [len(last) - 1] * has_outcome, "a table has wrong columns")
     expect(
         last["sequence"].split(" ")[:5], ["End", "of", "the", "export:", str(len(rows))], "a wrong last line"
     )
@@ -204,27 +211,33 @@ def check_table(model, body, required, optional, left_out, ranges):
     expect(is_incomplete in (least > 0, most > 0), True, "a table is wrong about being complete")
     for row in rows:
         entry = model.log[row["sequence"]]
-        for name in TABLE_COLUMNS:
+        for name in (*TABLE_COLUMNS, *["outcome"] * has_outcome):
             cell: str = table_cell(entry.visible_row().get(name, ""))
             expect(row.get(name, ""), cell, f"a table has a wrong `{name}`")
         expect(row.get("removed") or "live", entry.state, "a table has a wrong `removed`")
 
 
-def check_tar(world, body, reader, given):
+def check_tar(world, body, reader, given, query):
     proofs.verify(world, "export.tar", body)
     with tarfile.open(fileobj=io.BytesIO(body)) as archive:
         parts = [archive.extractfile(member).read() for member in archive if member.name.endswith(".ndjson")]
+        tables = [
+            archive.extractfile(member).readline() for member in archive if member.name.endswith(".csv")
+        ]
     lines = [json.loads(line) for part in parts for line in part.splitlines()]
+    has_outcome: bool = any(line.keys() & outcome_rules.MEMBERS for line in lines)
+    expect(has_outcome or any(b"outcome" in table for table in tables), False, "a tar has an outcome")
     proofs.check_expired_lines(world.model, lines)
     until = given.get("until")
     if until is None and "recorded_until" not in given:
         # Without an end it goes as far as the newest checkpoint.
         until = lines[-1]["sequence"] + 1 if lines else 0
     entries = [entry for entry in world.model.log[given.get("from", 0) : until] if entry.state == "live"]
-    required, optional = select(
-        entries, reader, Query.of_replay(given), given.get("resource", "audit_events_fmp")
-    )
-    compare_rows(world.model, [line for line in lines if "left_out" not in line], required, optional)
+    required, optional = select(entries, reader, query, given.get("resource", "audit_events_fmp"))
+    rows: list[dict] = [line for line in lines if "left_out" not in line]
+    compare_sequences([row["sequence"] for row in rows], required, optional)
+    for row in rows:
+        compare_row(row, world.model.log[row["sequence"]], ignored=outcome_rules.MEMBERS)
 
 
 def export_period(world):
@@ -234,4 +247,4 @@ def export_period(world):
     world.note(f"{reader.name}: GET {path}")
     response = expect_status(proofs.when_signed(world, reader, path), 200)
     world.sync()
-    check_tar(world, response.body, reader, given)
+    check_tar(world, response.body, reader, given, Query())

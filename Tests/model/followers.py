@@ -4,11 +4,14 @@ import json
 from collections.abc import Callable
 from typing import Any
 
+import drawn_queries
 import erasure
 import failures
+import query_text
 import values
 import writes
 from conditions import Query
+from expressions import Field, Or
 from model import APPLICATIONS, Credential
 from replays import unwrap
 from rows import compare_rows, select
@@ -18,6 +21,8 @@ from world import World, target
 
 # Every drawn filter accepts this event, so that it shows where a stream has nothing more.
 MARK = {"host_name": "fms01", "script_name": "Müller Straße", "start_time": "2026-10-24T21:00:00Z"}
+# Only those events have this file.
+MARK_FILE: str = "f"
 FILTERS: tuple[dict[str, Any], ...] = (
     {},
     {},
@@ -25,6 +30,7 @@ FILTERS: tuple[dict[str, Any], ...] = (
     {"not_host_name": "fms02"},
     {"search.term": "STRASSE"},
     {"running": True},
+    {"outcome": "running"},
 )
 
 
@@ -36,6 +42,9 @@ class Follower:
         self.parameters = world.random.choice(FILTERS) | world.random.choice(
             ({}, {}, {"format": "cloudevents"}, {"stale": True})
         )
+        if world.random.random() < 0.5:
+            tree: Or = Or((drawn_queries.draw_tree(world), Field("file_name", (MARK_FILE,))))
+            self.parameters["q"] = query_text.write(tree, world.random)
         self.is_sse = world.random.random() < 0.4
         self.position = start
         self.connection: wire.Connection | None = None
@@ -73,7 +82,8 @@ class Follower:
     def check(self, may_break: Callable[[], bool]) -> None:
         """Reads as far as the model's log goes, and compares."""
         model, rows = self.world.model, []
-        required, optional = select(model.log[self.position :], self.reader, Query.of_replay(self.parameters))
+        query: Query = Query.of_replay(self.parameters)
+        required, optional = select(model.log[self.position :], self.reader, query)
 
         def attempt() -> bool:
             try:
@@ -93,6 +103,8 @@ class Follower:
 
         self.world.wait(attempt, Violation("alive", "a request keeps failing"))
         compare_rows(model, rows, required, optional)
+        marks: int = sum(row.get("file_name") == MARK_FILE for row in rows)
+        drawn_queries.count_use(self.world, "followed stream", query, len(required) - marks)
 
     def check_ended(self) -> None:
         """Its token is revoked, and it has had all rows from before that."""
@@ -117,7 +129,7 @@ def create_reader(world: World) -> Credential:
 
 def post_marks(world: World) -> None:
     events = [
-        MARK | {"unique_id": values.new_id(world), "file_name": "f", "application": slug}
+        MARK | {"unique_id": values.new_id(world), "file_name": MARK_FILE, "application": slug}
         for slug in APPLICATIONS
     ]
     writes.post_many(world, world.admin, events)

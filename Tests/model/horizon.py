@@ -23,11 +23,10 @@ def check(model: Model, told: Any, query: Query, start: int = 0, until: int | No
     """The horizon is true, and is there if the requested sequences and times have an expired event."""
     expired: list[Entry] = model.expired()
     if told is None:
-        period: Query = Query(tuple(item for item in query.conditions if item[0] in RECORDING_TIMES))
         missed: list[int] = [
             entry.sequence
             for entry in model.log[start:until]
-            if entry.state == "expired" and period.matches(entry)
+            if entry.state == "expired" and query.meets(entry, RECORDING_TIMES)
         ]
         expect(missed, [], "a response does not say that events have expired")
     elif not expired or expired[-1].sequence < start:

@@ -3,6 +3,7 @@
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
+import outcome_rules
 import times
 
 APPLICATIONS = ("shop", "depot")
@@ -171,6 +172,7 @@ class Model:
         revisions = self.events.setdefault(content["unique_id"], [])
         row = content | {key: receipt[key] for key in ("sequence", "recorded_at", "leaf_hash")}
         row |= {"revision": len(revisions) + 1, "application": application, "written_by": writer.id}
+        row |= outcome_rules.row_members(content)
         owner = revisions[0].owner if revisions else application
         entry = Entry(receipt["sequence"], times.parse(receipt["recorded_at"]), row, content, owner)
         row["start_time_utc"] = times.to_text(entry.start)

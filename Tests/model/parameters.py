@@ -3,20 +3,45 @@
 from collections.abc import Callable
 from typing import NamedTuple
 
+import buckets
 import conditions
+import drawn_queries
+import times
 import values
 from model import APPLICATIONS
+from sums import RANKS
 from violations import Violation
 from world import EVENTS
 
 LAST_SEQUENCE = 2**62 - 1
 GROUPS = ("script_name", "host_name", "file_name", "application", "updated_in")
-ZONES = ("UTC", "Europe/Vienna", "Asia/Kolkata", "Pacific/Kiritimati", "America/New_York")
+ZONES = (
+    "UTC",
+    "Europe/Vienna",
+    "Asia/Kolkata",
+    "Pacific/Kiritimati",
+    "America/New_York",
+    "Australia/Lord_Howe",
+    "America/Santiago",
+    "America/Havana",
+)
+# These mean little without each other, so they also come at a rate of their own.
+LIKELIER: dict[str, float] = {
+    "by": 0.5,
+    "every": 0.6,
+    "time_zone": 0.6,
+    "value_buckets": 0.3,
+    "empty_buckets": 0.3,
+    "filters_in_time_zone": 0.2,
+    "query_time": 0.1,
+    "columns": 0.15,
+}
 # These are read by POST.
 POSTED_READS = tuple(f"{EVENTS}/{action}" for action in ("read", "history", "index", "counts"))
 # Reading a subscription takes its lease, so that is an operation of its own.
 # The skipped events of a sink are read where its deliveries are checked.
-NOT_DRAWN = ("/v1/subscriptions/{name}/events", "/v1/sinks/{name}/skipped")
+# `erase --query` reads the matches of an erasure.
+NOT_DRAWN = ("/v1/subscriptions/{name}/events", "/v1/sinks/{name}/skipped", "/v1/erasures/matches")
 
 
 class Parameter(NamedTuple):
@@ -51,7 +76,13 @@ SEQUENCE = Parameter(lambda world: values.sequence(world, LAST_SEQUENCE), lambda
 REVISION = at_least(1, (1, 2, 3))
 VIEW = one_of("none", "summary", "full")
 UNIQUE_ID = condition("unique_id")
+QUERY: dict[str, Parameter] = {
+    "q": Parameter(drawn_queries.for_read),
+    "query_time": Parameter(drawn_queries.query_time, conditions.is_valid_query_time),
+}
 REPLAY = {name: condition(name) for name in conditions.CONDITIONS} | {
+    **QUERY,
+    "outcome": one_of(*conditions.OUTCOMES),
     "from": SEQUENCE,
     "until": SEQUENCE,
     "search.term": Parameter(values.term),
@@ -68,6 +99,7 @@ COMMON = {
     "session_view": VIEW,
 }
 SEARCH = COMMON | {
+    **QUERY,
     "filters": Parameter(values.filters),
     "search.term": Parameter(values.term),
     "search.attributes": Parameter(lambda world: values.some(world, conditions.SEARCHED)),
@@ -86,7 +118,8 @@ PARAMETERS = {
     },
     "/v1/export": REPLAY
     | {"format": one_of("csv", "ndjson", "json", "tar"), "revisions": one_of("all", "newest", "history")}
-    | {"complete": any_of(True, False, False), "omit_names": FLAG, "count_from": SEQUENCE},
+    | {"complete": any_of(True, False, False), "omit_names": FLAG, "count_from": SEQUENCE}
+    | {"columns": one_of("outcome")},
     "/v1/events/{unique_id}": CONSISTENCY | {"unique_id": UNIQUE_ID, "revision": REVISION, "history": FLAG},
     f"{EVENTS}/read": COMMON | {"unique_id": UNIQUE_ID, "revision": REVISION},
     f"{EVENTS}/history": COMMON | {"unique_id": UNIQUE_ID},
@@ -105,9 +138,12 @@ PARAMETERS = {
         "by": Parameter(
             lambda world: values.some(world, GROUPS), lambda by: set(conditions.as_list(by)) <= set(GROUPS)
         ),
-        "every": one_of("hour", "day"),
+        "every": one_of(*buckets.LENGTHS),
+        "value_buckets": FLAG,
+        "empty_buckets": FLAG,
+        "filters_in_time_zone": FLAG,
         "time_zone": one_of(*ZONES),
-        "sort.by": one_of("count", "running", "seconds", "longest", "average"),
+        "sort.by": one_of(*RANKS),
     },
     "/v1/volume": {
         "recorded_since": condition("recorded_since"),
@@ -191,10 +227,27 @@ def draw(world, route):
     count = len(route.optional)
     size = min(count, world.random.choice((1, 2, 2, 3, 3, 4, 4, 5, 6, 8, world.random.randint(0, count))))
     names = route.required + world.random.sample(route.optional, size)
+    has_query: bool = "q" in route.optional and world.random.random() < 0.45
+    if has_query:
+        names = [*names[: world.random.randint(0, 3)], "q"]
     # `filters` stands for as many conditions as a replay has parameters.
-    if "filters" in route.optional and "filters" not in names and world.random.random() < 0.6:
+    if "filters" in route.optional and world.random.random() < (0.15 if has_query else 0.6):
         names.append("filters")
-    return {name: PARAMETERS[route.path][name].draw(world) for name in names}
+    names += [
+        name for name, rate in LIKELIER.items() if name in route.optional and world.random.random() < rate
+    ]
+    drawn: dict = {name: PARAMETERS[route.path][name].draw(world) for name in dict.fromkeys(names)}
+    if drawn.get("empty_buckets") and drawn.get("every") in buckets.LENGTHS and not values.is_edge(world):
+        drawn["filters"] = [*drawn.get("filters", [])[:1], *short_period(world, drawn["every"])]
+    return drawn
+
+
+def short_period(world, every: str) -> list[str]:
+    """Filters around a start. Between the years 1 and 9999, empty buckets would be refused or slow."""
+    starts: list[int] = [entry.start for entry in world.model.newest() if entry.start in times.ORDINARY]
+    middle: int = values.pick(world, starts) or values.USUAL_START
+    before, after = (world.random.randint(0, 40) * buckets.LENGTHS[every] // 2 for _ in range(2))
+    return [f"since:{times.to_text(middle - before)}", f"until_time:{times.to_text(middle + after)}"]
 
 
 def effective(parameters):

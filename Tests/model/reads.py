@@ -1,13 +1,16 @@
 """Draws reads and checks them against the model. A failing read is reduced to the parameters it needs."""
 
 import json
+import random
 import time
 from typing import NamedTuple
 
 import counts
 import exports
+import expressions
 import lookups
 import parameters
+import query_text
 import replays
 import retention
 import searches
@@ -116,7 +119,7 @@ def failure_of(world, read):
 
 
 def reduce(world, read, violation):
-    """Leaves out each parameter, and each item of a list, if the problem stays without it."""
+    """Leaves out each parameter, item of a list and part of a query, if the problem stays without it."""
 
     def try_instead(drawn):
         nonlocal read, violation
@@ -136,6 +139,10 @@ def reduce(world, read, violation):
     for name, items in list(read.drawn.items()):
         for item in items if isinstance(items, list) else ():
             try_instead(read.drawn | {name: [other for other in read.drawn[name] if other != item]})
+    tree: expressions.Expression | None = None
+    while tree is not (tree := getattr(read.drawn.get("q"), "tree", None)):
+        for part in expressions.children(tree):
+            try_instead(read.drawn | {"q": query_text.write(part, random.Random(0))})
     return read, violation
 
 
@@ -159,6 +166,10 @@ def report(world, read, violation):
         # The cluster does not come back. The first failure is the one to report.
         raise violation from None
     violation.subject = read.route.path
+    if read.drawn.get("q"):
+        violation.detail = (
+            f"q: {brief(repr(read.drawn['q']))}, {brief(read.drawn['q'].tree)}\n{violation.detail}"
+        )
     violation.detail = f"{read}\n{violation.detail}"
     if violation.invariant == "alive":
         violation.subject += f" with {', '.join(sorted(read.names)) or 'no parameters'}"

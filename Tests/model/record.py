@@ -20,6 +20,12 @@ EXPIRIES: tuple[str, ...] = (
     "restored",
     "exported",
 )
+# And these: where a query has selected some events but not all, with which terms, and the rules of outcomes.
+QUERIES: tuple[str, ...] = (
+    *("search", "counts", "replay", "followed stream", "export", "subscription", "sink", "erasure"),
+    *("Word", "PastedMember", "NotesText", "Field", "Member", "Duration", "Time", "Outcome"),
+    *(f"outcome by {rule}" for rule in ("stated", "member", "text", "stop_time")),
+)
 
 
 class Finding(NamedTuple):
@@ -40,6 +46,7 @@ class Record:
         self.reads = collections.Counter()
         # How often each of the situations in `EXPIRIES` was checked.
         self.expiries = collections.Counter()
+        self.queries: collections.Counter[str] = collections.Counter()
         self.failures = []
         # Pairs of a known fault and its finding.
         self.expected = []

@@ -56,6 +56,7 @@ def check_complete(world, start, until):
     model = world.model
     lines = [line for line in read_lines(path, "events-") if line.get("left_out") != "outside"]
     proofs.check_expired_lines(model, lines)
+    expect([line for line in lines if "outcome" in line], [], "a tar has an outcome")
     world.record.expiries["exported"] += any("subtree" in line for line in lines)
     lines = [line | {"sequence": each} for line in lines for each in proofs.sequences_of(line)]
     sequences = [line["sequence"] for line in lines]

@@ -2,10 +2,11 @@
 
 import json
 
+import drawn_queries
 import horizon
 import values
 import writes
-from conditions import Query
+from conditions import QUERY_TIME, Query
 from rows import compare_rows, select, select_with_removed
 from support import wire
 from violations import Violation, expect, expect_status
@@ -17,6 +18,7 @@ class Stream:
 
     def __init__(self, world, reader, path):
         self.world = world
+        self.headers: dict[str, str] = {}
         self.connection = wire.Connection(world.port, world.timeout)
         self.connection.send(wire.request_bytes("GET", path, headers=wire.bearer(reader.token)))
 
@@ -30,7 +32,9 @@ class Stream:
             raise Violation("alive", "a followed stream stalls")
 
     def status(self):
-        return self.connection.head()[0]
+        status, headers = self.connection.head()
+        self.headers = dict(headers)
+        return status
 
     def rows_through(self, last):
         text, rows = b"", []
@@ -65,6 +69,16 @@ def members(read):
     return None
 
 
+def expected_rows(model, read, query: Query) -> tuple[list[int], list[int], tuple[set[int], set[int]]]:
+    """The sequences that a replay must and may have, and the same for its expired ones."""
+    given: dict = read.given
+    entries: list = model.log[given.get("from", 0) : given.get("until")]
+    selector = select_with_removed if given.get("include_removed") else select
+    resource: str = given.get("resource", "audit_events_fmp")
+    ranges = horizon.bounds(entries if given.get("include_removed") else [], read.reader, query, resource)
+    return (*selector(entries, read.reader, query, resource), ranges)
+
+
 def check_replay(world, read):
     given, model = read.given, world.model
     query = Query.of_replay(given)
@@ -73,18 +87,13 @@ def check_replay(world, read):
     if refusals := read.refusals(invalid=invalid, denied=resource_is_denied(read)):
         expect_status(read.send(world), *refusals)
         return
-    entries = model.log[given.get("from", 0) : given.get("until")]
-    selector = select_with_removed if given.get("include_removed") else select
-    resource = given.get("resource", "audit_events_fmp")
-    required, optional = selector(entries, read.reader, query, resource)
-    ranges = horizon.bounds(entries if given.get("include_removed") else [], read.reader, query, resource)
-    newest = given.get("newest")
     if given.get("follow") and given.get("until", model.end + 1) > model.end:
-        if newest is not None:
-            required = required[-newest:] if newest and not optional and not ranges[1] else []
-        check_followed(world, read, required, optional, ranges)
+        check_followed(world, read, query)
         return
     response = expect_status(read.send(world), 200)
+    query = query.at(response.header(QUERY_TIME), given)
+    required, optional, ranges = expected_rows(model, read, query)
+    newest = given.get("newest")
     rows, start = [unwrap(row) for row in response.lines], given.get("from", 0)
     if newest is not None and len(rows) >= newest:
         expect(len(rows), newest, "a replay has more rows than `newest`")
@@ -92,11 +101,12 @@ def check_replay(world, read):
         required = [sequence for sequence in required if sequence >= start]
     rows = horizon.check_ranges(rows, {sequence for sequence in ranges[0] if sequence >= start}, ranges[1])
     compare_rows(model, rows, required, optional, members(read))
+    drawn_queries.count_use(world, "replay", query, len(required))
     told = horizon.from_headers(response)
     horizon.check(model, told, query, given.get("from", 0) if told else start, given.get("until"))
 
 
-def check_followed(world, read, required, optional, ranges):
+def check_followed(world, read, query):
     def attempt():
         try:
             with Stream(world, read.reader, read.message()[1]) as stream:
@@ -104,6 +114,10 @@ def check_followed(world, read, required, optional, ranges):
                 if status == 503:
                     return False
                 expect(status, 200, "a followed stream is refused")
+                fixed: Query = query.at(stream.headers.get(QUERY_TIME), read.given)
+                required, optional, ranges = expected_rows(world.model, read, fixed)
+                if (newest := read.given.get("newest")) is not None:
+                    required = required[-newest:] if newest and not optional and not ranges[1] else []
                 rows = stream.rows_through(required[-1]) if required else []
         except (OSError, wire.Closed):
             return False
@@ -119,6 +133,8 @@ def follow(world):
     """Posts events while a stream is open."""
     reader, start = world.any_credential(), world.model.end
     drawn = {"from": start, "follow": True, "host_name": values.choice(world, ("", "fms01"))}
+    if world.random.random() < 0.6:
+        drawn["q"] = drawn_queries.draw(world, may_be_relative=True)
     path = target("/v1/events", drawn)
     world.note(f"{reader.name}: GET {path}")
     epoch = world.epoch()
@@ -126,11 +142,15 @@ def follow(world):
         with Stream(world, reader, path) as stream:
             status = stream.status()
             writes.bulk_post(world)
+            if status == 503:
+                return
+            expect(status, 200, "a followed stream is refused")
             query = Query.of_replay({name: value for name, value in drawn.items() if value})
+            query = query.at(stream.headers.get(QUERY_TIME), drawn)
             required, _ = select(world.model.log[start:], reader, query)
-            if status != 503 and required:
-                expect(status, 200, "a followed stream is refused")
+            if required:
                 compare_rows(world.model, stream.rows_through(required[-1]), required)
+                drawn_queries.count_use(world, "followed stream", query, len(required))
     except (ConnectionError, wire.Closed) as error:
         if world.epoch() == epoch:
             raise Violation("alive", "a followed stream breaks", repr(error)) from None

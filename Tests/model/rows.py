@@ -2,17 +2,21 @@
 
 from dataclasses import replace
 
+import outcome_rules
 from model import CONTENT
 from violations import Violation, brief
 
 # A row has these exactly if the model has them. Other members may be added to responses.
-CHECKED = (*CONTENT, "start_time_utc", "stop_time_utc", "duration_seconds", "erased", "compacted", "action")
+CHECKED = (
+    *(*CONTENT, "start_time_utc", "stop_time_utc", "duration_seconds", "erased", "compacted", "action"),
+    *outcome_rules.MEMBERS,
+)
 
 
-def compare_row(row, entry, members=None):
+def compare_row(row, entry, members=None, ignored=()):
     """`members` are those of a view that does not have all."""
     expected = entry.visible_row()
-    for name in members or {*expected, *CHECKED} - {"written_by_name"}:
+    for name in members or {*expected, *CHECKED} - {"written_by_name", *ignored}:
         if row.get(name) != expected.get(name):
             detail = f"sequence {entry.sequence}: {brief(row.get(name))}, not {brief(expected.get(name))}"
             raise Violation("equal", f"a row has a wrong `{name}`", f"{detail}\n{brief(row)}")

@@ -22,7 +22,7 @@ import machine
 import processes
 from hypothesis.configuration import set_hypothesis_home_dir
 from hypothesis.stateful import run_state_machine_as_test
-from record import EXPIRIES, Record
+from record import EXPIRIES, QUERIES, Record
 from support import ports
 from support.harness import BINARY, Suite
 from support.wire import equal
@@ -75,6 +75,7 @@ class Report:
         self.operations = collections.Counter({operation.__name__: 0 for operation in machine.OPERATIONS})
         self.reads = collections.Counter()
         self.expiries = collections.Counter(dict.fromkeys(EXPIRIES, 0))
+        self.queries: collections.Counter[str] = collections.Counter(dict.fromkeys(QUERIES, 0))
         self.expected = collections.Counter()
         # The first time and seed of each distinct failure.
         self.findings = {}
@@ -83,6 +84,7 @@ class Report:
         self.operations.update(record.operations)
         self.reads.update(record.reads)
         self.expiries.update(record.expiries)
+        self.queries.update(record.queries)
         self.expected.update(fault.name for fault, _ in record.expected)
         self.suite.passed += len(record.passed())
         verdict = "FAILED" if record.failures else "known" if record.has_ended else "ok"
@@ -104,14 +106,16 @@ class Report:
 
     def finish(self):
         coverage = {"operations": self.operations, "drawn reads": self.reads, "expiries": self.expiries}
+        coverage["queries"] = self.queries
         for heading, counts in coverage.items():
             listed = ", ".join(f"{name}={count}" for name, count in counts.items())
             print(textwrap.fill(f"{heading}: {listed}", 110, subsequent_indent="    "))
         if starved := [name for name, count in self.operations.items() if not count]:
             print(f"never ran: {', '.join(starved)}")
         if not (self.options.fresh or self.options.seed):
-            with self.suite.check("the fixed seeds reach every kind of expiry"):
-                equal([name for name, count in self.expiries.items() if not count], [], "never reached")
+            for kind, counts in (("expiry", self.expiries), ("query", self.queries)):
+                with self.suite.check(f"the fixed seeds reach every kind of {kind}"):
+                    equal([name for name, count in counts.items() if not count], [], "never reached")
         for fault in known_faults.KNOWN_FAULTS:
             if count := self.expected[fault.name]:
                 print(f"expected failure: {fault.name} (met {count} times): {fault.description}")

@@ -1,13 +1,18 @@
 """Searches and their cursors."""
 
 import horizon
+import outcome_rules
 import retention
-from conditions import Query
+from conditions import QUERY_TIME, Query
+from drawn_queries import count_use
 from rows import compare_rows
 from violations import Violation, expect, expect_status
 
 PAGES_FOLLOWED = 4
-SUMMARY = ("unique_id", "script_name", "start_time", "stop_time", "duration_seconds", "sequence", "revision")
+SUMMARY = (
+    *("unique_id", "script_name", "start_time", "stop_time", "duration_seconds", "sequence", "revision"),
+    *outcome_rules.MEMBERS,
+)
 VIEWS = {
     "none": SUMMARY,
     "summary": SUMMARY,
@@ -57,6 +62,7 @@ def check_search(world, read):
         expect_status(response, *refusals)
         return
     page = expect_status(response, 200).json["data"]
+    query = query.at(response.header(QUERY_TIME), given)
     horizon.check(world.model, page.get("expired"), query)
     found = matches(world.model, read.reader, query)
     found.sort(key=lambda entry: (entry.start if by_start else 0, entry.sequence))
@@ -65,6 +71,7 @@ def check_search(world, read):
     if given.get("count") and page["complete"]:
         expect(page.get("count"), len(found), "a search has a wrong count")
     remaining = [entry.sequence for entry in found[skipped:]]
+    count_use(world, "search", query, len(remaining))
     for _ in range(PAGES_FOLLOWED):
         remaining = compare_page(world, read, page, remaining)
         if "next" not in page:

@@ -4,6 +4,7 @@ import base64
 import time
 
 import deliveries
+import drawn_queries
 import retention
 import values
 import writes
@@ -40,7 +41,7 @@ def excuse_compacted(world, sink: Sink, start: int) -> None:
     }
 
 
-def create_sink(world) -> None:
+def create_sink(world, selection: dict | None = None) -> None:
     """Creates a sink; one that has this name is deleted first."""
     model, name = world.model, world.random.choice(NAMES)
     if name in model.sinks:
@@ -49,7 +50,7 @@ def create_sink(world) -> None:
     path = f"/{name}-{world.next_number('sink')}"
     body = {"name": name, "kind": "webhook", "address": new_address(world, path)}
     body |= {flag: True for flag in FLAGS if world.random.random() < 0.3}
-    body |= values.selection(world) | draw_start(world)
+    body |= selection or drawn_queries.selection(world) | draw_start(world)
     end = model.end
     response = world.change("POST", "/v1/sinks", body)
     world.sync()
@@ -63,6 +64,13 @@ def create_sink(world) -> None:
         report_position(world, sink.position)
         delete(world, sink)
     excuse_compacted(world, sink, sink.position)
+
+
+def deliver_by_query(world) -> None:
+    """From the start of the log, so that the queries meet the events from which they were drawn."""
+    for _ in range(2):
+        create_sink(world, {"q": drawn_queries.draw(world), "from": 0, "batch": True})
+        drain(world, list(world.model.sinks.values())[-1])
 
 
 def any_sink(world) -> Sink:
@@ -105,7 +113,7 @@ def update_sink(world) -> None:
     if world.random.random() < 0.5:
         body["address"] = new_address(world, sink.path)
     if world.random.random() < 0.5:
-        body |= {"filters": [], "search.term": ""} | values.selection(world)
+        body |= {"filters": [], "search.term": "", "q": ""} | drawn_queries.selection(world)
     change(world, sink, "update", body=body)
     old = sink.settings.pop()
     sink.settings += [old._replace(until=world.model.end), Settings(old.members | body)]

@@ -1,5 +1,6 @@
 """Subscriptions: each returns every matching event until it is acknowledged."""
 
+import drawn_queries
 import horizon
 import retention
 import values
@@ -33,25 +34,32 @@ def delete(world, subscription):
     world.sync()
 
 
-def create_subscription(world):
+def create_subscription(world, selection: dict | None = None):
     """Creates a subscription; one that has this name is deleted first."""
     model, name = world.model, world.random.choice(NAMES)
     credential = world.random.choice([item for item in model.credentials.values() if item.application])
     if old := model.subscriptions.get(name):
         credential = model.credentials[old.credential]
         delete(world, old)
-    body = {"name": name} | values.selection(world) | draw_start(world)
+    body = {"name": name} | (selection or drawn_queries.selection(world) | draw_start(world))
     end = model.end
     response = world.change("POST", "/v1/subscriptions", body, credential)
     world.sync()
     if body.get("from", 0) > end and response.status == 400:
         return
-    expect_status(response, 200)
+    expect(expect_status(response, 200).json.get("q"), body.get("q"), "a subscription shows another query")
     subscription = Reader(name, credential.name, Query.of_search(body), body.get("from", end))
     model.subscriptions[name] = subscription
     if subscription.position > model.end:
         report_position(world, subscription.position)
         delete(world, subscription)
+
+
+def subscribe_by_query(world) -> None:
+    """From the start of the log, so that the queries meet the events from which they were drawn."""
+    for _ in range(3):
+        create_subscription(world, {"q": drawn_queries.draw(world), "from": 0})
+        check_subscriptions(world)
 
 
 def delete_subscription(world):
@@ -91,6 +99,7 @@ def read_page(world, subscription, limit):
         delete(world, subscription)
         return None
     compare_rows(model, page["events"], covered)
+    drawn_queries.count_use(world, "subscription", subscription.query, len(covered))
     until = page["sequence"] + 1 if "sequence" in page else None
     horizon.check(model, page.get("expired"), subscription.query, subscription.position, until)
     expect(len(found) <= limit, True, "a page is too long")

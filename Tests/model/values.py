@@ -1,8 +1,10 @@
 """Draws values: mostly from the model and their neighbours, sometimes from the edges."""
 
 import conditions
+import drawn_notes
 import times
 from model import APPLICATIONS
+from outcome_rules import OUTCOMES
 
 EDGE_RATE = 0.12
 COMPOSED, DECOMPOSED = "\u00fc", "u\u0308"
@@ -23,6 +25,12 @@ LIMITS = {
 }
 # Hours before European clocks go back.
 USUAL_START = times.parse("2026-10-24T21:00:00Z")
+# Hours before other changes: Europe's in spring, Lord Howe's by half an hour in both directions, Santiago's
+# at midnight, and that of New York and Havana, on the last day of a week and the first of a month.
+OTHER_STARTS: tuple[int, ...] = tuple(
+    times.parse(f"2026-{hour}:00:00Z")
+    for hour in ("03-28T21", "04-04T11", "10-03T11", "09-06T00", "10-31T22")
+)
 EDGE_TIMES = (times.FIRST, times.LAST, 0, -1)
 
 
@@ -62,15 +70,18 @@ def content(world, unique_id):
     for name in ("script_name", "host_name", "file_name", "updated_in"):
         if name != "updated_in" or random.random() < 0.5:
             event[name] = "x" * LIMITS[name] if random.random() < 0.02 else random.choice(WORDS[name])
-    start = USUAL_START + random.randrange(20) * 30 * times.MINUTE
+    start = random.choice(OTHER_STARTS) if random.random() < 0.35 else USUAL_START
+    start += random.randrange(20) * 30 * times.MINUTE + random.choice((0, 0, 0, -1, 90 * times.SECOND))
     if random.random() < 0.05:
         start = random.choice(EDGE_TIMES)
     event["start_time"] = times.to_text(start)
     if random.random() < 0.6:
         seconds = random.choice((0, 0, 0.25, 1, 1.5, 60, 3600, 10**12 if is_edge(world) else 2))
+        if random.random() < 0.3:
+            seconds = 10 ** random.uniform(-3, 6)
         event["stop_time"] = times.to_text(min(start + int(seconds * times.SECOND), times.LAST))
     if random.random() < 0.85:
-        event["notes"] = [secret(unique_id), random.choice(("ok", "Error 401", {"rows": 1200}))]
+        event["notes"] = [secret(unique_id), *drawn_notes.draw(random)]
         if random.random() < 0.1:
             # A few of these fill a small segment.
             event["notes"].append("." * random.choice((3_000, 20_000)))
@@ -140,6 +151,8 @@ def condition(world, name):
         return moment(world, name)
     if name in conditions.DURATIONS:
         return integer(world, (0, 1, 2, 59, 60, 3600), conditions.LONGEST_DURATION)
+    if name == "outcome":
+        return choice(world, OUTCOMES)
     return text(world, name.removeprefix("not_"))
 
 
@@ -161,17 +174,3 @@ def some(world, names):
     if is_edge(world):
         return world.random.choice(([], ["unknown"], names[0], list(names)))
     return world.random.sample(names, world.random.randint(1, 2))
-
-
-def selection(world):
-    """Valid `filters` and `search.term` for a sink or a subscription; often none."""
-    while True:
-        drawn = {}
-        if world.random.random() < 0.35:
-            drawn["filters"] = filters(world)[:2]
-        if world.random.random() < 0.15:
-            drawn["search.term"] = term(world)
-        query = conditions.Query.of_search(drawn)
-        # They outlive single events, and so cannot select one.
-        if query.is_valid and "unique_id" not in dict(query.conditions):
-            return drawn

@@ -2,8 +2,11 @@
 
 import json
 
+import outcome_rules
 import values
 from model import APPLICATIONS, CONTENT
+from support import wire
+from texts import to_json
 from violations import Violation, brief, expect, expect_status
 from world import EVENTS, quote
 
@@ -47,6 +50,7 @@ def apply(world, writer, event, result, may_be_repeated):
         world.record.expiries["posted again"] += any(old.content == content for old in model.expired())
     entry = model.add_revision(writer, application, content, receipt)
     expect(receipt["revision"], entry.row["revision"], "a receipt has a wrong revision")
+    world.record.queries[f"outcome by {entry.row.get('outcome_rule', 'stop_time')}"] += 1
     return [entry]
 
 
@@ -54,9 +58,13 @@ def summary(event):
     return json.dumps(event | {"notes": "..."} if "notes" in event else event, ensure_ascii=False)
 
 
+def encode(event: dict) -> bytes:
+    return to_json(event, event["unique_id"]).encode()
+
+
 def post_one(world, writer, event):
     epoch = world.epoch()
-    result = world.request(writer, "POST", f"{EVENTS}/create", event).json
+    result = world.request(writer, "POST", f"{EVENTS}/create", encode(event), wire.JSON_TYPE).json
     world.note(
         f"{writer.name} posts -> {result['code']} #{result.get('data', {}).get('sequence')} {summary(event)}"
     )
@@ -77,7 +85,7 @@ def strict_status(results):
 
 def post_many(world, writer, events, meanwhile=None):
     """`meanwhile` is a thread that disturbs the cluster while the request is under way."""
-    body = "".join(json.dumps(event, ensure_ascii=False) + "\n" for event in events).encode()
+    body = b"".join(encode(event) + b"\n" for event in events)
     is_strict = world.random.random() < 0.4
     epoch = world.epoch()
     if meanwhile:
@@ -159,10 +167,10 @@ def bulk_post(world, meanwhile=None):
 def preview_post(world):
     writer = world.any_credential()
     event = new_event(world, writer)
-    body = json.dumps(event, ensure_ascii=False).encode()
-    response = expect_status(world.request(writer, "POST", "/v1/events/dry-run", body, NDJSON), 200)
+    response = expect_status(world.request(writer, "POST", "/v1/events/dry-run", encode(event), NDJSON), 200)
     (entry,) = post_one(world, writer, event)
     world.record.checked.add("previews")
+    expect(response.json["data"].keys() & outcome_rules.MEMBERS, set(), "a dry run has an outcome")
     for name in (*CONTENT, "start_time_utc", "stop_time_utc", "duration_seconds"):
         expect(
             response.json["data"].get(name),

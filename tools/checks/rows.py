@@ -90,9 +90,7 @@ def simulation_rows(amounts: Amounts) -> list[Row]:
 def default_rows() -> list[Row]:
     return [
         *build_rows(),
-        Row(
-            "format", tree.formatted, ("setup",), inputs=("*.swift", ".swift-format", "tools/checks/tree.py")
-        ),
+        Row("format", tree.formatted, ("setup",), inputs=("*.swift", ".swift-format", "tools/checks/tree.py")),
         Row("tidy", tree.tidy, ("setup",), inputs=inputs.EVERYTHING),
         Row("python", tree.python, ("setup",), inputs=inputs.EVERYTHING),
         Row("javascript", tree.javascript, ("setup",), inputs=("Sources/Front/CConsole/*", "tools/*")),
