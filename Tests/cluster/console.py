@@ -19,7 +19,15 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from playwright.sync_api import Browser, Page, expect, sync_playwright
-from support import console_access, console_exports, console_sinks, console_space, console_states, harness
+from support import (
+    console_access,
+    console_exports,
+    console_queries,
+    console_sinks,
+    console_space,
+    console_states,
+    harness,
+)
 from support.console_states import accessible, go_live
 from support.harness import BINARY, Cluster, Suite, until
 from support.ports import allocate
@@ -131,7 +139,7 @@ def let_in(suite: Suite, console: Console) -> None:
         )
         equal(answer.status, 200, "the end of the session")
         # Not by typing: a request that is still under way may have opened the dialog already.
-        page.goto(f"{URL}#/events?q=Nightly")
+        page.goto(f"{URL}#/events?query=Nightly")
         expect(page.get_by_role("heading", name="Your session is over")).to_be_visible()
         page.get_by_role("button", name="Use a token").click()
         page.get_by_label("Token").fill(console.cluster.admin_token)
@@ -165,7 +173,7 @@ def search(suite: Suite, console: Console) -> None:
         expect(page.get_by_label("Time", exact=True)).to_have_class("chosen")
         page.get_by_label("Time", exact=True).select_option("November 2026")
         expect(page.locator("#total")).to_have_text(" of 241")
-        page.goto(f"{URL}#/events?q=no-such-thing")
+        page.goto(f"{URL}#/events?query=no-such-thing")
         expect(page.get_by_text("Nothing matches.")).to_be_visible()
         page.goto(f"{URL}#/events")
         expect(page.locator("#total")).to_have_text(" of 241")
@@ -238,7 +246,7 @@ def look(suite: Suite, console: Console) -> None:
         console.page(console.cluster.token) as page,
     ):
         page.goto(f"{URL}#/event/run-100")
-        expect(page.get_by_role("heading", level=1)).to_contain_text("on fms-01 took")
+        expect(page.get_by_role("heading", level=1)).to_contain_text("on fms-01 failed after")
         expect(page.locator("#lead")).to_contain_text("usually takes")
         expect(page.locator(".runs li")).to_have_count(30)
         expect(page.locator(".around [aria-current]")).to_have_count(1)
@@ -379,7 +387,7 @@ def fail(suite: Suite, console: Console) -> None:
             cluster.restart(first)
             cluster.restart(second)
             expect(page.locator("#outage")).to_be_hidden()
-            expect(page.get_by_role("heading", level=1)).to_contain_text("on fms-01 took")
+            expect(page.get_by_role("heading", level=1)).to_contain_text("on fms-01 failed after")
             page.goto(f"{URL}#/events")
             expect(page.locator("#total")).to_contain_text(" of ")
 
@@ -415,11 +423,22 @@ def main() -> int:
         console = Console(browser, cluster, options.pictures)
         console_states.empty(suite, console)
         fill(cluster)
-        for part in (let_in, search, look, console_states.walk, follow, govern, walk, console_sinks.walk, fail):
+        for part in (
+            let_in,
+            search,
+            look,
+            console_states.walk,
+            follow,
+            govern,
+            walk,
+            console_sinks.walk,
+            fail,
+        ):
             part(suite, console)
         console_space.walk(suite, console)
         console_access.walk(suite, console)
         console_exports.walk(suite, console)
+        console_queries.walk(suite, console)
         with suite.check("the page names all its modules, so that they load side by side"):
             files = Path(harness.ROOT, "Sources", "Front", "CConsole", "files")
             named = set(re.findall(r'"BUILD/(\w+\.js)"', (files / "index.html").read_text()))

@@ -15,6 +15,9 @@ static const unsigned char bars_js[] = {
 static const unsigned char cluster_js[] = {
 #embed "files/cluster.js"
 };
+static const unsigned char completion_js[] = {
+#embed "files/completion.js"
+};
 static const unsigned char dom_js[] = {
 #embed "files/dom.js"
 };
@@ -30,6 +33,9 @@ static const unsigned char exports_js[] = {
 static const unsigned char filter_js[] = {
 #embed "files/filter.js"
 };
+static const unsigned char highlight_js[] = {
+#embed "files/highlight.js"
+};
 static const unsigned char index_html[] = {
 #embed "files/index.html"
 };
@@ -41,6 +47,9 @@ static const unsigned char main_js[] = {
 };
 static const unsigned char outage_js[] = {
 #embed "files/outage.js"
+};
+static const unsigned char outcome_js[] = {
+#embed "files/outcome.js"
 };
 static const unsigned char people_js[] = {
 #embed "files/people.js"
@@ -57,6 +66,9 @@ static const unsigned char query_js[] = {
 static const unsigned char rows_js[] = {
 #embed "files/rows.js"
 };
+static const unsigned char searchbox_js[] = {
+#embed "files/searchbox.js"
+};
 static const unsigned char session_js[] = {
 #embed "files/session.js"
 };
@@ -69,6 +81,9 @@ static const unsigned char style_css[] = {
 static const unsigned char sums_js[] = {
 #embed "files/sums.js"
 };
+static const unsigned char syntax_js[] = {
+#embed "files/syntax.js"
+};
 static const unsigned char tail_js[] = {
 #embed "files/tail.js"
 };
@@ -80,24 +95,29 @@ static const struct daybook_console_file files[] = {
     FILE_OF(api_js, "api.js"),
     FILE_OF(bars_js, "bars.js"),
     FILE_OF(cluster_js, "cluster.js"),
+    FILE_OF(completion_js, "completion.js"),
     FILE_OF(dom_js, "dom.js"),
     FILE_OF(event_js, "event.js"),
     FILE_OF(events_js, "events.js"),
     FILE_OF(exports_js, "exports.js"),
     FILE_OF(filter_js, "filter.js"),
+    FILE_OF(highlight_js, "highlight.js"),
     FILE_OF(index_html, "index.html"),
     FILE_OF(lists_js, "lists.js"),
     FILE_OF(main_js, "main.js"),
     FILE_OF(outage_js, "outage.js"),
+    FILE_OF(outcome_js, "outcome.js"),
     FILE_OF(people_js, "people.js"),
     FILE_OF(period_js, "period.js"),
     FILE_OF(proof_js, "proof.js"),
     FILE_OF(query_js, "query.js"),
     FILE_OF(rows_js, "rows.js"),
+    FILE_OF(searchbox_js, "searchbox.js"),
     FILE_OF(session_js, "session.js"),
     FILE_OF(space_js, "space.js"),
     FILE_OF(style_css, "style.css"),
     FILE_OF(sums_js, "sums.js"),
+    FILE_OF(syntax_js, "syntax.js"),
     FILE_OF(tail_js, "tail.js"),
     FILE_OF(time_js, "time.js"),
 };

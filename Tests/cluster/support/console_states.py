@@ -45,7 +45,7 @@ def empty(suite: Suite, console: Console) -> None:
 
 
 def loading(page: Page, console: Console) -> None:
-    page.goto(f"{console.url}#/events?q=line")
+    page.goto(f"{console.url}#/events?query=line")
     expect(page.locator(ROWS)).to_have_count(12)
     held: list[Route] = []
     page.route(SEARCH, lambda route: held.append(route))
@@ -64,7 +64,7 @@ def loading(page: Page, console: Console) -> None:
 
 
 def nothing(page: Page, console: Console) -> None:
-    page.goto(f"{console.url}#/events?q=line&f=host_name:fms-09&f=since:2026-10-31T23:00:00Z")
+    page.goto(f"{console.url}#/events?query=line&f=host_name:fms-09&f=since:2026-10-31T23:00:00Z")
     expect(page.get_by_role("link", name="In the last 30 days")).to_be_visible()
     console.take(page, "nothing")
     page.get_by_role("link", name="Without “host: fms-09”").click()
@@ -82,10 +82,10 @@ def partial(page: Page, console: Console) -> None:
             return
         searched = {"events": len(cursors), "of": 10}
         data = {"results": [], "complete": False, "next": str(len(cursors)), "searched": searched}
-        route.fulfill(json={"data": data})
+        route.fulfill(json={"data": data}, headers={"Daybook-Query-Time": "2026-11-24T00:00:00Z"})
 
     page.route(SEARCH, answer)
-    page.goto(f"{console.url}#/events?q=line")
+    page.goto(f"{console.url}#/events?query=line")
     expect(page.locator(".bar")).to_contain_text("0 events so far, searched 50% of the log")
     expect(page.get_by_text("Nothing matches")).to_have_count(0)
     console.take(page, "partial")
@@ -111,7 +111,7 @@ def too_often(page: Page, console: Console) -> None:
             route.continue_()
 
     page.route(SEARCH, answer)
-    page.goto(f"{console.url}#/events?q=line")
+    page.goto(f"{console.url}#/events?query=line")
     expect(page.get_by_role("heading", name="Too many requests")).to_be_visible()
     equal(len(refusals), 1, "refusals that are left")
     page.get_by_role("button", name="Try again").click()
@@ -139,7 +139,7 @@ def broken_tail(page: Page, console: Console) -> None:
         route.fulfill(response=route.fetch(url=url))
 
     post(0)
-    page.goto(f"{console.url}#/events?q=Tail")
+    page.goto(f"{console.url}#/events?query=Tail")
     expect(page.locator(ROWS)).to_have_count(1)
     post(1)
     page.route(STREAM, lambda route: route.abort())
@@ -178,7 +178,7 @@ def dragging(page: Page, console: Console) -> None:
 
 
 def neighbours(page: Page, console: Console) -> None:
-    page.goto(f"{console.url}#/events?q=Error 500")
+    page.goto(f"{console.url}#/events?query=Error 500")
     page.locator(ROWS, has_text="Error 500").get_by_label("Neighbours").click()
     expect(page.locator(ROWS)).to_have_count(21)
     expect(page.locator("tr[aria-current]")).to_contain_text("Error 500")
@@ -195,7 +195,7 @@ def without_zone(page: Page, console: Console) -> None:
 
 
 def whole_export(page: Page, console: Console) -> None:
-    page.goto(f"{console.url}#/export?q=line")
+    page.goto(f"{console.url}#/export?query=line")
     expect(page.get_by_label("Recorded from")).to_have_value("")
     with page.expect_download() as download:
         page.get_by_role("button", name="Export").click()
@@ -279,7 +279,7 @@ def dark_and_dialogs(page: Page, console: Console) -> None:
     accessible(page, "an event")
     page.emulate_media(color_scheme="dark")
     accessible(page, "an event in the dark")
-    page.goto(f"{console.url}#/events?q=line")
+    page.goto(f"{console.url}#/events?query=line")
     expect(page.locator(ROWS)).to_have_count(12)
     accessible(page, "events in the dark")
     console.take(page, "dark")

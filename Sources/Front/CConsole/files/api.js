@@ -4,8 +4,16 @@ import { find, make, say } from "./dom.js";
 
 /** @typedef {Record<string, any>} Row */
 
+/** @typedef {{ query: string, detail: string, position?: number, suggestion?: string }} QueryError */
+
 /** A request that was refused, in the words of the gateway. */
 export class Refusal extends Error {
+  /**
+   * Why its `q` is not valid.
+   * @type {QueryError | undefined}
+   */
+  queryError;
+
   /**
    * @param {number} status
    * @param {string} code
@@ -20,6 +28,9 @@ export class Refusal extends Error {
     this.requestID = requestID;
     this.patience = patience;
   }
+
+  /** The code is the same as without a majority, so only the message tells. */
+  get isFromOlderRelease() { return this.status === 503 && this.message.includes("older release"); }
 }
 
 /**
@@ -46,6 +57,7 @@ function count(change) {
  * @returns {Promise<Response>}
  */
 export async function send(path, options = {}) {
+  const query = /** @type {Row | undefined} */ (options.body)?.q ?? new URL(path, location.href).searchParams.get("q");
   count(1);
   try {
     for (let hasWaited = false; ;) {
@@ -55,9 +67,12 @@ export async function send(path, options = {}) {
       if (age) session.heardAt = new Date(Date.now() - Number(age) * 1000);
       if (response.ok) {
         log ||= response.headers.get("Daybook-Log") ?? "";
-        return response;
+        if (!query || response.headers.has("Daybook-Query-Time")) return response;
+        // Behind a load balancer, an older gateway may respond and ignore the query.
+        await response.body?.cancel();
+        throw new Refusal(503, "not-ready", "This gateway runs an older release, which does not know queries.");
       }
-      const refusal = await readRefusal(response);
+      const refusal = await readRefusal(response, query);
       if (refusal.code === "other-log") return stopAtOtherLog();
       if (refusal.status === 401 && !options.signal?.aborted) {
         // Somebody else may have logged in meanwhile.
@@ -114,15 +129,18 @@ async function request(path, options, token) {
   }
 }
 
-/** @param {Response} response */
-async function readRefusal(response) {
+/** @param {Response} response @param {string} query that was sent */
+async function readRefusal(response, query) {
   const patience = Number(response.headers.get("Retry-After")) || 0;
   /** @type {Row} */
   const body = await response.json().catch(() => ({}));
   const faults = (body.errors ?? []).map((/** @type {Row} */ fault) => `${fault.attr}: ${fault.detail}`);
   const message = faults.join("; ") || body.detail || body.message || `HTTP ${response.status}`;
-  return new Refusal(response.status, body.status && isNaN(body.status) ? body.status : body.title ?? "",
+  const refusal = new Refusal(response.status, body.status && isNaN(body.status) ? body.status : body.title ?? "",
     message, body.request_id, patience);
+  const error = body.errors?.find((/** @type {Row} */ fault) => fault.attr === "q");
+  if (error) refusal.queryError = { ...error, query };
+  return refusal;
 }
 
 /**
@@ -144,6 +162,33 @@ export async function call(route, body, signal) {
 }
 
 /**
+ * A reviver that keeps numbers as they were written, where the browser can. Only `JSON.stringify` reads the result.
+ * @param {string} _ @param {unknown} value @param {{ source: string }} [context]
+ */
+function keepDigits(_, value, context) {
+  return typeof value === "number" && context && String(value) !== context.source ? /** @type {Row} */ (JSON).rawJSON(context.source) : value;
+}
+
+/** @param {string} line @returns {Row} */
+function parseRow(line) {
+  const row = JSON.parse(line);
+  if (row.notes) row.notes = JSON.parse(line, keepDigits).notes;
+  return row;
+}
+
+/**
+ * A page of a search. `queryTime` is the moment from which its relative times count.
+ * @param {object} body @param {AbortSignal} signal @returns {Promise<Row>}
+ */
+export async function search(body, signal) {
+  const response = await send("/api/v1/audit_events_fmp/index", { body, signal });
+  const text = await response.text();
+  const [{ data }, exact] = [JSON.parse(text), JSON.parse(text, keepDigits)];
+  data.results.forEach((/** @type {Row} */ row, /** @type {number} */ index) => { row.notes = exact.data.results[index].notes; });
+  return { ...data, queryTime: response.headers.get("Daybook-Query-Time") ?? undefined };
+}
+
+/**
  * Calls `take` with each row of an answer in lines, as they come.
  * @param {string} path
  * @param {(row: Row) => void} take
@@ -158,9 +203,9 @@ export async function lines(path, take, signal, opened) {
   for (let part = await reader?.read(); part && !part.done; part = await reader?.read()) {
     const found = (rest + part.value).split("\n");
     rest = found.pop() ?? "";
-    for (const line of found) if (line) take(JSON.parse(line));
+    for (const line of found) if (line) take(parseRow(line));
   }
-  if (rest) take(JSON.parse(rest));
+  if (rest) take(parseRow(rest));
 }
 
 /** @param {string} path @param {AbortSignal} [signal] */

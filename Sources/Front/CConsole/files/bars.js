@@ -2,42 +2,14 @@
 // their time.
 
 import { make, plural } from "./dom.js";
-import { day, fromField, moment } from "./time.js";
+import { clock, day, moment, offsetName } from "./time.js";
 
-/** @typedef {{ start: number, end: number, count: number }} Bar */
+/** @typedef {{ start: number, end: number, count: number, failed?: number }} Bar */
 
 const HOUR = 3600000;
 const DAY = 24 * HOUR;
 /** More would be thinner than a finger, and then than a pixel. */
 const BARS = 96;
-
-/**
- * Every hour between the first and the last, those without events too, or every day where there are many hours.
- * @param {{ time: string, count: number }[]} hours in which events started
- * @returns {Bar[]}
- */
-export function spread(hours) {
-  if (!hours.length) return [];
-  const [first, last] = [hours[0].time, hours[hours.length - 1].time].map((time) => new Date(time).getTime());
-  const isHourly = last - first < BARS * HOUR;
-  /** @type {Map<string, number>} */
-  const sums = new Map();
-  for (const { time, count } of hours) {
-    const start = isHourly ? time : `${time.slice(0, 10)}T00:00`;
-    sums.set(start, (sums.get(start) ?? 0) + count);
-  }
-  const length = isHourly ? HOUR : DAY;
-  /** @type {Bar[]} */
-  const bars = [];
-  for (const [time, count] of sums) {
-    const start = new Date(isHourly ? time : fromField(time)).getTime();
-    for (let end = bars.at(-1)?.end; end !== undefined && end < start - length / 2 && bars.length < 4000; end += length) {
-      bars.push({ start: end, end: end + length, count: 0 });
-    }
-    bars.push({ start, end: start + length, count });
-  }
-  return join(bars);
-}
 
 /**
  * Neighbours in one bar, as many as it takes to have few.
@@ -48,29 +20,40 @@ function join(bars) {
   if (size < 2) return bars;
   return Array.from({ length: Math.ceil(bars.length / size) }, (_, place) => {
     const part = bars.slice(place * size, (place + 1) * size);
-    return { start: part[0].start, end: part[part.length - 1].end, count: part.reduce((sum, bar) => sum + bar.count, 0) };
+    const add = (/** @type {"count" | "failed"} */ name) => part.reduce((sum, bar) => sum + (bar[name] ?? 0), 0);
+    return { start: part[0].start, end: part[part.length - 1].end, count: add("count"), failed: add("failed") };
   });
 }
 
 /** @param {Bar} bar */
 function period({ start, end }) {
-  if (end - start <= HOUR) return moment(new Date(start));
-  return Math.abs(end - start - DAY) <= HOUR ? day(new Date(start)) : `${moment(new Date(start))} to ${moment(new Date(end))}`;
+  const [first, after] = [new Date(start), new Date(end)];
+  if (end - start <= HOUR) {
+    // When clocks go back, an hour comes twice.
+    const isTwice = [-HOUR, HOUR].some((shift) => clock(new Date(start + shift)) === clock(first));
+    return isTwice ? `${moment(first)} (${offsetName(first)})` : moment(first);
+  }
+  const last = new Date(end - 1);
+  if (day(first) === day(last) && end - start >= DAY - HOUR) return day(first);
+  return [first, after].every((time) => clock(time) === "00:00:00") ? `${day(first)} to ${day(last)}` : `${moment(first)} to ${moment(after)}`;
 }
 
 /**
- * @param {Bar[]} bars @param {string} thing that is counted @param {string} by what it stands where it does
+ * @param {Bar[]} buckets @param {string} thing that is counted @param {string} by what it stands where it does
  * @param {(from: Date, until: Date) => void} zoom
  */
-export function draw(bars, thing, by, zoom) {
+export function draw(buckets, thing, by, zoom) {
+  const bars = join(buckets);
   const highest = Math.max(...bars.map((bar) => bar.count), 1);
   const total = bars.reduce((sum, bar) => sum + bar.count, 0);
-  const label = (/** @type {number} */ time) => (bars[0].end - bars[0].start < DAY ? moment(new Date(time)) : day(new Date(time)));
+  const label = (/** @type {number} */ time) => (bars.every((bar) => bar.end - bar.start < DAY - HOUR) ? moment(new Date(time)) : day(new Date(time)));
   let first = -1;
   const items = bars.map((bar, place) => {
-    const title = `${period(bar)}: ${plural(bar.count, thing)}`;
+    const title = `${period(bar)}: ${plural(bar.count, thing)}${bar.failed ? `, ${bar.failed.toLocaleString("en")} failed` : ""}`;
     const button = make("button", { type: "button", tabindex: place ? -1 : 0, title, "aria-label": title, onclick: () => zoom(new Date(bar.start), new Date(bar.end)) });
     button.style.height = `${Math.round((bar.count / highest) * 100)}%`;
+    if (bar.failed) button.appendChild(make("i", { class: "failed" })).style.height = `${(bar.failed / bar.count) * 100}%`;
+    if (!bar.count) button.classList.add("none");
     return make("li", null, button);
   });
   const show = (/** @type {number} */ last) => {

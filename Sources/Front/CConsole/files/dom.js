@@ -83,27 +83,6 @@ export function offer(name, parts) {
 }
 
 /**
- * Text with each occurrence of `term` marked.
- * @param {string} text
- * @param {string} term
- * @returns {Child[]}
- */
-export function marked(text, term) {
-  const lower = text.toLowerCase();
-  const wanted = term.toLowerCase();
-  // Letters that change their number with their case would be marked in the wrong place.
-  if (!wanted || lower.length !== text.length) return [text];
-  /** @type {Child[]} */
-  const parts = [];
-  let start = 0;
-  for (let place = lower.indexOf(wanted); place >= 0; place = lower.indexOf(wanted, start)) {
-    parts.push(text.slice(start, place), make("mark", null, text.slice(place, place + wanted.length)));
-    start = place + wanted.length;
-  }
-  return [...parts, text.slice(start)];
-}
-
-/**
  * A number of things: `plural(1, "event")` is "1 event".
  * @param {number} count
  * @param {string} thing

@@ -3,9 +3,10 @@
 import { call, list, send, session } from "./api.js";
 import { copy, find, make, offer, plural } from "./dom.js";
 import { readOneNode } from "./outage.js";
+import { explainOutcome, isFailed, lacksOutcome } from "./outcome.js";
 import { canCheck, check } from "./proof.js";
 import { address } from "./query.js";
-import { eventAddress, isLost, saysError, took } from "./rows.js";
+import { eventAddress, isLost, took } from "./rows.js";
 import { may } from "./session.js";
 import { clock, duration, moment, whole } from "./time.js";
 
@@ -34,6 +35,7 @@ export async function showEvent(id, signal) {
 /** @param {Row} row */
 function heading(row) {
   const what = `${row.script_name} on ${row.host_name}`;
+  if (isFailed(row)) return row.stop_time ? `${what} failed after ${took(row)}` : `${what} failed`;
   if (row.stop_time) return `${what} took ${took(row)}`;
   return isLost(row) ? `${what} never said that it stopped` : `${what} is running`;
 }
@@ -66,16 +68,20 @@ function sent(row) {
     ["Started", time("start_time", row.start_time_utc)], ["Stopped", time("stop_time", row.stop_time_utc)],
     ["Recorded", [whole(row.recorded_at), make("small", null, `entry ${row.sequence.toLocaleString("en")}, revision ${row.revision}, by ${row.written_by_name ?? row.written_by} for ${row.application}`)]]];
   if (row.updated_in) parts.push(["Updated in", row.updated_in]);
-  if (row.notes) parts.push(["Notes", notes(row.notes)]);
+  if (row.script_name !== undefined) parts.push(["Outcome", /** @type {any} */ (explainOutcome(row))]);
+  if (row.notes) parts.push(["Notes", notes(row)]);
   return make("dl", null, parts.flatMap(([name, value]) => [make("dt", null, String(name)), make("dd", null, /** @type {any} */ (value))]));
 }
 
 /**
  * Texts with their line breaks, everything else as JSON.
- * @param {unknown[]} values
+ * @param {Row} row
  */
-function notes(values) {
-  return values.map((value) => make("pre", { tabindex: 0 }, typeof value === "string" ? value : JSON.stringify(value, null, 2)));
+function notes(row) {
+  return /** @type {unknown[]} */ (row.notes).flatMap((value, index) => {
+    const note = make("pre", { tabindex: 0 }, typeof value === "string" ? value : JSON.stringify(value, null, 2));
+    return index === row.outcome_note ? make("div", { class: `decided ${row.outcome}` }, make("small", null, `Note ${index + 1} decided the outcome`), note) : note;
+  });
 }
 
 /** @param {Row} row @param {string} path */
@@ -120,30 +126,30 @@ async function lastRuns(row, place, signal) {
   const usual = lengths[Math.floor(lengths.length / 2)];
   if (usual !== undefined) find("lead").append(` It usually takes ${duration(usual)}.`);
   const open = found.filter((/** @type {Row} */ run) => !run.stop_time).length;
-  const errors = found.filter(saysError).length;
+  const failures = found.filter(isFailed).length;
   find("lead").append(...sinceWhen(found, found.findIndex((/** @type {Row} */ run) => run.unique_id === row.unique_id)));
   place.replaceChildren(make("figure", { class: "runs" }, make("ol", { "aria-label": "Last runs of the script" }, found.map((/** @type {Row} */ run) => {
-    const text = `${moment(run.start_time_utc ?? run.recorded_at)}: ${took(run)}${saysError(run) ? ", notes say error" : ""}`;
-    const bar = make("a", { href: eventAddress(run.unique_id), class: !run.stop_time ? "open" : saysError(run) ? "failed" : "", title: text, "aria-label": text,
+    const text = `${moment(run.start_time_utc ?? run.recorded_at)}: ${took(run)}${isFailed(run) ? ", failed" : ""}`;
+    const bar = make("a", { href: eventAddress(run.unique_id), class: !run.stop_time ? "open" : isFailed(run) ? "failed" : "", title: text, "aria-label": text,
       "aria-current": run.unique_id === row.unique_id ? "true" : null });
     if (run.stop_time) bar.style.height = `${Math.round(((run.duration_seconds ?? 0) / longest) * 100)}%`;
     return make("li", null, bar);
   })), make("figcaption", null, make("span", null, `The last ${found.length} runs on ${row.host_name}, the longest ${duration(longest)}`),
-    make("span", null, [errors && `${errors} with an error`, open ? `${open} without a stop` : !errors && "All of them stopped"].filter(Boolean).join(", ")))));
+    make("span", null, [failures && `${failures} failed`, open ? `${open} without a stop` : !failures && "All of them stopped", found.some(lacksOutcome) && "outcomes unknown"].filter(Boolean).join(", ")))));
 }
 
 /**
- * Since when runs have had errors, one after the other up to this one.
+ * Since when runs have failed, one after the other up to this one.
  * @param {Row[]} runs from the oldest on @param {number} place
  */
 function sinceWhen(runs, place) {
   let first = place;
-  while (first >= 0 && saysError(runs[first])) first -= 1;
+  while (first >= 0 && isFailed(runs[first])) first -= 1;
   const count = place - first;
   if (count < 1) return [];
   const since = moment(runs[first + 1].start_time_utc ?? runs[first + 1].recorded_at);
-  return count === 1 ? [" Its notes say ", make("b", null, "error"), first < 0 ? "." : "; the run before had none."]
-    : [" Its notes say ", make("b", null, "error"), `, as in each run since ${since}${first < 0 ? " or longer" : ""}: ${count} in a row.`];
+  return count === 1 ? [" It ", make("b", null, "failed"), first < 0 ? "." : "; the run before did not."]
+    : [" It ", make("b", null, "failed"), `, like each run since ${since}${first < 0 ? " or longer" : ""}: ${count} in a row.`];
 }
 
 /** @param {Row} row @param {HTMLElement} place @param {AbortSignal} signal */
@@ -152,7 +158,7 @@ async function neighbours(row, place, signal) {
   place.append(make("h2", null, "What else happened then"), make("ol", { class: "around" }, found.filter((other) => other.unique_id).map((other) => make("li", null,
     make("a", { href: eventAddress(other.unique_id), "aria-current": other.sequence === row.sequence ? "true" : null },
       make("time", null, clock(other.recorded_at)), make("span", null, other.compacted ? other.unique_id : `${other.script_name} on ${other.host_name}`),
-      make("span", null, other.compacted ? "compacted" : other.stop_time ? took(other) : "began"))))));
+      make("span", null, isFailed(other) && make("span", { class: "badge" }, "failed"), other.compacted ? "compacted" : other.stop_time ? took(other) : "began"))))));
 }
 
 /**

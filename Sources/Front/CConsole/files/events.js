@@ -1,35 +1,58 @@
 // Events: found by text and filters, counted by value and time, and followed live.
 
-import { call, list, session } from "./api.js";
-import { draw, spread } from "./bars.js";
+import { Refusal, list, search, session } from "./api.js";
+import { draw } from "./bars.js";
 import { copy, find, make, plural } from "./dom.js";
 import { askForFilter } from "./filter.js";
 import { readOneNode } from "./outage.js";
+import { lacksOutcome } from "./outcome.js";
 import { isEdge, lastDays, periodChoice, periodWords } from "./period.js";
-import { adding, address, chip, readQuery, removing, words } from "./query.js";
+import { adding, address, bodyParameters, chip, readQuery, removing, validate, withoutLanguage, words } from "./query.js";
 import { eventRow, eventTable } from "./rows.js";
+import { searchBox, syntaxError } from "./searchbox.js";
 import { may } from "./session.js";
-import { FACETS, count, edge, sumUp, timeOf, volume } from "./sums.js";
+import { FACETS, count, edge, timeOf, valuesIn, volume } from "./sums.js";
 import { liveButton } from "./tail.js";
-import { whole } from "./time.js";
+import { duration, whole } from "./time.js";
 
 /** @typedef {import("./query.js").Query} Query @typedef {import("./api.js").Row} Row */
 
 /** @returns {[string, string[], string][]} names of ready-made searches, with their filters and text */
 const ready = () => [
   ["Running now", ["running"], ""], ["No stop after 1 h", ["running", `until:${new Date(Date.now() - 3600000).toISOString()}`], ""],
-  ["Notes say error", [], "error"], ["Over 10 min", ["longer_than:600"], ""],
+  ["Failed", [], "outcome:failed"], ["Over 10 min", ["longer_than:600"], ""],
 ];
 // One value of these divides nothing.
 const OPTIONAL = ["application", "updated_in"];
 
-/** @param {URLSearchParams} parameters @param {AbortSignal} signal */
+/** @param {URLSearchParams} parameters @param {AbortSignal} signal @returns {Promise<void>} */
 export async function showEvents(parameters, signal) {
   const query = readQuery(parameters);
   if (parameters.has("around")) return showNeighbours(query, Number(parameters.get("around")), signal);
+  try {
+    return await showHits(query, query, "", signal);
+  } catch (error) {
+    if (!(error instanceof Refusal) || signal.aborted) throw error;
+    if (error.queryError) {
+      find("main").replaceChildren(form(query, false));
+      return find("main").append(syntaxError(error.queryError));
+    }
+    if (!error.isFromOlderRelease || !bodyParameters(query).q) throw error;
+    const { query: simple, phrase, dropped } = withoutLanguage(query);
+    return showHits(query, simple, `It does not know the query language.${phrase && ` “${phrase}” was searched for as one text.`}${
+      dropped.length ? ` The list below ignores “${dropped.join(" ")}”.` : ""}`, signal);
+  }
+}
+
+/**
+ * @param {Query} asked what the form shows @param {Query} query what is searched for
+ * @param {string} warning why the two differ @param {AbortSignal} signal
+ */
+async function showHits(asked, query, warning, signal) {
   const body = make("tbody", { class: "old", "aria-busy": "true", inert: true }, [...document.querySelectorAll(".rows tr[data-id]")]);
   const status = make("div", { class: "bar", role: "status" });
   const figure = make("div");
+  const summary = make("p", { id: "summary" });
   const facets = make("aside", { "aria-label": "Values" });
   const more = make("div", { class: "actions" });
   // Rows behind those that the live tail left are searched for anew.
@@ -38,15 +61,29 @@ export async function showEvents(parameters, signal) {
     return page({ ...query, filters: [...query.filters, `recorded_until:${last}`] }, body, status, more, signal);
   } }, "Show more"));
   const live = may("events/replay") && !session.asksOneNode && liveButton(query, { body, status, trimmed }, signal);
-  find("main").replaceChildren(form(query, live), figure,
+  find("main").replaceChildren(form(asked, live), olderWarning(warning), figure, summary,
     make("div", { class: "columns" }, facets, make("section", null, status, eventTable(body, query), more)));
   document.title = query.text ? `${query.text} – Daybook` : "Daybook";
+  await validate(query, signal);
   if (session.asksOneNode) return pageOfOneNode(query, { body, status, facets, more }, signal, new Set());
   const volumes = volume(query, signal).catch(() => null);
   // Rows first: the sums may take longer.
   const found = await page(query, body, status, more, signal);
   if (live) live.removeAttribute("disabled");
-  return found.rows.length ? sum(query, found, volumes, { figure, facets }, signal) : undefined;
+  if (!found.rows.length) return undefined;
+  // A count that fails leaves the rows.
+  return sum(query, found, volumes, { figure, summary, facets }, signal).catch((error) => {
+    if (!signal.aborted) summary.replaceChildren(make("span", { class: "warn" }, `The events could not be counted: ${error.message}`));
+  });
+}
+
+/**
+ * Hidden without a text, until a row lacks its outcome.
+ * @param {string} text
+ */
+function olderWarning(text) {
+  return make("p", { id: "older", class: "banner", role: "status", hidden: !text },
+    make("span", null, make("b", null, "A server runs an older release."), ` ${text} Failed runs may not be marked until it is upgraded.`));
 }
 
 /**
@@ -75,19 +112,19 @@ function add(body, rows, query) {
   if (body.inert) body.replaceChildren();
   body.inert = false;
   body.classList.remove("old");
+  if (rows.some(lacksOutcome)) document.getElementById("older")?.removeAttribute("hidden");
   body.append(...rows.map((row) => eventRow(row, query)));
 }
 
 /** @param {Query} query @param {HTMLElement | false} live */
 function form(query, live) {
-  const input = /** @type {HTMLInputElement} */ (make("input", {
-    type: "search", id: "search", "aria-label": "Search events", placeholder: "Search scripts, hosts, files and notes", value: query.text,
-  }));
+  const box = searchBox(query.text);
   const submit = (/** @type {Event} */ event) => {
     event.preventDefault();
-    location.hash = address({ ...query, text: input.value.trim() });
+    const target = address({ ...query, text: box.input.value.trim() });
+    if (target === location.hash) dispatchEvent(new HashChangeEvent("hashchange")); else location.hash = target;
   };
-  return make("form", { class: "query", role: "search", onsubmit: submit }, input,
+  return make("form", { class: "query", role: "search", onsubmit: submit }, box.element,
     periodChoice(query), query.filters.filter((filter) => !isEdge(filter)).map((filter) => chip(query, filter)),
     make("button", { type: "button", class: "quiet", onclick: () => askForFilter(query) }, "+ Filter"), make("span", { class: "grow" }),
     !query.text && !query.filters.length && ready().map(([name, filters, text]) => make("a", { href: address({ text, filters }) }, name)), live);
@@ -108,10 +145,10 @@ async function page(query, body, status, more, signal, after) {
   const rows = [];
   // Two screens full are there soonest. A search that ended early goes on by itself as long as there is little to see.
   for (let round = 0, next = after; round < 5; round += 1) {
-    found = await call("audit_events_fmp/index", {
-      "page.size": next ? 200 : 50, "sort.by": "recorded_at", "sort.order": "desc", "page.seconds": 5, view: "list",
-      "search.term": query.text || undefined, filters: query.filters, "page.after": next,
+    found = await search({
+      ...bodyParameters(query), "page.size": next ? 200 : 50, "sort.by": "recorded_at", "sort.order": "desc", "page.seconds": 5, "page.after": next,
     }, signal).catch((error) => { end(); throw error; });
+    query.time ??= found.queryTime;
     add(body, found.results, query);
     rows.push(...found.results);
     next = found.next;
@@ -148,7 +185,7 @@ async function pageOfOneNode(query, places, signal, seen, before) {
   places.more.replaceChildren(next === undefined ? "" : make("button", { onclick: () => pageOfOneNode(query, places, signal, seen, next) }, "Show more"));
   if (!shown && next === undefined) places.body.append(make("tr", null, make("td", { colspan: 7 }, nothing(query))));
   if (before !== undefined) return;
-  if (results.length) drawFacets(query, places.facets, sumUp(results).values);
+  if (results.length) drawFacets(query, places.facets, valuesIn(results));
 }
 
 /** @param {Query} query */
@@ -169,13 +206,13 @@ function nothing(query) {
  * Bars and values. Of many events the values of the newest are counted, and all on request.
  * @param {Query} query @param {{ rows: Row[], isAll: boolean }} found
  * @param {Promise<import("./bars.js").Bar[] | null>} volumes
- * @param {{ figure: HTMLElement, facets: HTMLElement }} places @param {AbortSignal} signal
+ * @param {Record<"figure" | "summary" | "facets", HTMLElement>} places @param {AbortSignal} signal
  */
-async function sum(query, { rows, isAll }, volumes, { figure, facets }, signal) {
+async function sum(query, found, volumes, { figure, summary, facets }, signal) {
   const zoom = (/** @type {string} */ prefix) => (/** @type {Date} */ from, /** @type {Date} */ until) => {
     location.hash = address(adding(adding(query, `${prefix}since:${from.toISOString()}`), `${prefix}until:${until.toISOString()}`));
   };
-  const from = isAll ? 0 : edge(rows);
+  const from = found.isAll ? 0 : edge(found.rows);
   const bars = from ? await volumes : null;
   if (bars) figure.replaceChildren(draw(bars, "entry", "by when they were recorded", zoom("recorded_")));
   /** @param {import("./sums.js").Sums} sums */
@@ -183,24 +220,39 @@ async function sum(query, { rows, isAll }, volumes, { figure, facets }, signal) 
     const isWhole = !sums.searched && !sums.since;
     const total = document.getElementById("total");
     if (total?.textContent && isWhole) total.textContent = ` of ${sums.count.toLocaleString("en")}`;
-    const hours = bars ? [] : spread(sums.buckets);
     // One bar says nothing.
-    if (hours.length > 1) figure.replaceChildren(draw(hours, "event", `by when they started${sums.since ? ". There may be older ones." : ""}`, zoom("")));
+    if (!bars && sums.bars.length > 1) figure.replaceChildren(draw(sums.bars, "event", `by when they started${sums.since ? ". There may be older ones." : ""}`, zoom("")));
+    summary.replaceChildren(...figures(query, sums));
     drawFacets(query, facets, sums.values);
     if (sums.too_many_values) facets.prepend(make("p", { class: "soft" }, "There are too many different values to count. These lists may lack frequent ones; add a filter."));
     if (isWhole) return;
     const button = make("button", { class: "link", onclick: async () => {
       button.replaceWith("Counting …");
-      drawSums(await count(query, rows, 60, signal));
+      drawSums(await count(query, found, 60, signal));
     } }, "Count all");
     facets.prepend(make("p", { class: "soft" }, `In the ${sums.since ? "newest" : "oldest"} ${sums.count.toLocaleString("en")}. `, sums.since && button));
   };
   const since = from ? await timeOf(from, signal) : undefined;
-  drawSums(isAll ? sumUp(rows) : await count(query, rows, 20, signal, since));
+  drawSums(await count(query, found, 20, signal, since));
   // Bars are to cover the period that was chosen, unless that takes long.
   if (!since || bars || !query.filters.some(isEdge)) return;
-  const all = await count(query, rows, 20, signal);
+  const all = await count(query, found, 20, signal);
   if (!all.searched) drawSums(all);
+}
+
+/**
+ * Failures and durations of the counted events. Older releases count neither.
+ * @param {Query} query @param {import("./sums.js").Sums} sums
+ */
+function figures(query, { count, failed, median_seconds: median, p95_seconds: p95, since, searched }) {
+  if (failed === undefined) return [];
+  const parts = [
+    (since || searched) && make("span", null, `Of the ${since ? "newest" : "oldest"} ${count.toLocaleString("en")}:`),
+    failed ? make("a", { class: "bad", href: address(adding(query, "outcome:failed")) }, `${failed.toLocaleString("en")} failed`) : make("span", null, "None failed"),
+    median !== undefined && make("span", { title: "Half of the finished runs took at most this long" }, "median ", make("b", null, duration(median))),
+    p95 !== undefined && make("span", { title: "95% of the finished runs took at most this long" }, "p95 ", make("b", null, duration(p95))),
+  ];
+  return /** @type {HTMLElement[]} */ (parts.filter(Boolean));
 }
 
 /** @param {Query} query @param {HTMLElement} facets @param {Record<string, Row[]>} values */
@@ -212,10 +264,13 @@ function drawFacets(query, facets, values) {
 }
 
 /** @param {Query} query @param {string} name @param {Row} row */
-function facet(query, name, { value, count }) {
+function facet(query, name, { value, count, failed, median_seconds: median, p95_seconds: p95 }) {
+  const shown = value || "(none)";
+  const durations = median === undefined ? null : `median ${duration(median)}, p95 ${duration(p95)}`;
   const go = (/** @type {string} */ filter) => { location.hash = address(adding(query, filter)); };
   return make("div", { class: "facet" },
-    make("button", { class: "value", title: `Only ${value}`, onclick: (/** @type {MouseEvent} */ event) => go(`${event.altKey ? "not_" : ""}${name}:${value}`) }, value || "(none)"),
-    make("button", { class: "without", title: `All but ${value}`, "aria-label": `All but ${value}`, onclick: () => go(`not_${name}:${value}`) }, "−"),
-    make("span", { class: "count" }, count.toLocaleString("en")));
+    make("button", { class: "value", title: `Only ${shown}`, onclick: (/** @type {MouseEvent} */ event) => go(`${event.altKey ? "not_" : ""}${name}:${value}`) }, shown),
+    make("button", { class: "without", title: `All but ${shown}`, "aria-label": `All but ${shown}`, onclick: () => go(`not_${name}:${value}`) }, "−"),
+    failed > 0 && make("span", { class: "failures", title: `${failed.toLocaleString("en")} failed` }, failed.toLocaleString("en"), make("span", { class: "unseen" }, " failed"), " of"),
+    make("span", { class: "count", title: durations }, count.toLocaleString("en")));
 }

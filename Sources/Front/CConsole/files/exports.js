@@ -1,9 +1,9 @@
 // Exports: exactly what a search shows, as a file.
 
-import { call, send } from "./api.js";
+import { Refusal, call, send } from "./api.js";
 import { find, make, offer, plural } from "./dom.js";
 import { isEdge, periodWords } from "./period.js";
-import { address, chip, readQuery, replayParameters } from "./query.js";
+import { address, bodyParameters, chip, readQuery, replayParameters, validate } from "./query.js";
 import { who } from "./session.js";
 import { fromField, toField, zoneName } from "./time.js";
 
@@ -41,8 +41,7 @@ function recordedEdges(edges) {
 export async function showExport(parameters, signal) {
   document.title = "Export – Daybook";
   const query = readQuery(parameters);
-  const names = query.filters.map((filter) => filter.split(":")[0]);
-  const twice = names.find((name, place) => names.indexOf(name) !== place);
+  await validate(query, signal);
   const monthAgo = new Date(Date.now() - 30 * 86400000).toISOString();
   const edges = query.filters.filter(isEdge);
   const hasPeriod = edges.length > 0;
@@ -64,22 +63,20 @@ export async function showExport(parameters, signal) {
     make("option", { value: "all" }, "Every revision that matches by itself")));
   const missing = make("p", { class: "wide warn", id: "missing", role: "alert", hidden: true });
   const status = make("p", { class: "wide soft", role: "status" });
-  const button = /** @type {HTMLButtonElement} */ (make("button", { class: "main", disabled: Boolean(twice) }, "Export"));
-  const chosen = () => {
-    const asked = replayParameters(isTar() ? { ...query, filters: [...conditions, ...recordedEdges(edges)] } : query);
-    if (from.value) asked.set("recorded_since", fromField(from.value));
-    if (until.value) asked.set("recorded_until", fromField(until.value));
+  const button = /** @type {HTMLButtonElement} */ (make("button", { class: "main" }, "Export"));
+  const selection = () => {
+    const fields = [from.value && `recorded_since:${fromField(from.value)}`, until.value && `recorded_until:${fromField(until.value)}`].filter(Boolean);
     // Nothing proves a time to come: this month's tar ends with what is signed.
-    if (isTar() && Date.parse(asked.get("recorded_until") ?? "") > Date.now()) asked.delete("recorded_until");
-    return asked;
+    const isToCome = (/** @type {string} */ filter) => filter.startsWith("recorded_until:") && Date.parse(filter.slice("recorded_until:".length)) > Date.now();
+    return { ...query, filters: isTar() ? [...conditions, ...recordedEdges(edges), ...fields].filter((filter) => !isToCome(filter)) : [...query.filters, ...fields] };
   };
+  const chosen = () => replayParameters(selection());
   // A count that comes late must not replace what a newer count or an export has said.
   let turn = 0;
   const estimate = async () => {
     const mine = ++turn;
     missing.hidden = true;
-    const filters = [...chosen()].filter(([name]) => name !== "search.term").map(([name, value]) => (["running", "finished"].includes(name) ? name : `${name}:${value}`));
-    const { count, complete } = await call("audit_events_fmp/counts", { filters, "search.term": query.text || undefined, "page.seconds": 20 }, signal);
+    const { count, complete } = await call("audit_events_fmp/counts", { ...bodyParameters(selection()), "page.seconds": 20 }, signal);
     // An export shows events as they were at the period's end. A search lacks those that were revised since.
     const isPast = Date.parse(chosen().get("recorded_until") ?? "") < Date.now();
     const events = `${complete && !isPast ? "" : "At least "}${plural(count, "event")}`;
@@ -131,14 +128,16 @@ export async function showExport(parameters, signal) {
   find("main").replaceChildren(make("h1", null, "Export"),
     make("p", { class: "lead" }, `${query.text || query.filters.length ? "What this search finds" : "Everything that was recorded in a period"}, as a file. That you took it is recorded, too.`,
       !query.text && !query.filters.length && [" For less, search in ", make("a", { href: "#/events" }, "Events"), " and choose ", make("b", null, "Export these"), " there."]),
-    make("p", { class: "query" }, query.text && make("span", { class: "chip fixed" }, make("span", null, `text: ${query.text}`)),
+    make("p", { class: "query" }, query.text && make("span", { class: "chip fixed" }, make("span", null, `query: ${query.text}`)),
       hasPeriod && make("span", { class: "chip fixed" }, period), conditions.map((filter) => chip(query, filter)), (query.text || query.filters.length > 0) && make("a", { href: address(query) }, "Back to these events")),
     make("form", { class: "fields", onsubmit: run }, !hasPeriod && [make("label", { for: "from" }, "Recorded from"), from, make("label", { for: "until" }, "until"), until],
       make("label", { for: "format" }, "As"), format, proves,
       make("label", { for: "revisions" }, "Rows"), revisions,
-      make("p", { class: "wide soft" }, `${hasPeriod ? "" : `The period is by the clocks of ${zoneName()}. `}The file has times in UTC.`), status, missing, make("div", { class: "wide" }, button),
-      twice && make("p", { class: "wide warn" }, `An export takes one filter ${twice}. Remove the others.`)));
-  await estimate();
+      make("p", { class: "wide soft" }, `${hasPeriod ? "" : `The period is by the clocks of ${zoneName()}. `}The file has times in UTC.`), status, missing, make("div", { class: "wide" }, button)));
+  await estimate().catch((error) => {
+    if (!(error instanceof Refusal) || !error.isFromOlderRelease) throw error;
+    status.textContent = error.message;
+  });
 }
 
 /** @typedef {{ rows: number, left_out?: { compacted: number, erased: number, expired?: number }, expired?: unknown, isCut?: boolean }} Totals */

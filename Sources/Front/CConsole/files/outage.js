@@ -2,7 +2,7 @@
 
 import { list, session } from "./api.js";
 import { find, make } from "./dom.js";
-import { meets, streamParameters } from "./query.js";
+import { laterRevisions, replayParameters } from "./query.js";
 import { may } from "./session.js";
 import { clock } from "./time.js";
 
@@ -91,15 +91,19 @@ export function outage() {
  * @returns {Promise<{ results: Row[], next: number | undefined }>} `next`: in front of what there may be more
  */
 export async function readOneNode(query, seen, signal, before) {
-  const parameters = streamParameters(query);
+  const wider = laterRevisions(query);
+  const parameters = replayParameters(wider ?? query);
   parameters.set("newest", String(READ_AT_ONCE));
   if (before !== undefined) parameters.set("until", String(before));
   /** @type {Row[]} */
   const results = [];
   for (let round = 0; round < 10 && results.length < 30; round += 1) {
     const read = (await list(`/v1/events?${parameters}`, signal)).reverse();
+    const matching = wider && read.length
+      ? await list(`/v1/events?${replayParameters(query)}&from=${read[read.length - 1].sequence}&until=${read[0].sequence + 1}`, signal) : read;
+    const sequences = new Set(matching.map((row) => row.sequence));
     for (const row of read) {
-      if (!seen.has(row.unique_id) && meets(query, row)) results.push(row);
+      if (!seen.has(row.unique_id) && sequences.has(row.sequence)) results.push(row);
       seen.add(row.unique_id);
     }
     tell();

@@ -1,10 +1,18 @@
 // What is looked for: in the address, as chips, and as the API's filters. The address has all of it, so a link shows the
 // same tomorrow.
 
+import { Refusal, search } from "./api.js";
 import { make } from "./dom.js";
+import { quote, readTerms, shortName } from "./syntax.js";
 import { duration, moment } from "./time.js";
 
-/** @typedef {{ text: string, filters: string[] }} Query */
+/**
+ * `text` is in the query language. `filters` are the chips: the API's filters, and `text:` for its `search.term`.
+ * `time` is the moment from which relative times count, once a search has fixed it.
+ * @typedef {{ text: string, filters: string[], time?: string }} Query
+ */
+
+const VALUE_FILTER = /^(not_)?(script_name|host_name|file_name|application|updated_in|unique_id|outcome):(.*)$/s;
 
 /** @type {Record<string, string>} */
 const NAMES = {
@@ -16,31 +24,33 @@ const NAMES = {
 
 /** @param {URLSearchParams} parameters @returns {Query} */
 export function readQuery(parameters) {
-  return { text: parameters.get("q") ?? "", filters: parameters.getAll("f") };
+  // Links from before the query language have a literal text in `q`.
+  const filters = [...parameters.getAll("f"), ...(parameters.get("q") ? [`text:${parameters.get("q")}`] : [])];
+  return filters.reduce(adding, { text: parameters.get("query") ?? "", filters: [] });
 }
 
 /** @param {Query} query @param {string} [page] */
 export function address(query, page = "events") {
   const parameters = new URLSearchParams();
-  if (query.text) parameters.set("q", query.text);
+  if (query.text) parameters.set("query", query.text);
   for (const filter of query.filters) parameters.append("f", filter);
   const text = parameters.toString();
   return `#/${page}${text ? `?${text}` : ""}`;
 }
 
 /**
- * The query with another filter; one that says the opposite, or another time, goes.
+ * The query with another filter; one that says the opposite, or another time or text, goes.
  * @param {Query} query @param {string} filter @returns {Query}
  */
 export function adding(query, filter) {
   const name = filter.split(":")[0];
   const rest = filter.slice(name.length);
-  const isTime = /(since|until|longer_than|shorter_than)$/.test(name);
+  const isSingle = /(since|until|longer_than|shorter_than|text)$/.test(name);
   const opposite = name.startsWith("not_") ? name.slice(4) + rest : `not_${name}${rest}`;
   return {
     text: query.text,
     filters: [...query.filters.filter((other) => other !== filter && other !== opposite
-      && !(isTime && other.startsWith(`${name}:`))), filter],
+      && !(isSingle && other.startsWith(`${name}:`))), filter],
   };
 }
 
@@ -59,7 +69,7 @@ export function words(filter) {
   const isNot = name.startsWith("not_");
   if (isNot) name = name.slice(4);
   const shown = /(since|until)$/.test(name) ? moment(value) : name.endsWith("than") ? duration(Number(value)) : value;
-  return `${isNot ? "not " : ""}${NAMES[name] ?? name}: ${shown}`;
+  return `${isNot ? "not " : ""}${NAMES[name] ?? name}: ${shown || "(none)"}`;
 }
 
 /**
@@ -79,24 +89,37 @@ export function chip(query, filter) {
 export function isByStart(query) { return query.filters.some((filter) => /^(since|until):/.test(filter)); }
 
 /**
- * Whether an event meets the filters that compare values. A stream takes one of each name, a search many.
- * @param {Query} query @param {Record<string, any>} row
+ * Sorts the chips into those that the API takes as filters, and terms of the language for the rest. Several values of one
+ * name mean either, and a stream or an export takes each filter only once.
+ * @param {Query} query
  */
-export function meets(query, row) {
-  return query.filters.every((filter) => {
-    if (filter === "running") return !row.stop_time;
-    const [, not, name, value] = /^(not_)?(script_name|host_name|file_name|application|updated_in):(.*)$/s.exec(filter) ?? [];
-    return !name || ((row[name] ?? "") === value) === !not;
+function translate({ filters: chips }) {
+  /** @type {Map<string, string[]>} */
+  const groups = new Map();
+  const filters = chips.filter((filter) => {
+    const [, not = "", name, value] = VALUE_FILTER.exec(filter) ?? [];
+    const isPlain = !name || (value && name !== "outcome" && !chips.some((other) => other !== filter && other.startsWith(`${not}${name}:`)));
+    if (isPlain) return true;
+    const field = `${not && "-"}${shortName(name)}`;
+    // Counts list a missing attribute as the empty value.
+    groups.set(field, [...(groups.get(field) ?? []), value ? quote(value) : '"" OR NOT *']);
+    return false;
   });
+  return { filters, terms: [...groups].map(([field, values]) => `${field}:(${values.join(" OR ")})`) };
 }
 
 /**
- * As parameters of a stream of revisions, of which `meets` judges the rest: a run without a stop may have one in its
- * next revision.
+ * As parameters of a search or a count.
  * @param {Query} query
  */
-export function streamParameters(query) {
-  return replayParameters({ ...query, filters: query.filters.filter((filter) => filter !== "running") });
+export function bodyParameters(query) {
+  const { filters, terms } = translate(query);
+  const text = query.text.trim();
+  const q = (text && terms.length ? [`(${text})`, ...terms].join(" ") : text || terms.join(" ")) || undefined;
+  return {
+    q, query_time: q && query.time, "search.term": filters.find((filter) => filter.startsWith("text:"))?.slice("text:".length),
+    filters: filters.filter((filter) => !filter.startsWith("text:")),
+  };
 }
 
 /**
@@ -104,12 +127,49 @@ export function streamParameters(query) {
  * @param {Query} query
  */
 export function replayParameters(query) {
+  const { filters, ...others } = bodyParameters(query);
   const parameters = new URLSearchParams();
-  if (query.text) parameters.set("search.term", query.text);
-  for (const filter of query.filters) {
+  for (const [name, value] of Object.entries(others)) if (value) parameters.set(name, value);
+  for (const filter of filters) {
     const colon = filter.indexOf(":");
     const name = colon < 0 ? filter : filter.slice(0, colon);
     parameters.set(name === "until" ? "until_time" : name, colon < 0 ? "true" : filter.slice(colon + 1));
   }
   return parameters;
+}
+
+/**
+ * Has the server parse the text alone, if terms will be added to it: they could hide its syntax error, or move it.
+ * @param {Query} query @param {AbortSignal} signal
+ */
+export async function validate(query, signal) {
+  if (!query.text || !translate(query).terms.length) return;
+  await search({ q: query.text, filters: ["recorded_until:1971-01-01T00:00:00Z"], "page.size": 1 }, signal).catch((error) => {
+    if (!(error instanceof Refusal) || error.queryError) throw error;
+  });
+}
+
+/**
+ * What an older release can do of a search. Plain words become one literal text; `dropped` has what is left out.
+ * @param {Query} query @returns {{ query: Query, phrase: string, dropped: string[] }}
+ */
+export function withoutLanguage(query) {
+  const { filters, terms } = translate(query);
+  const words = readTerms(query.text);
+  const isPlain = words.every((term) => !term.field && !term.isNegated) && !/\b(OR|AND)\b/.test(query.text) && !filters.some((filter) => filter.startsWith("text:"));
+  const phrase = isPlain ? words.map((term) => term.parts.join("")).join(" ").trim() : "";
+  return { query: { text: "", filters: phrase ? [...filters, `text:${phrase}`] : filters }, phrase, dropped: [phrase ? "" : query.text, ...terms].filter(Boolean) };
+}
+
+/**
+ * A replay has every revision that matches, so it cannot show that a run has stopped matching. If the search asks for
+ * runs that are not over, this wider one has their later revisions.
+ * @param {Query} query @returns {Query | undefined}
+ */
+export function laterRevisions(query) {
+  const asksForState = (/** @type {string} */ filter) => /^(running$|(not_)?outcome:)/.test(filter);
+  const terms = readTerms(bodyParameters(query).q ?? "");
+  const isOpen = query.filters.includes("running") || terms.some(({ field, parts, isNegated }) =>
+    (isNegated ? ["outcome", "duration"].includes(field) : field === "outcome" && parts[0].toLowerCase() === "running"));
+  return isOpen ? { text: "", filters: query.filters.filter((filter) => !asksForState(filter) && !filter.startsWith("text:")) } : undefined;
 }

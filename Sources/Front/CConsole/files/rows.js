@@ -1,11 +1,15 @@
 // Events as rows of a table.
 
-import { make, marked } from "./dom.js";
+import { make } from "./dom.js";
+import { excerpt, marked, matches, needles } from "./highlight.js";
+import { isFailed, outcomeReason } from "./outcome.js";
 import { address, isByStart } from "./query.js";
 import { may } from "./session.js";
 import { duration, moment, whole } from "./time.js";
 
 /** @typedef {import("./api.js").Row} Row @typedef {import("./query.js").Query} Query */
+
+const SEPARATOR = " · ";
 
 /** @param {string} id */
 export function eventAddress(id) { return `#/event/${encodeURIComponent(id)}`; }
@@ -26,22 +30,17 @@ export function isLost(row) {
 }
 
 /**
- * Notes in one line.
- * @param {Row} row
+ * Notes in one line, from the match on, or else from the note that decided the outcome.
+ * @param {Row} row @param {Record<string, string[]>} wanted
  */
-export function shortNotes(row) {
-  const notes = row.notes_short ?? (row.notes === undefined ? "" : row.notes);
-  // The beginning of notes is JSON that nobody can read to its end.
-  const text = typeof notes === "string" ? notes.replace(/^\[\s*"?|"?\s*\]$/g, "").replaceAll('","', " · ").replace(/\\[nrt]/g, " ").replaceAll('\\"', '"') : notes.map((/** @type {unknown} */ note) =>
-    (typeof note === "string" ? note : JSON.stringify(note))).join(" · ");
-  return text.replace(/\s+/g, " ").slice(0, 300);
+function notesLine(row, wanted) {
+  /** @type {string[]} */
+  const notes = (row.notes ?? []).map((/** @type {unknown} */ note) => (typeof note === "string" ? note : JSON.stringify(note)));
+  const offset = notes.slice(0, isFailed(row) ? row.outcome_note : 0).reduce((sum, note) => sum + note.length + SEPARATOR.length, 0);
+  // It has no column.
+  const updatedIn = matches(row.updated_in ?? "", wanted.updated_in).length ? ["updated in ", ...marked(row.updated_in, wanted.updated_in), notes.length > 0 && SEPARATOR] : [];
+  return [...updatedIn, ...excerpt(notes.join(SEPARATOR), wanted.notes, offset)];
 }
-
-/**
- * Whether the notes tell of an error. "No error" and FileMaker's error 0 are none.
- * @param {Row} row
- */
-export function saysError(row) { return /(?<!\bno |\bwithout )\berror\b(?!s?\W{0,3}0\b)/i.test(shortNotes(row)); }
 
 /**
  * Whether it was recorded so long after it happened that this time does not tell when that was.
@@ -51,22 +50,22 @@ function isLate(row) { return Date.parse(row.recorded_at) - Date.parse(row.stop_
 
 /** @param {Row} row @param {Query} query */
 export function eventRow(row, query) {
-  const term = query.text;
-  const isFiltered = term !== "" || query.filters.length > 0;
+  const wanted = needles(query);
+  const isFiltered = query.text !== "" || query.filters.length > 0;
   const open = () => { location.hash = eventAddress(row.unique_id); };
   const isGone = row.erased || row.compacted;
   return make("tr", {
-    class: saysError(row) ? "failed" : null, "data-id": row.unique_id, "data-recorded": row.recorded_at, "data-sequence": row.sequence,
+    class: isFailed(row) ? "failed" : null, "data-id": row.unique_id, "data-recorded": row.recorded_at, "data-sequence": row.sequence,
     "data-late": !isByStart(query) && isLate(row), tabindex: isGone ? null : 0, onclick: isGone ? null : open,
     onkeydown: (/** @type {KeyboardEvent} */ event) => { if (event.key === "Enter") open(); },
   },
   make("td", { class: "time", title: `Recorded ${whole(row.recorded_at)}` }, moment((isByStart(query) && row.start_time_utc) || row.recorded_at)),
   make("td", { class: "time started" }, row.start_time_utc && moment(row.start_time_utc)),
-  make("td", { class: "script", title: row.script_name }, isGone ? make("i", { class: "soft" }, row.erased ? "erased" : "compacted") : marked(row.script_name, term)),
-  make("td", { class: "host" }, marked(row.host_name ?? "", term)),
-  make("td", { class: "file" }, marked(row.file_name ?? "", term)),
+  make("td", { class: "script", title: row.script_name }, isGone ? make("i", { class: "soft" }, row.erased ? "erased" : "compacted") : marked(row.script_name, wanted.script_name)),
+  make("td", { class: "host" }, marked(row.host_name ?? "", wanted.host_name)),
+  make("td", { class: "file" }, marked(row.file_name ?? "", wanted.file_name)),
   make("td", { class: `took number ${!isGone && isLost(row) ? "bad" : ""}` }, isGone ? "" : took(row)),
-  make("td", { class: "notes soft" }, marked(shortNotes(row), term)),
+  make("td", { class: "notes soft" }, isFailed(row) && make("span", { class: "badge", title: outcomeReason(row) }, "failed"), notesLine(row, wanted)),
   make("td", { class: "near" }, isFiltered && may("events/replay") && make("a", {
     href: `${address(query)}&around=${row.sequence}`, tabindex: -1, "aria-label": "Neighbours", title: "What was recorded before and after (n)",
     onclick: (/** @type {Event} */ event) => event.stopPropagation(),

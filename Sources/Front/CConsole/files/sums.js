@@ -1,14 +1,15 @@
 // What the events of a search come to, by value and over time. Of many events the newest are counted: the rest costs
 // the nodes minutes, and is counted when somebody asks for it.
 
-import { ask, call, list } from "./api.js";
+import { Refusal, ask, call, list } from "./api.js";
+import { bodyParameters } from "./query.js";
 import { may, who } from "./session.js";
-import { currentZone, fromField, toField } from "./time.js";
+import { currentZone } from "./time.js";
 
 /** @typedef {import("./query.js").Query} Query @typedef {import("./api.js").Row} Row @typedef {import("./bars.js").Bar} Bar */
 /**
- * `since`: only what was recorded from then on is counted; `buckets` has hours in which events started.
- * @typedef {{ count: number, values: Record<string, Row[]>, buckets: { time: string, count: number }[], complete: boolean, searched?: object, too_many_values?: string[], since?: string }} Sums
+ * The response of a count. `since`: only what was recorded from then on is counted.
+ * @typedef {Row & { bars: Bar[], since?: string }} Sums
  */
 
 export const FACETS = { script_name: "Script", host_name: "Host", file_name: "File", application: "Application", updated_in: "Updated in" };
@@ -16,38 +17,98 @@ export const FACETS = { script_name: "Script", host_name: "Host", file_name: "Fi
 const VALUES = 8;
 /** Events that are counted unasked: some tenths of a second. */
 const COUNTED = 10000;
+const [MINUTE, HOUR, DAY] = [60000, 3600000, 86400000];
+/**
+ * Each size of buckets, with the longest time that it is used for.
+ * @type {[string, number][]}
+ */
+const SIZES = [["minute", 90 * MINUTE], ["hour", 95 * HOUR], ["day", 380 * DAY], ["week", 2000 * DAY], ["month", Infinity]];
 
 /**
- * Of rows that are all there.
- * @param {Row[]} rows @returns {Sums}
+ * The most frequent values in some rows, for when no count can be had.
+ * @param {Row[]} rows @returns {Record<string, Row[]>}
  */
-export function sumUp(rows) {
-  /** @param {(row: Row) => string | undefined} key */
-  const tell = (key) => {
+export function valuesIn(rows) {
+  return Object.fromEntries(Object.keys(FACETS).map((name) => {
     /** @type {Map<string, number>} */
-    const sums = new Map();
-    for (const value of rows.map(key)) if (value !== undefined) sums.set(value, (sums.get(value) ?? 0) + 1);
-    return [...sums];
-  };
-  const values = Object.keys(FACETS).map((name) => [name, tell((row) => row[name] ?? "")
-    .map(([value, count]) => ({ value, count })).sort((one, other) => other.count - one.count).slice(0, VALUES)]);
-  const hours = tell((row) => row.start_time_utc && fromField(`${toField(row.start_time_utc).slice(0, 13)}:00`));
-  return { count: rows.length, values: Object.fromEntries(values), complete: true,
-    buckets: hours.sort().map(([time, count]) => ({ time, count })) };
+    const counts = new Map();
+    for (const row of rows) counts.set(row[name] ?? "", (counts.get(row[name] ?? "") ?? 0) + 1);
+    return [name, [...counts].map(([value, count]) => ({ value, count })).sort((one, other) => other.count - one.count).slice(0, VALUES)];
+  }));
+}
+
+/** @param {number} milliseconds NaN if unknown */
+function bucketSize(milliseconds) { return SIZES.find(([, longest]) => milliseconds <= longest)?.[0] ?? "day"; }
+
+/**
+ * An edge of the chosen period of start times; NaN without one.
+ * @param {Query} query @param {string} name
+ */
+function bound(query, name) {
+  return Date.parse(query.filters.find((filter) => filter.startsWith(`${name}:`))?.slice(name.length + 1) ?? "");
 }
 
 /**
- * @param {Query} query @param {Row[]} rows the newest that match @param {number} seconds that it may take @param {AbortSignal} signal
- * @param {string} [since] @returns {Promise<Sums>}
+ * The time that bars are to cover. A period without an end reaches to now, so that a script that stopped running shows.
+ * @param {Query} query @param {number} first start @param {number} last start
  */
-export async function count(query, rows, seconds, signal, since) {
+function span(query, first, last) {
+  const [since, until] = [bound(query, "since"), bound(query, "until")];
+  return [isNaN(since) ? first : since, !isNaN(until) ? until : isNaN(since) ? last + 1 : Math.max(last + 1 || 0, Date.now())];
+}
+
+/**
+ * Bars that select what they count, also at the edges of the period.
+ * @param {Query} query @param {Row[]} buckets @param {boolean} isWhole otherwise, empty buckets at the ends were not counted
+ * @returns {Bar[]}
+ */
+function toBars(query, buckets, isWhole) {
+  const [since, until] = [bound(query, "since"), bound(query, "until")];
+  const used = buckets.map((bucket) => bucket.count > 0);
+  return (isWhole ? buckets : buckets.slice(used.indexOf(true), used.lastIndexOf(true) + 1)).map(({ start, end, count, failed }) => ({
+    start: since > Date.parse(start) ? since : Date.parse(start), end: until < Date.parse(end) ? until : Date.parse(end), count, failed,
+  }));
+}
+
+/**
+ * Rethrows anything but a refusal of the buckets: there are too many, or a server runs an older release.
+ * @param {unknown} error
+ */
+function withoutBuckets(error) {
+  if (!(error instanceof Refusal) || (error.status !== 400 && !error.isFromOlderRelease)) throw error;
+  return null;
+}
+
+/**
+ * The size of buckets is guessed first. They are counted again if the guess was bad.
+ * @param {Query} query @param {{ rows: Row[], isAll: boolean }} found the newest that match
+ * @param {number} seconds that a count may take @param {AbortSignal} signal @param {string} [since] @returns {Promise<Sums>}
+ */
+export async function count(query, { rows, isAll }, seconds, signal, since) {
   // Nothing newer matches than the first row: it need not be looked at.
-  const until = new Date(new Date(rows[0].recorded_at).getTime() + 1).toISOString();
-  const sums = await call("audit_events_fmp/counts", {
-    "search.term": query.text || undefined, filters: [...query.filters, `recorded_until:${until}`, ...(since ? [`recorded_since:${since}`] : [])],
-    by: Object.keys(FACETS), every: "hour", time_zone: currentZone(), "page.size": VALUES, "page.seconds": seconds,
+  const recorded = [`recorded_until:${new Date(Date.parse(rows[0].recorded_at) + 1).toISOString()}`, ...(since ? [`recorded_since:${since}`] : [])];
+  const request = (/** @type {object} */ more, /** @type {string[]} */ filters = []) => call("audit_events_fmp/counts", {
+    ...bodyParameters({ ...query, filters: [...query.filters, ...recorded, ...filters] }), "page.seconds": seconds, ...more,
   }, signal);
-  return /** @type {Sums} */ ({ ...sums, since });
+  const grouping = { by: Object.keys(FACETS), "page.size": VALUES };
+  const bucketing = (/** @type {string} */ every) => ({ every, time_zone: currentZone(), empty_buckets: true });
+  const starts = isAll ? rows.map((row) => Date.parse(row.start_time_utc)) : [NaN];
+  const guess = span(query, Math.min(...starts), Math.max(...starts));
+  const guessed = bucketSize(guess[1] - guess[0]);
+  const sums = await request({ ...grouping, ...bucketing(guessed) }).catch(withoutBuckets) ?? await request(grouping);
+  // Older releases have no empty buckets, and bars without them would hide the gaps.
+  if (!sums.first_start_time) return { ...sums, bars: [], since };
+  const [from, until] = span(query, Date.parse(sums.first_start_time), Date.parse(sums.last_start_time));
+  const every = bucketSize(until - from);
+  const isWhole = !since && !sums.searched;
+  /** @type {Row[]} */
+  let buckets = sums.buckets ?? [];
+  const endsEarly = isWhole && Date.parse(buckets.at(-1)?.end) < until;
+  if (!sums.searched && (every !== guessed || endsEarly)) {
+    const again = await request(bucketing(every), [`until:${new Date(until).toISOString()}`]).catch(withoutBuckets);
+    if (again && !again.searched) buckets = again.buckets ?? [];
+  }
+  return { ...sums, bars: toBars(query, buckets, isWhole), since };
 }
 
 /**

@@ -2,7 +2,7 @@
 
 import { Refusal, ask, lines } from "./api.js";
 import { make, plural, say } from "./dom.js";
-import { meets, streamParameters } from "./query.js";
+import { laterRevisions, replayParameters } from "./query.js";
 import { eventRow } from "./rows.js";
 import { clock } from "./time.js";
 
@@ -19,6 +19,8 @@ const PACE_MILLISECONDS = 500;
 const UNSEEN_MILLISECONDS = 30000;
 /** New events of one drawing that are many. Fewer have a tint. */
 const MANY = 15;
+/** Events whose newest revision is remembered, because the two streams of a search can overtake each other. */
+const REVISED = 5000;
 
 /** @param {Query} query @param {Places} places @param {AbortSignal} page */
 export function liveButton(query, places, page) {
@@ -43,9 +45,7 @@ export function liveButton(query, places, page) {
       broken.hidden = !text;
       broken.textContent = text;
     };
-    // What came since the search comes first. Behind the newest that runs there may be any number that are over.
-    const newest = !query.filters.includes("running") && places.body.querySelector("tr")?.dataset.sequence;
-    follow(query, newest ? Number(newest) + 1 : -1, { take: show(query, places, signal), tell }, signal).catch((error) => {
+    followAll(query, places, tell, signal).catch((error) => {
       if (signal.aborted) return;
       say(error.message);
       stop();
@@ -53,6 +53,19 @@ export function liveButton(query, places, page) {
     return undefined;
   };
   return button;
+}
+
+/**
+ * Follows the search, and beside it the revisions that take its rows away.
+ * @param {Query} query @param {Places} places @param {(trouble: string) => void} tell @param {AbortSignal} signal
+ */
+async function followAll(query, places, tell, signal) {
+  const wider = laterRevisions(query);
+  // What came since the search comes first. After the newest that runs there may be any number that are over.
+  const newest = !wider && places.body.querySelector("tr")?.dataset.sequence;
+  const { take, supersede } = show(query, places, signal);
+  const next = newest ? Number(newest) + 1 : (await ask("/v1/cluster", { signal })).next_sequence;
+  await Promise.all([follow(query, next, { take, tell }, signal), wider && follow(wider, next, { take: supersede, tell }, signal)]);
 }
 
 /**
@@ -67,11 +80,14 @@ function isRead(body) {
 /**
  * Draws what it is given, many rows at once.
  * @param {Query} query @param {Places} places @param {AbortSignal} signal
- * @returns {(row: Row) => void}
+ * @returns {Record<"take" | "supersede", (row: Row) => void>} `supersede` removes the earlier revisions of a row
  */
 function show(query, { body, status, trimmed }, signal) {
   /** @type {Row[]} */
   let waiting = [];
+  /** @type {Map<string, number>} */
+  const revised = new Map();
+  let hasStale = false;
   let [fresh, held, total, timer, last] = [0, 0, 0, 0, 0];
   const began = clock(new Date());
   const text = make("span", null, "New events come on top");
@@ -93,12 +109,15 @@ function show(query, { body, status, trimmed }, signal) {
     put(waiting, query, body, limit);
     waiting = [];
     if (end && !end.isConnected) trimmed();
+    for (const row of body.querySelectorAll("tr")) if ((revised.get(row.dataset.id ?? "") ?? 0) > Number(row.dataset.sequence)) row.remove();
+    hasStale = false;
   };
   const draw = () => {
     [timer, last] = [0, performance.now()];
     if (signal.aborted) return;
     if (!isRead(body)) release();
     fresh = 0;
+    if (!waiting.length && hasStale) plan();
     if (!waiting.length) return;
     attach();
     notice.textContent = `Held while you read: show ${plural(held, "new event")}`;
@@ -110,17 +129,21 @@ function show(query, { body, status, trimmed }, signal) {
   };
   notice.onclick = () => { scrollTo(0, 0); release(); };
   signal.addEventListener("abort", () => { clearTimeout(timer); notice.remove(); status.classList.remove("follows"); });
-  const isRunning = query.filters.includes("running");
-  return (row) => {
-    const isWanted = meets(query, row);
-    // A run that is over leaves the list of those that run.
-    if (!isWanted && !isRunning) return;
+  const take = (/** @type {Row} */ row) => {
     waiting.push(row);
     if (waiting.length >= 2 * ROWS) waiting = waiting.slice(-ROWS);
-    held += Number(isWanted);
+    held += 1;
     fresh += 1;
     plan();
   };
+  const supersede = (/** @type {Row} */ row) => {
+    if (row.revision === 1) return;
+    revised.set(row.unique_id, row.sequence);
+    if (revised.size > REVISED) revised.delete(revised.keys().next().value ?? "");
+    hasStale = true;
+    plan();
+  };
+  return { take, supersede };
 }
 
 /**
@@ -129,7 +152,7 @@ function show(query, { body, status, trimmed }, signal) {
  */
 function put(rows, query, body, limit) {
   const newest = new Map(rows.map((row) => [row.unique_id, row]));
-  const made = rows.filter((row) => newest.get(row.unique_id) === row && meets(query, row)).reverse().slice(0, limit)
+  const made = rows.filter((row) => newest.get(row.unique_id) === row).reverse().slice(0, limit)
     .map((row) => eventRow(row, query));
   // What came in between may be gone: then nothing older stands below as if it followed.
   if (rows.length >= limit) body.replaceChildren();
@@ -156,25 +179,24 @@ async function whileSeen(end) {
 }
 
 /**
- * @param {Query} query @param {number} next the first sequence; -1: what is recorded from now on
+ * @param {Query} query @param {number} next the first sequence
  * @param {{ take: (row: Row) => void, tell: (trouble: string) => void }} reader @param {AbortSignal} signal
  */
 async function follow(query, next, { take, tell }, signal) {
-  const parameters = streamParameters(query);
+  const parameters = replayParameters(query);
   // After a long silence only what is shown is read again.
   for (const [name, value] of Object.entries({ follow: "true", keep_alive: "true", newest: String(ROWS) })) parameters.set(name, value);
   let pause = 1;
   while (!signal.aborted) {
     const seen = await whileSeen(signal);
     try {
-      if (next < 0) next = (await ask("/v1/cluster", { signal })).next_sequence;
       parameters.set("from", String(next));
       await lines(`/v1/events?${parameters}`, (row) => {
         next = row.sequence + 1;
         take(row);
       }, seen.signal, () => { pause = 1; tell(""); });
     } catch (error) {
-      if (signal.aborted || (error instanceof Refusal && error.status && error.status < 500 && error.status !== 429)) throw error;
+      if (signal.aborted || (error instanceof Refusal && (error.isFromOlderRelease || (error.status && error.status < 500 && error.status !== 429)))) throw error;
     } finally {
       seen.abort();
     }

@@ -13,9 +13,16 @@ export function switchZone() {
 /** What the header says, such as "Vienna, UTC+1". */
 export function zoneName() {
   if (zone === "UTC") return "UTC";
-  const parts = new Intl.DateTimeFormat("en", { timeZone: zone, timeZoneName: "shortOffset" }).formatToParts();
-  const offset = parts.find((part) => part.type === "timeZoneName")?.value.replace("GMT", "UTC") ?? "";
-  return `${zone.split("/").pop()?.replaceAll("_", " ")}, ${offset}`;
+  return `${zone.split("/").pop()?.replaceAll("_", " ")}, ${offsetName(new Date())}`;
+}
+
+/**
+ * The zone's offset at a time, such as "UTC+1".
+ * @param {Date} time
+ */
+export function offsetName(time) {
+  const parts = new Intl.DateTimeFormat("en", { timeZone: zone, timeZoneName: "shortOffset" }).formatToParts(time);
+  return parts.find((part) => part.type === "timeZoneName")?.value.replace("GMT", "UTC") ?? "";
 }
 
 /** Making one takes as long as a hundred uses of it. @type {Map<string, Intl.DateTimeFormat>} */
