@@ -12,7 +12,8 @@ let isTestBuild = Context.environment["DAYBOOK_PLANTED_BUGS"] != nil
 /// Where simulations spend their time. The test build optimizes only these, because optimizing is
 /// most of a build's time.
 let hotModules: Set = [
-    "BugZoo", "Bytes", "Compaction", "Consensus", "Crypto", "JSON", "Ledger", "Maintenance",
+    "BugZoo", "Bytes", "Columns", "Compaction", "Consensus", "Crypto", "JSON", "Ledger",
+    "Maintenance",
     "ModelCheck", "PeerWire", "Reading", "Records", "Replica", "RevisionTables", "SegmentLog",
     "Simulation", "Transparency", "TreeFiles",
 ]
@@ -35,14 +36,15 @@ func settings(of name: String) -> [SwiftSetting] {
 /// The folders of `Sources`. `Server` and `daybook` stand beside them.
 let groups: [String: [String]] = [
     "System": [
-        "CChecksum", "CCommit", "CCurl", "CIconv", "CLinux", "COpenSSL", "CZlib", "CZstd", "Linux",
+        "CChecksum", "CCommit", "CCurl", "CIconv", "CLinux", "COpenSSL", "CSearch", "CZlib",
+        "CZstd", "Linux",
     ],
     "Formats": [
         "Bytes", "Compression", "Crypto", "EventFiles", "HTTPWire", "JSON", "Records", "Tar",
         "Transparency",
     ],
     "Storage": [
-        "Compaction", "Maintenance", "RevisionTables", "SegmentInspection", "SegmentLog",
+        "Columns", "Compaction", "Maintenance", "RevisionTables", "SegmentInspection", "SegmentLog",
         "TreeFiles",
     ],
     "Cluster": ["Consensus", "Ledger", "PeerWire", "Reading", "Replica", "Restoration"],
@@ -76,7 +78,8 @@ func program(_ name: String, path: String? = nil, imports: [String]) -> Target {
 let fuzzProgram: Target = program(
     "fuzz", path: "tools/fuzzer",
     imports: [
-        "Bytes", "Consensus", "Crypto", "ExportVerification", "Gateway", "HTTPWire", "JSON",
+        "Bytes", "Columns", "Compression", "Consensus", "Crypto", "ExportVerification", "Gateway",
+        "HTTPWire", "JSON",
         "Ledger", "Maintenance", "PeerWire", "Reading", "Records", "Replica",
         "RevisionTables", "SegmentLog", "Simulation", "Tar", "Transparency",
     ])
@@ -106,6 +109,7 @@ let package = Package(
         .target(name: "CChecksum", path: folder(of: "CChecksum")),
         .target(name: "CCommit", path: folder(of: "CCommit")),
         .target(name: "CCurl", path: folder(of: "CCurl")),
+        .target(name: "CSearch", path: folder(of: "CSearch")),
         .target(name: "CConsole", path: folder(of: "CConsole"), exclude: ["files"]),
         .systemLibrary(
             name: "COpenSSL", path: folder(of: "COpenSSL"), pkgConfig: "openssl",
@@ -139,6 +143,12 @@ let package = Package(
             imports: ["BugZoo", "Bytes", "Crypto", "Records", "SegmentLog", "Transparency"]),
         module("RevisionTables", imports: ["BugZoo", "Bytes", "Records", "SegmentLog"]),
         module(
+            "Columns",
+            imports: [
+                "Bytes", "Compression", "Crypto", "CSearch", "Records", "RevisionTables",
+                "SegmentLog",
+            ]),
+        module(
             "TreeFiles",
             imports: ["BugZoo", "Bytes", "Crypto", "Records", "SegmentLog", "Transparency"]),
         module(
@@ -147,20 +157,21 @@ let package = Package(
         module(
             "Maintenance",
             imports: [
-                "BugZoo", "Bytes", "Compaction", "Crypto", "RevisionTables", "Records",
+                "BugZoo", "Bytes", "Columns", "Compaction", "Crypto", "RevisionTables", "Records",
                 "SegmentLog", "Transparency", "TreeFiles",
             ]),
         module("PeerWire", imports: ["Bytes", "Consensus", "Ledger", "Records", "Transparency"]),
         module(
             "Reading",
             imports: [
-                "Bytes", "Consensus", "RevisionTables", "Ledger", "PeerWire", "Records",
+                "Bytes", "Columns", "Consensus", "RevisionTables", "Ledger", "PeerWire", "Records",
                 "SegmentLog",
             ]),
         module(
             "Replica",
             imports: [
-                "BugZoo", "Bytes", "Compaction", "Consensus", "Crypto", "RevisionTables", "Ledger",
+                "BugZoo", "Bytes", "Columns", "Compaction", "Consensus", "Crypto", "RevisionTables",
+                "Ledger",
                 "Maintenance", "PeerWire", "Reading", "Records", "SegmentLog", "Transparency",
                 "TreeFiles",
             ]),
@@ -196,7 +207,8 @@ let package = Package(
         module(
             "Server",
             imports: [
-                "Bytes", "CConsole", "Compression", "Consensus", "Crypto", "RevisionTables",
+                "Bytes", "Columns", "CConsole", "Compression", "Consensus", "Crypto",
+                "RevisionTables",
                 "ClusterClient", "Delivery", "Gateway", "HTTPWire",
                 "Ledger", "Linux", "Maintenance", "PeerWire", "Reading", "Records", "Replica",
                 "SegmentLog", "Transparency",
@@ -205,7 +217,8 @@ let package = Package(
         module(
             "Simulation",
             imports: [
-                "BugZoo", "Bytes", "ClusterClient", "Consensus", "Crypto", "Delivery", "HTTPWire",
+                "BugZoo", "Bytes", "Columns", "ClusterClient", "Consensus", "Crypto", "Delivery",
+                "HTTPWire",
                 "RevisionTables", "Ledger",
                 "Maintenance", "PeerWire", "Reading", "Records", "Replica", "SegmentLog",
                 "Transparency", "TreeFiles",
@@ -215,7 +228,8 @@ let package = Package(
         program(
             "daybook",
             imports: [
-                "Bytes", "CCommit", "Consensus", "Crypto", "EventFiles", "ExportVerification",
+                "Bytes", "Columns", "CCommit", "Consensus", "Crypto", "EventFiles",
+                "ExportVerification",
                 "ClusterClient", "Delivery", "RevisionTables",
                 "Gateway", "HTTPWire", "JSON", "Linux", "Maintenance", "Records", "Replica",
                 "Restoration", "SegmentInspection", "SegmentLog", "Server", "Tar", "Transparency",
@@ -254,6 +268,9 @@ let package = Package(
             of: "RevisionTables",
             imports: ["Bytes", "Crypto", "Records", "SegmentLog", "Simulation"]),
         tests(
+            of: "Columns",
+            imports: ["Bytes", "Compression", "Crypto", "Records", "SegmentLog", "Simulation"]),
+        tests(
             of: "TreeFiles",
             imports: ["Bytes", "Crypto", "Records", "SegmentLog", "Simulation", "Transparency"]),
         tests(
@@ -267,7 +284,8 @@ let package = Package(
         tests(
             of: "Replica",
             imports: [
-                "Bytes", "Compaction", "Consensus", "Crypto", "RevisionTables", "Ledger", "Linux",
+                "Bytes", "Columns", "Compaction", "Consensus", "Crypto", "RevisionTables", "Ledger",
+                "Linux",
                 "Maintenance", "PeerWire", "Reading", "Records", "SegmentLog", "Simulation",
                 "Transparency", "TreeFiles",
             ]),

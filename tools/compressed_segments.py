@@ -11,7 +11,6 @@ HEADER_BYTES: int = 64
 ROW_BYTES: int = 8
 MAGIC: bytes = b"DAYBKSEG" + struct.pack("<I", 256)
 FRAME_MAGIC: bytes = b"\x28\xb5\x2f\xfd"
-FRAME_LIMIT: int = CHUNK_BYTES + 1_024
 
 Checksum = Callable[[bytes], int]
 
@@ -32,7 +31,8 @@ def library() -> ctypes.CDLL:
     zstd: ctypes.CDLL = ctypes.CDLL("libzstd.so.1")
     buffer: list[type[ctypes.c_char_p | ctypes.c_size_t]] = [ctypes.c_char_p, ctypes.c_size_t]
     zstd.ZSTD_decompress.argtypes = buffer * 2
-    zstd.ZSTD_findFrameCompressedSize.argtypes = buffer
+    zstd.ZSTD_findFrameCompressedSize.argtypes = zstd.ZSTD_getFrameContentSize.argtypes = buffer
+    zstd.ZSTD_getFrameContentSize.restype = ctypes.c_uint64
     # An error is a size far beyond any limit here.
     zstd.ZSTD_decompress.restype = zstd.ZSTD_findFrameCompressedSize.restype = ctypes.c_size_t
     return zstd
@@ -40,18 +40,23 @@ def library() -> ctypes.CDLL:
 
 def decompress_frame(frame: bytes, limit: int) -> bytes | None:
     """None if the frame is invalid, or holds more than `limit` bytes."""
+    # No more than the frame states: clearing a large buffer takes longer than a small frame.
+    limit = min(limit, library().ZSTD_getFrameContentSize(frame, len(frame)))
     output = ctypes.create_string_buffer(limit)
     size: int = library().ZSTD_decompress(output, limit, frame, len(frame))
-    return output.raw[:size] if size <= limit else None
+    return ctypes.string_at(output, size) if size <= limit else None
 
 
-def scan_frames(data: bytes) -> Iterator[bytes]:
-    """The content of every frame, found without a table: also in a tar, or in a half-written file."""
+def scan_frames(data: bytes, limit: int = CHUNK_BYTES) -> Iterator[bytes]:
+    """The content of every frame, found without a table: also in a tar, or in a half-written file.
+
+    Frames that hold more than `limit` bytes are left out.
+    """
     offset: int = 0
     while (offset := data.find(FRAME_MAGIC, offset)) >= 0:
-        window: bytes = data[offset : offset + FRAME_LIMIT]
+        window: bytes = data[offset : offset + limit + limit // 64]
         size: int = library().ZSTD_findFrameCompressedSize(window, len(window))
-        chunk: bytes | None = decompress_frame(window[:size], CHUNK_BYTES) if size <= len(window) else None
+        chunk: bytes | None = decompress_frame(window[:size], limit) if size <= len(window) else None
         offset += 1 if chunk is None else size
         if chunk is not None:
             yield chunk

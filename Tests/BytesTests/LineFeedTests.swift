@@ -15,4 +15,16 @@ struct LineFeedTests {
             #expect(bytes.span.lineFeed(from: start, end: end) == expected, "\(bytes)")
         }
     }
+
+    @Test func `the last offset of a byte is found in every range`() {
+        // 0x2D and 0xAC differ from the comma in one bit.
+        let text: [UInt8] = Array("-,-aaaaaaaaaa,,-aaaaaaaaaaa".utf8) + [0xAC, 0x2D]
+        for start in 0...text.count {
+            for end in start...text.count {
+                let found: Int? = text.span.lastOffset(of: 0x2C, in: start..<end)
+                let expected: Int? = text[start..<end].lastIndex(of: 0x2C)
+                #expect(found == expected)
+            }
+        }
+    }
 }

@@ -118,6 +118,25 @@ import Testing
         #expect(found.text == "\"\(text)\"" && found.cells.changedCount == 0)
     }
 
+    @Test(arguments: [
+        "\"", "\"\"", ";=", "\r", "\u{1}", " =", "=", "\u{A0}-", "\u{FF1D}", "ü", "!",
+    ])
+    func `a text that is written unchanged is one that the full check leaves`(part: String) {
+        var unchangedCount: Int = 0
+        for offset in 0...20 {
+            let text: String =
+                String(repeating: "a", count: offset) + part
+                + String(repeating: "b", count: 20 - offset)
+            let bytes: [UInt8] = Array(text.utf8)
+            var output: [UInt8] = [0x2C]
+            let isUnchanged: Bool = SheetCells.appendUnchanged(bytes.span, to: &output)
+            let expected: String = isUnchanged ? "," + cell(text).text : ","
+            #expect(output == Array(expected.utf8))
+            if isUnchanged { unchangedCount += 1 }
+        }
+        #expect(unchangedCount >= 20 || [";=", "\r", "\u{1}"].contains(part))
+    }
+
     @Test func `a cell is cut in front of a character, as Excel counts them`() {
         let limit = SheetCells.characterLimit
         let whole = String(repeating: "ü", count: limit)

@@ -79,6 +79,7 @@ struct Sample: Sendable {
         (space.segmentBytes, space.indexBytes, space.treeBytes, space.otherBytes) = (23, 24, 25, 26)
         (space.preallocatedBytes, space.fileCount, space.growthSeconds) = (27, 28, 29)
         status.space = space
+        status.columns = ColumnStatus(byteCount: 30, missingSegments: 31)
         status.members = [
             NodeStatus.Member(id: NodeID(1), address: "a:1", durable: LogIndex(6)),
             NodeStatus.Member(id: NodeID(2), address: "b:2", durable: LogIndex(10)),

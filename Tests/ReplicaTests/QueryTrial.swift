@@ -1,16 +1,19 @@
 import Bytes
+import Columns
 import Crypto
 import Ledger
 import PeerWire
 import Records
 import SegmentLog
+import Simulation
 
 @testable import Replica
 
 // Also built into `tools/fuzz`, as its target `queries`.
 
 /// Draws a query from any bytes, and reads it to its end from a replica with compacted, sealed and
-/// open segments, and for odd seeds expired ones. The read must not trap, must advance, and must find what a filter over a list finds.
+/// open segments, and for odd seeds expired ones; half of the seeds have columns.
+/// The read must not trap, must advance, and must find what a filter over a list finds.
 struct QueryTrial {
     struct Violation: Error, CustomStringConvertible {
         let description: String
@@ -49,7 +52,8 @@ struct QueryTrial {
 
     init(seed: UInt64) throws {
         var random = RandomSource(seed: seed)
-        node = try ScriptedNode(members: 1, segmentBytes: 3_072)
+        node = try ScriptedNode(
+            members: 1, segmentBytes: 3_072, columns: seed % 4 < 2 ? .small : nil)
         try node.lead()
         try post(70, &random)
         try erase(&random)

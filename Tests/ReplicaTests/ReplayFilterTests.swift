@@ -1,4 +1,5 @@
 import Bytes
+import Columns
 import Crypto
 import Ledger
 import PeerWire
@@ -14,6 +15,7 @@ import Testing
 /// Entries of a disk as if no segment had a summary: nothing is passed by.
 private struct WithoutSummaries: EntrySource {
     let source: ArchiveSource<SimulatedDisk>
+    let columns: ColumnStore? = nil
 
     func entry(at place: Place) throws(ReadFailure) -> Entry { try source.entry(at: place) }
 

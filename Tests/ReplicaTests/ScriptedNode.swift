@@ -1,4 +1,5 @@
 import Bytes
+import Columns
 import Consensus
 import Crypto
 import Ledger
@@ -20,7 +21,7 @@ struct ScriptedNode {
 
     let disk: SimulatedDisk
     /// The reader's.
-    let source: ArchiveSource<SimulatedDisk>
+    var source: ArchiveSource<SimulatedDisk>
     let settings: ReplicaSettings
     var replica: Replica
     var writer: LogWriter<SimulatedDisk>
@@ -52,7 +53,7 @@ struct ScriptedNode {
     /// The first of `members`, as it is founded.
     init(
         members count: Int, segmentBytes: Int = 64 * 1_024, isJoining: Bool = false,
-        rules: LogRules = .newest
+        rules: LogRules = .newest, columns: ColumnSettings? = nil
     ) throws {
         let members = (1...count).map { Member(id: NodeID(UInt32($0)), address: "n\($0):1") }
         let token = TokenRow(
@@ -66,6 +67,7 @@ struct ScriptedNode {
             place: 0, genesis: genesis, cluster: Self.cluster, isJoining: isJoining)
         var settings = ReplicaSettings()
         settings.log = LogSettings(segmentBytes: segmentBytes)
+        settings.columns = columns
         try self.init(on: founded.disk, settings: settings)
     }
 
@@ -73,7 +75,7 @@ struct ScriptedNode {
         on disk: SimulatedDisk, settings: ReplicaSettings, cluster: Identifier = Self.cluster
     ) throws {
         self.disk = disk
-        source = ArchiveSource(disk: disk)
+        source = ArchiveSource(disk: disk, columns: settings.columns)
         self.settings = settings
         let recovered = try LogDirectory.recover(
             disk: disk, clusterID: cluster, settings: settings.log)
@@ -386,6 +388,9 @@ struct ScriptedNode {
                 replica.readFailed(failed, &current)
                 turn()
             }
+            guard let unusable = source.columns?.takeUnusable() else { continue }
+            replica.note(unusable)
+            turn()
         }
     }
 

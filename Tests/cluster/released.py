@@ -55,9 +55,12 @@ class ReleaseChecks:
             self.check_served()
             with self.check("nothing is compressed"):
                 equal([path.name for path in archived if is_compressed(path)], [], "compressed files")
+            with self.check("no column file is written"):
+                equal(list(Path(self.store.path("data")).rglob("*.columns")), [], "column files")
             self.stage = "after upgrade finish"
             self.finish_upgrade()
             self.check_compressed(archived)
+            self.check_columns(archived)
             self.check_served()
         self.stage = "after a restart"
         with self.store.served():
@@ -109,6 +112,16 @@ class ReleaseChecks:
             equal(
                 [path.name for path in archived if plain_bytes(path) != archived[path]], [], "changed files"
             )
+
+    def check_columns(self, archived: dict[Path, bytes]) -> None:
+        def is_done() -> bool:
+            node: Any = self.store.request("GET", "/v1/cluster").json["nodes"][0]
+            return bool(node["columns"]["missing_segments"] == 0)
+
+        with self.check("the release's segments get their columns"):
+            until(is_done, 120, "no segment lacks its columns", 0.1)
+            lacking: list[Path] = [p for p in archived if not list(p.parent.glob(f"{p.name[:20]}.*.columns"))]
+            equal(lacking, [], "segments without a column file")
 
     def check_served(self) -> None:
         self.check_events()

@@ -51,7 +51,10 @@ def du(cluster: ExpiryCluster, *patterns: str) -> int:
 
 def await_compressed(cluster: ExpiryCluster) -> None:
     def is_done() -> bool:
-        through: int = cluster.status()["nodes"][0]["archived_through"]
+        node: Any = cluster.status()["nodes"][0]
+        through: int = node["archived_through"]
+        if node["columns"]["missing_segments"]:
+            return False
         try:
             return all(
                 int(path.name[:20]) > through or path.stat().st_size <= 4_096 or is_compressed(path)
@@ -60,7 +63,7 @@ def await_compressed(cluster: ExpiryCluster) -> None:
         except FileNotFoundError:
             return False
 
-    until(is_done, TIMEOUT, "the archive is compressed", 0.1)
+    until(is_done, TIMEOUT, "the archive is compressed, and has its columns", 0.1)
 
 
 def measured(cluster: ExpiryCluster) -> Any:
@@ -72,7 +75,7 @@ def measured(cluster: ExpiryCluster) -> Any:
         if not space or space["total_bytes"] != du(cluster):
             return None
         found: list[int] = [space["segment_bytes"] + space["preallocated_bytes"], space["index_bytes"]]
-        expected: list[int] = [du(cluster, "*.segment"), du(cluster, "*.index", "*.places")]
+        expected: list[int] = [du(cluster, "*.segment"), du(cluster, "*.index", "*.places", "*.columns")]
         return found == expected and space["tree_bytes"] == du(cluster, "tree*") and node
 
     return until(agrees, TIMEOUT, "the status agrees with du", 0.25)

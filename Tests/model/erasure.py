@@ -11,7 +11,7 @@ import values
 from conditions import EXACT, NEGATED, Query
 from expressions import And, Context, Expression, Field, holds_for_erasure
 from processes import NODES
-from support.stored_files import searchable_bytes
+from support.stored_files import searchable_bytes, spellings
 from texts import fold
 from violations import Violation, brief, expect, expect_status
 from world import quote
@@ -57,7 +57,8 @@ def find_texts(world, directories, texts) -> list[str]:
     for path in (path for directory in directories for path in sorted(directory.rglob("*"))):
         with contextlib.suppress(FileNotFoundError, IsADirectoryError):
             content = searchable_bytes(path)
-            found |= {text: path.relative_to(world.directory) for text in texts if text.encode() in content}
+            held = [text for text in texts if any(form in content for form in spellings(path, text.encode()))]
+            found |= dict.fromkeys(held, path.relative_to(world.directory))
     return [f"{brief(text)} in {path}" for text, path in found.items()]
 
 

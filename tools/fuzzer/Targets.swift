@@ -8,10 +8,11 @@ import Records
 
 /// What is fuzzed: each target takes any bytes, and traps when one of its invariants does not hold.
 enum Target: String, CaseIterable {
-    case http, json, base64, time, frames, gateway, queries, language
+    case http, json, base64, time, frames, gateway, queries, language, columns
     case export, tar, proof, line, removal
 
     @MainActor private static let proofs: ProofTrial = ProofTrial()
+    @MainActor private static let block: BlockTrial? = try? BlockTrial(seed: 2, count: 20)
 
     func run(_ input: [UInt8], _ random: inout RandomSource) {
         switch self {
@@ -23,6 +24,10 @@ enum Target: String, CaseIterable {
         case .gateway: MainActor.assumeIsolated { GatewayTarget.run(input) }
         case .queries: MainActor.assumeIsolated { QueryTarget.run(input) }
         case .language: LanguageTrial.run(input)
+        case .columns:
+            MainActor.assumeIsolated {
+                precondition(Self.block?.readForged(input) != nil, "no block to forge")
+            }
         case .export, .tar, .proof, .line, .removal:
             let holds: Bool = MainActor.assumeIsolated { Self.proofs.holds(rawValue, for: input) }
             precondition(holds, "the verifier accepts a forged \(rawValue)")

@@ -101,6 +101,8 @@ package struct NodeStatus: Equatable, Sendable {
     package var watches: WatchUsage?
     /// nil for older nodes, and while the node has not measured its files.
     package var space: SpaceUsage?
+    /// nil for older nodes, and with `--columns off`.
+    package var columns: ColumnStatus?
 
     package init(node: NodeID) {
         self.node = node
@@ -180,6 +182,7 @@ package struct NodeStatus: Equatable, Sendable {
         storage.compaction.total.expired = try cursor.integer(bytes)
         storage.compaction.caseHolds = try cursor.integer(bytes)
         if try cursor.flag(bytes) { space = try SpaceUsage(&cursor, bytes) }
+        if cursor.remaining > 0 { columns = try ColumnStatus(&cursor, bytes) }
         try cursor.finish()
     }
 
@@ -238,6 +241,7 @@ package struct NodeStatus: Equatable, Sendable {
         payload.append(littleEndian: storage.compaction.caseHolds)
         payload.append(space == nil ? 0 : 1)
         space?.append(to: &payload)
+        columns?.append(to: &payload)
     }
 }
 

@@ -3,7 +3,7 @@ import Bytes
 /// What a node's directory takes on its disk, in bytes of allocated blocks, as `du` counts them.
 package struct SpaceUsage: Equatable, Sendable {
     package var segmentBytes: UInt64 = 0
-    /// Index tables, and the places of entries.
+    /// Index tables, column files, and the places of entries.
     package var indexBytes: UInt64 = 0
     package var treeBytes: UInt64 = 0
     /// Manifests, state tables, temporary and unknown files, and the directory itself.

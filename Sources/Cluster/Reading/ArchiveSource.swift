@@ -1,4 +1,5 @@
 import Bytes
+package import Columns
 package import PeerWire
 package import Records
 package import RevisionTables
@@ -11,9 +12,11 @@ package struct ArchiveSource<D: Disk>: EntrySource {
     private let archive: ArchiveReader<D>
     private let revisions: LaterRevisions<D>
     private let horizons: HorizonCache = HorizonCache()
+    package let columns: ColumnStore?
 
-    package init(disk: D) {
+    package init(disk: D, columns settings: ColumnSettings? = nil) {
         self.disk = disk
+        columns = settings.map { ColumnStore(disk: disk, settings: $0) }
         reader = LogReader(disk: disk)
         archive = ArchiveReader(disk: disk)
         revisions = LaterRevisions(disk: disk)

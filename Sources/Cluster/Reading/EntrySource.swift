@@ -1,3 +1,4 @@
+package import Columns
 package import PeerWire
 package import Records
 package import RevisionTables
@@ -5,6 +6,9 @@ package import SegmentLog
 
 /// Reads back what this node's files hold; a seam where the call already costs a syscall.
 package protocol EntrySource {
+    /// nil if reads scan.
+    var columns: ColumnStore? { get }
+
     func entry(at place: Place) throws(ReadFailure) -> Entry
 
     /// The places of a segment of the archive; `place` counts those of the manifest.

@@ -1,3 +1,4 @@
+package import Columns
 package import Ledger
 package import PeerWire
 package import Records
@@ -14,7 +15,7 @@ package struct ReadContext {
     let tables: IndexTables
     let now: Instant
     /// Entries that are in memory; the newest ones may be nowhere else.
-    private let held: (LogIndex) -> Entry?
+    let held: (LogIndex) -> Entry?
     private let leader: NodeID?
     /// Milliseconds by which what is applied here may be behind what was committed.
     private let staleMilliseconds: UInt32
@@ -24,6 +25,10 @@ package struct ReadContext {
     package private(set) var lookups = 0
     /// Gateways before `PeerVersion.v6`.
     package var olderClients: [ClientID] = []
+    /// nil while columns are off.
+    package var columnFiles: ColumnFileState?
+    /// The last entry that is in this node's files.
+    package var durableIndex: LogIndex = .zero
 
     package init(
         _ ledger: Ledger, _ catalogue: Catalogue, _ tables: IndexTables, leader: NodeID?,
@@ -191,8 +196,10 @@ package struct ReadContext {
             request.filter.reach.clusterAdministrators = ledger.directory.userTable.ids(
                 in: .administersCluster)
         }
-        return job(
+        var job: ReadJob = job(
             request, layout, client, head, hidden: ledger.retention.hidden(in: seen), pieces)
+        job.columns = columnPlan(for: request, whole: whole, stretch: stretch)
+        return job
     }
 
     /// The part of the stretch that can have been recorded at the times that a filter asks for.

@@ -83,7 +83,9 @@ package struct ReadJob: Sendable {
     var entryLimit = ReadJob.entryBytes
     package private(set) var pieces: [Piece]
     /// As it was when the pieces were chosen.
-    private var archive: Manifest
+    private(set) var archive: Manifest
+    /// nil if it only scans.
+    var columns: ColumnPlan?
     /// The archived revisions, by which a thread finds out that a match is not the newest.
     let tables: IndexTables
     /// They tell of all events before this one.
@@ -123,9 +125,16 @@ package struct ReadJob: Sendable {
     /// Reads, filters and writes the rows, and appends the answer's frame to `output`; nothing when
     /// an entry cannot be read, or the matches are to be settled.
     package func run(
-        _ source: any EntrySource, leaf: inout Leaf, into output: inout [UInt8]
+        _ source: any EntrySource, bookmarks: Bookmarks? = nil, leaf: inout Leaf,
+        into output: inout [UInt8]
     ) -> Ending {
+        if var count = ColumnCount(self, source), var slice = count.run(head) {
+            slice.head.horizon = horizon(source)
+            Frame.append(.rows, to: &output) { slice.append(to: &$0) }
+            return .answered
+        }
         var reading = SliceReading(self, source)
+        reading.bookmark = bookmarks?.take(for: request)
         do throws(SliceReading.Obstacle) {
             try reading.run(&leaf)
         } catch {
@@ -138,6 +147,7 @@ package struct ReadJob: Sendable {
                 return job.run(source, leaf: &leaf, into: &output)
             }
         }
+        bookmarks?.save(reading)
         var head = head
         head.next = reading.next
         head.horizon = horizon(source)
@@ -187,6 +197,7 @@ package struct ReadJob: Sendable {
         var job = self
         job.archive = catalogue.archive
         job.retries += 1
+        job.columns = nil
         job.pieces = pieces.flatMap { locate($0, in: catalogue.archive) }
         return job
     }

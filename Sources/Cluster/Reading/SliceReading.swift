@@ -42,6 +42,12 @@ struct FoundMatches: Sendable {
 
     var matches: [Match] = []
     var rows: [UInt8] = []
+
+    /// Rows that have reached 8 KiB will probably fill the slice. Growing in steps would copy them all.
+    mutating func expectRows(upTo byteLimit: Int) {
+        guard rows.count >= 8_192, rows.capacity < byteLimit, byteLimit <= 1 << 20 else { return }
+        rows.reserveCapacity(byteLimit + 8_192)
+    }
 }
 
 /// One job on its way through the files.
@@ -60,6 +66,7 @@ struct SliceReading {
     private let source: any EntrySource
     let filter: EventFilter
     private let compiled: CompiledFilter
+    private let candidates: ColumnCandidates?
     /// Bytes that the filter's tests have read.
     private var filterBytes: Int = 0
     let options: ExportOptions
@@ -70,6 +77,7 @@ struct SliceReading {
     private var room: Int
     /// Read last: matches that are named often come from one.
     private var lastRead: Entry?
+    var bookmark: Bookmark?
     /// A record of an entry that a rising reading came to. The next one that is named may be behind it.
     private var reached: (entry: LogIndex, sequence: Sequence, offset: Int)?
     private var isIndexDamaged = false
@@ -86,6 +94,7 @@ struct SliceReading {
         self.source = source
         filter = job.request.filter
         compiled = CompiledFilter(job.request.filter)
+        candidates = ColumnCandidates(job, source)
         options = job.request.export
         isFalling = job.request.isFalling
         let isSettled = filter.newestBefore != nil
@@ -123,6 +132,7 @@ struct SliceReading {
     private var hasRoom: Bool {
         found.matches.count < matchLimit && found.rows.count < byteLimit
             && lookups < ReadJob.listedEvents && filterBytes < ReadJob.filterBytes
+            && candidates?.isExhausted != true
     }
 
     // MARK: Entries
@@ -142,13 +152,22 @@ struct SliceReading {
             }
             return try read(piece.records, of: self.entry(at: place), &leaf)
         case .archived(let place, let manifest):
-            guard try mayMatch(piece.records, of: place, in: manifest) else { return nil }
+            var records: ReadJob.Records = piece.records
+            if case .sequences(let range) = records { records = .sequences(skip(in: range)) }
+            if case .sequences(let rest) = records, rest.isEmpty { return nil }
+            guard try mayMatch(records, of: place, in: manifest) else { return nil }
             let places: SegmentCatalogue
             do { places = try source.places(of: place, in: manifest) } catch {
                 throw Damage(reason: "\(error)")
             }
-            return try read(piece.records, of: places, in: manifest, &leaf)
+            return try read(records, of: places, in: manifest, &leaf)
         }
+    }
+
+    /// The rest of an archived range, from the first event that columns do not rule out.
+    private func skip(in range: Range<Sequence>) -> Range<Sequence> {
+        guard let candidates, hasRoom, room > 0 else { return range }
+        return candidates.skip(in: range, matchCount: found.matches.count)
     }
 
     /// False when surely none of these records of a segment of the archive is wanted.
@@ -191,7 +210,9 @@ struct SliceReading {
             let start = max(rest.lowerBound, places.sequence(before: since))
             rest = min(start, rest.upperBound)..<rest.upperBound
         }
-        while !rest.isEmpty {
+        while true {
+            rest = skip(in: rest)
+            guard !rest.isEmpty else { break }
             guard hasRoom, room > 0 else { return isFalling ? rest.upperBound : rest.lowerBound }
             let sequence = isFalling ? rest.upperBound.advanced(by: -1) : rest.lowerBound
             let place: Place = place(holding: sequence, places, manifest)
@@ -219,7 +240,9 @@ struct SliceReading {
         if let lastRead, lastRead.header == place.header { return lastRead }
         room -= place.byteCount
         let entry: Entry
-        do { entry = try source.entry(at: place) } catch { throw Damage(reason: "\(error)") }
+        do {
+            entry = try bookmark?.entry(at: place, source) ?? source.entry(at: place)
+        } catch { throw Damage(reason: "\(error)") }
         lastRead = entry
         return entry
     }
@@ -288,6 +311,7 @@ struct SliceReading {
         _ stored: StoredHead, of entry: Entry, _ sequence: Sequence, within range: Range<Sequence>,
         isNamed: Bool, _ leaf: inout Leaf
     ) throws(EntryDefect) {
+        if stored.resource == .auditEvent, candidates?.visit(sequence) == false { return }
         let ordinal = Int(sequence.value - entry.header.firstSequence.value)
         let recordedAt = entry.header.timestamp.advanced(byMicroseconds: ordinal)
         guard stored.resource != .pruned else {
@@ -437,6 +461,7 @@ struct SliceReading {
         hasEarlier: Bool = false
     ) {
         if hasEarlier, options.listsRevisions { lookups += 1 }
+        found.expectRows(upTo: byteLimit)
         found.matches.append(
             .init(
                 place: EventPlace(sequence: sequence, startedAt: startedAt), key: key,

@@ -3,7 +3,7 @@ import Consensus
 import Ledger
 package import PeerWire
 package import Reading
-import Records
+package import Records
 
 // Which node may answer a read, and when: linearizable by ReadIndex (Raft dissertation section 6.4), or of what this
 // node has. What is read, and how, is in `Reading`.
@@ -45,13 +45,9 @@ extension Replica {
             applied: log.ledger.applied, next: log.ledger.nextSequence, now: turn.now)
         guard isDue else { return }
         log.beginLookups()
-        let (cache, index) = (log.cache, log.index)
+        let index = log.index
         let limit = index.blockCount + log.settings.lookupsPerTurn
-        var context = ReadContext(
-            log.ledger, log.catalogue, index.tables, leader: log.consensus.leader,
-            staleMilliseconds: staleMilliseconds(now: turn.now), now: turn.now,
-            held: { cache[$0] })
-        context.olderClients = clients.filter { $0.version < .v6 }.map(\.id)
+        var context: ReadContext = readContext(now: turn.now)
         do throws(IndexDamage) {
             let isWhole = try reads.begin(
                 &context, patienceNanoseconds: log.settings.pageWaitNanoseconds, into: &turn.reads
@@ -61,6 +57,18 @@ extension Replica {
             turn.failure = .index(error.reason)
         }
         log.lookupCount += context.lookups
+    }
+
+    /// What reads are planned by. It must not outlive the turn.
+    package func readContext(now: Instant) -> ReadContext {
+        let cache = log.cache
+        var context: ReadContext = ReadContext(
+            log.ledger, log.catalogue, log.index.tables, leader: log.consensus.leader,
+            staleMilliseconds: staleMilliseconds(now: now), now: now, held: { cache[$0] })
+        context.olderClients = clients.filter { $0.version < .v6 }.map(\.id)
+        context.columnFiles = archive.columns.fileState(log)
+        context.durableIndex = log.consensus.durablePosition.index
+        return context
     }
 
     /// Leadership was lost before the read was confirmed.

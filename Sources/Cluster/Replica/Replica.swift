@@ -264,6 +264,7 @@ package struct Replica {
         oldestEvent.advance(log, &turn)
         if archive.isSettled { archive.compression.advance(&log, &turn) }
         archive.compact(log, &turn)
+        if archive.isSettled { archive.columns.advance(log, &turn) }
         administration.compactions.note(archive.report(log), of: log.identity.nodeID)
         administration.compactions.advance(&log, &turn)
         archive.repair(&log, &turn)

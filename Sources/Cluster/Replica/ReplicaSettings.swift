@@ -1,3 +1,4 @@
+package import Columns
 package import Consensus
 package import Records
 package import SegmentLog
@@ -43,6 +44,8 @@ package struct ReplicaSettings: Sendable {
     package var scrubBytesPerSecond: UInt64 = 8 * 1_024 * 1_024
     /// The newest archived segments that stay uncompressed; nil: nothing is compressed or measured.
     package var uncompressedSegments: Int?
+    /// nil: no column files are written, and every read scans.
+    package var columns: ColumnSettings?
     /// Entries and chunks of segments that came from peers before this start, for the status.
     package var repairedEntries: UInt64 = 0
     package var repairedChunks: UInt64 = 0

@@ -9,25 +9,32 @@ package enum Base64 {
 
     /// `bytes` as text; padded with `=` in the standard alphabet, unpadded in the URL-safe one.
     package static func encode(_ bytes: [UInt8], alphabet: Alphabet = .standard) -> String {
-        let characters = alphabet == .standard ? standard : urlSafe
         var text: [UInt8] = []
-        text.reserveCapacity((bytes.count + 2) / 3 * 4)
-        var offset = 0
-        while offset < bytes.count {
-            let group = min(3, bytes.count - offset)
-            var bits: UInt32 = 0
-            for place in 0..<3 {
-                bits = bits << 8 | (place < group ? UInt32(bytes[offset + place]) : 0)
-            }
-            for place in 0...group {
-                text.append(characters[Int(bits >> (18 - 6 * UInt32(place)) & 63)])
-            }
-            if alphabet == .standard {
-                for _ in group..<3 { text.append(UInt8(ascii: "=")) }
-            }
-            offset += group
-        }
+        append(bytes.span, alphabet: alphabet, to: &text)
         return String(decoding: text, as: UTF8.self)
+    }
+
+    /// Appends what `encode` returns.
+    package static func append(
+        _ bytes: Span<UInt8>, alphabet: Alphabet = .standard, to text: inout [UInt8]
+    ) {
+        let table: [UInt8] = alphabet == .standard ? standard : urlSafe
+        let characters: Span<UInt8> = table.span
+        text.append(addingCapacity: (bytes.count + 2) / 3 * 4) { output in
+            var offset: Int = 0
+            while offset < bytes.count {
+                let left: Int = bytes.count - offset
+                let second: Int = left > 1 ? Int(bytes[offset + 1]) : 0
+                let third: Int = left > 2 ? Int(bytes[offset + 2]) : 0
+                let bits: Int = Int(bytes[offset]) << 16 | second << 8 | third
+                output.append(characters[bits >> 18])
+                output.append(characters[bits >> 12 & 63])
+                if left > 1 { output.append(characters[bits >> 6 & 63]) }
+                if left > 2 { output.append(characters[bits & 63]) }
+                offset += 3
+            }
+            while alphabet == .standard, output.count % 4 != 0 { output.append(UInt8(ascii: "=")) }
+        }
     }
 
     /// The bytes that `text` stands for, in either alphabet (but not both in one text), padding

@@ -33,6 +33,23 @@ extension Span<UInt8> {
         return offset
     }
 
+    /// The offset of the last `byte` in `range`; eight bytes at a time.
+    @inlinable
+    package func lastOffset(of byte: UInt8, in range: Range<Int>) -> Int? {
+        let lowBits: UInt64 = 0x7F7F_7F7F_7F7F_7F7F
+        let sought: UInt64 = 0x0101_0101_0101_0101 &* UInt64(byte)
+        var end: Int = range.upperBound
+        while end - 8 >= range.lowerBound {
+            let word: UInt64 = littleEndian(UInt64.self, at: end - 8) ^ sought
+            // The high bit of exactly those bytes that are zero.
+            let marks: UInt64 = ~(((word & lowBits) &+ lowBits) | word | lowBits)
+            if marks != 0 { return end - 1 - marks.leadingZeroBitCount / 8 }
+            end -= 8
+        }
+        while end > range.lowerBound, self[end - 1] != byte { end -= 1 }
+        return end > range.lowerBound ? end - 1 : nil
+    }
+
     /// Marks, in the high bit of its byte, the first line feed of eight bytes. Marks behind it may be wrong.
     @inlinable
     func lineFeeds(at offset: Int) -> UInt64 {

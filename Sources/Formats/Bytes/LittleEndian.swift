@@ -73,27 +73,6 @@ extension [UInt8] {
         }
     }
 
-    /// Appends `text`, and `span` in quotes.
-    @inlinable
-    package mutating func append(_ text: StaticString, quoting span: Span<UInt8>) {
-        precondition(text.hasPointerRepresentation, "a character is no text")
-        let textCount = text.utf8CodeUnitCount
-        append(addingCapacity: textCount + span.count + 2) { output in
-            unsafe output.withUnsafeMutableBufferPointer { buffer, count in
-                let room = UnsafeMutableRawBufferPointer(buffer)
-                unsafe room.copyMemory(
-                    from: UnsafeRawBufferPointer(start: text.utf8Start, count: textCount))
-                unsafe room[textCount] = 0x22
-                unsafe span.withUnsafeBytes {
-                    unsafe UnsafeMutableRawBufferPointer(rebasing: room[(textCount + 1)...])
-                        .copyMemory(from: $0)
-                }
-                count = textCount + span.count + 2
-                unsafe room[count - 1] = 0x22
-            }
-        }
-    }
-
     /// Appends all bytes of `span`.
     @inlinable
     package mutating func append(_ span: Span<UInt8>) {

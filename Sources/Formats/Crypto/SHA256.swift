@@ -8,34 +8,27 @@ private import COpenSSL
     /// Bytes in a digest.
     package static let digestSize = 32
 
-    private let context: OpaquePointer
-    private let algorithm: OpaquePointer
+    private let state: UnsafeMutableRawPointer
     private var digest = [UInt8](repeating: 0, count: SHA256.digestSize)
 
     package init() {
-        guard let context = unsafe EVP_MD_CTX_new(),
-            let algorithm = unsafe EVP_MD_fetch(nil, "SHA256", nil)
-        else { preconditionFailure("OpenSSL has no SHA-256, or no memory") }
-        unsafe self.context = context
-        unsafe self.algorithm = algorithm
+        unsafe state = .allocate(byteCount: daybook_sha256_state_bytes(), alignment: 16)
+        begin()
     }
 
-    deinit {
-        unsafe EVP_MD_CTX_free(context)
-        unsafe EVP_MD_free(algorithm)
-    }
+    deinit { unsafe state.deallocate() }
 
     /// Begins a digest, dropping what was hashed before.
     package func begin() {
-        let code = unsafe EVP_DigestInit_ex2(context, algorithm, nil)
-        precondition(code == 1, "EVP_DigestInit_ex2 failed")
+        let code = unsafe daybook_sha256_begin(state)
+        precondition(code == 1, "SHA256_Init failed")
     }
 
     /// Hashes the bytes of `range` in `bytes`.
     package func update(_ bytes: Span<UInt8>, in range: Range<Int>) {
         unsafe bytes.extracting(range).withUnsafeBytes { buffer in
-            let code = unsafe EVP_DigestUpdate(context, buffer.baseAddress, buffer.count)
-            precondition(code == 1, "EVP_DigestUpdate failed")
+            let code = unsafe daybook_sha256_update(state, buffer.baseAddress, buffer.count)
+            precondition(code == 1, "SHA256_Update failed")
         }
     }
 
@@ -49,8 +42,8 @@ private import COpenSSL
         precondition(offset >= 0 && offset + Self.digestSize <= buffer.count, "no room")
         unsafe buffer.withUnsafeMutableBufferPointer { pointer in
             guard let base = pointer.baseAddress else { return }
-            let code = unsafe EVP_DigestFinal_ex(context, base + offset, nil)
-            precondition(code == 1, "EVP_DigestFinal_ex failed")
+            let code = unsafe daybook_sha256_finish(state, base + offset)
+            precondition(code == 1, "SHA256_Final failed")
         }
     }
 

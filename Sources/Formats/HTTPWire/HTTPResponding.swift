@@ -110,6 +110,8 @@ extension HTTPConnection {
         precondition(phase == .stream, "a chunk in \(phase)")
         guard content.count > 0, !isStreamBodiless else { return }
         willAppend(now: now)
+        // With the size and both line breaks, or the last two bytes would move all the others.
+        if output.isEmpty { output.reserveCapacity(content.count + 32) }
         if isStreamChunked {
             output.appendHexadecimal(content.count)
             output.append("\r\n")

@@ -9,21 +9,6 @@ package enum JSONWriter {
         append(bytes, in: 0..<bytes.count, to: &output)
     }
 
-    /// Appends `name` as it is, then the text in `range` of `bytes`, which is well-formed UTF-8, as a string.
-    package static func append(
-        _ bytes: Span<UInt8>, in range: Range<Int>, behind name: StaticString,
-        to output: inout [UInt8]
-    ) {
-        // Most texts need no escapes, and a row has many.
-        if JSONScanner.skipPlain(bytes, from: range.lowerBound, end: range.upperBound)
-            == range.upperBound
-        {
-            return output.append(name, quoting: bytes.extracting(range))
-        }
-        appendRaw(name, to: &output)
-        append(bytes, in: range, to: &output)
-    }
-
     /// Appends the text in `range` of `bytes`, which is well-formed UTF-8, as a string.
     package static func append(
         _ bytes: Span<UInt8>, in range: Range<Int>, to output: inout [UInt8]

@@ -45,6 +45,11 @@ package struct EventReach: Equatable, Sendable {
         }
     }
 
+    /// The same for an audit event with these fields of its record.
+    package func acceptsAuditEvent(foreignOwner: UInt16?, application: Span<UInt8>) -> Bool {
+        auditEvents == .all || isOwn(foreignOwner, application, 0..<application.count)
+    }
+
     private func isMisfiled(_ record: RecordView, _ bytes: Span<UInt8>) -> Bool {
         guard record.resource == .administration, let user = Writer.user(bytes, record.writtenBy)
         else { return false }

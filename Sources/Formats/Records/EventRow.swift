@@ -4,6 +4,9 @@ import JSON
 
 /// One event as it is read: the parameters as sent, then what the log says of it, as a JSON object.
 package enum EventRow {
+    /// More than the names, numbers and times of any row take.
+    private static let fixedBytes: Int = 768
+
     /// Appends the row of `record` (in `bytes`) and a line feed to `output`. `noteBytes`: of notes there is their
     /// beginning alone, as text. `includesOutcome` is false for rows whose bytes are frozen: those in
     /// proofs, and those for gateways before `PeerVersion.v6`.
@@ -12,39 +15,41 @@ package enum EventRow {
         leaf: inout Leaf, noteBytes: Int? = nil, includesOutcome: Bool = false,
         to output: inout [UInt8]
     ) {
-        output.append(UInt8(ascii: "{"))
-        if record.resource == .administration {
-            member("\"action\":", bytes, record.uniqueID, to: &output)
-            member(",\"subject\":", bytes, record.scriptName, to: &output)
-            JSONWriter.appendRaw(",\"details\":", to: &output)
-            if let details = record.notes { appendJSON(bytes, details, to: &output) }
-        } else {
-            appendParameters(record, bytes, noteBytes: noteBytes, to: &output)
-            if includesOutcome { OutcomeDecision(of: record, in: bytes).append(to: &output) }
+        let isAdministrative: Bool = record.resource == .administration
+        let limit: Int = byteLimit(of: record, noteBytes: isAdministrative ? nil : noteBytes)
+        RowWriter.append(atMost: limit, to: &output) { row in
+            if isAdministrative {
+                member("{\"action\":", bytes, record.uniqueID, to: &row)
+                member(",\"subject\":", bytes, record.scriptName, to: &row)
+                row.append(",\"details\":")
+                if let details = record.notes { row.append(json: bytes.extracting(details)) }
+            } else {
+                appendParameters(record, bytes, noteBytes: noteBytes, to: &row)
+                if includesOutcome { OutcomeDecision(of: record, in: bytes).append(to: &row) }
+            }
+            appendPlace(record, sequence, to: &row)
+            row.append(",\"recorded_at\":\"")
+            row.append(time: recordedAt)
+            row.append("\",\"leaf_hash\":\"")
         }
-        JSONWriter.appendRaw(",\"sequence\":", to: &output)
-        JSONWriter.append(sequence.value, to: &output)
-        JSONWriter.appendRaw(",\"revision\":", to: &output)
-        JSONWriter.append(UInt64(record.revision.value), to: &output)
-        JSONWriter.appendRaw(",\"recorded_at\":\"", to: &output)
-        RFC3339.append(recordedAt, to: &output)
-        JSONWriter.appendRaw("\",\"leaf_hash\":\"", to: &output)
         leaf.hash(of: record, in: bytes, sequence: sequence, recordedAt: recordedAt)
             .appendHex(to: &output)
-        member("\",\"application\":", bytes, record.application, to: &output)
-        member(",\"written_by\":", bytes, record.writtenBy, to: &output)
-        output.append(UInt8(ascii: "}"))
-        output.append(UInt8(ascii: "\n"))
+        RowWriter.append(atMost: byteLimit(of: record, noteBytes: 0), to: &output) { row in
+            member("\",\"application\":", bytes, record.application, to: &row)
+            member(",\"written_by\":", bytes, record.writtenBy, to: &row)
+            row.append("}\n")
+        }
     }
 
     /// Appends a record that has no place in the log yet, without a line feed.
     package static func appendUnrecorded(
         _ record: RecordView, in bytes: Span<UInt8>, to output: inout [UInt8]
     ) {
-        output.append(UInt8(ascii: "{"))
-        appendParameters(record, bytes, to: &output)
-        member(",\"application\":", bytes, record.application, to: &output)
-        output.append(UInt8(ascii: "}"))
+        RowWriter.append(atMost: byteLimit(of: record, noteBytes: nil), to: &output) { row in
+            appendParameters(record, bytes, noteBytes: nil, to: &row)
+            member(",\"application\":", bytes, record.application, to: &row)
+            row.append("}")
+        }
     }
 
     /// Appends what names an event and says when it ran, as a row.
@@ -52,21 +57,20 @@ package enum EventRow {
         _ record: RecordView, in bytes: Span<UInt8>, sequence: Sequence,
         includesOutcome: Bool = false, to output: inout [UInt8]
     ) {
-        member("{\"unique_id\":", bytes, record.uniqueID, to: &output)
-        member(",\"script_name\":", bytes, record.scriptName, to: &output)
-        member(",\"start_time\":", bytes, record.startTime, to: &output)
-        if let stopTime = record.stopTime {
-            member(",\"stop_time\":", bytes, stopTime, to: &output)
+        RowWriter.append(atMost: byteLimit(of: record, noteBytes: 0), to: &output) { row in
+            member("{\"unique_id\":", bytes, record.uniqueID, to: &row)
+            member(",\"script_name\":", bytes, record.scriptName, to: &row)
+            member(",\"start_time\":", bytes, record.startTime, to: &row)
+            if let stopTime = record.stopTime {
+                member(",\"stop_time\":", bytes, stopTime, to: &row)
+            }
+            appendTimes(record, to: &row)
+            if includesOutcome, record.resource == .auditEvent {
+                OutcomeDecision(of: record, in: bytes).append(to: &row)
+            }
+            appendPlace(record, sequence, to: &row)
+            row.append("}\n")
         }
-        appendTimes(record, to: &output)
-        if includesOutcome, record.resource == .auditEvent {
-            OutcomeDecision(of: record, in: bytes).append(to: &output)
-        }
-        JSONWriter.appendRaw(",\"sequence\":", to: &output)
-        JSONWriter.append(sequence.value, to: &output)
-        JSONWriter.appendRaw(",\"revision\":", to: &output)
-        JSONWriter.append(UInt64(record.revision.value), to: &output)
-        JSONWriter.appendRaw("}\n", to: &output)
     }
 
     /// Appends the row of an event that a compaction took away, and a line feed.
@@ -76,7 +80,8 @@ package enum EventRow {
         guard case .compacted(let leafEntry, _, _, let revision, let uniqueID, _) = stub else {
             preconditionFailure("no compacted event: \(stub)")
         }
-        member("{\"unique_id\":", uniqueID.span, 0..<uniqueID.count, to: &output)
+        JSONWriter.appendRaw("{\"unique_id\":", to: &output)
+        JSONWriter.append(uniqueID.span, in: 0..<uniqueID.count, to: &output)
         JSONWriter.appendRaw(",\"compacted\":true,\"sequence\":", to: &output)
         JSONWriter.append(stub.sequence.value, to: &output)
         JSONWriter.appendRaw(",\"revision\":", to: &output)
@@ -117,77 +122,80 @@ package enum EventRow {
         JSONWriter.appendRaw("\"}\n", to: &output)
     }
 
+    /// The most that a row can take, if every byte of its strings is escaped.
+    private static func byteLimit(of record: RecordView, noteBytes: Int?) -> Int {
+        let notes: Int = record.notes?.count ?? 0
+        let written: Int = noteBytes.map { 6 * min($0, notes) } ?? notes
+        return fixedBytes + 6 * (record.canonical.count - notes) + written
+    }
+
+    /// Begins the object.
     private static func appendParameters(
-        _ record: RecordView, _ bytes: Span<UInt8>, noteBytes: Int? = nil,
-        to output: inout [UInt8]
+        _ record: RecordView, _ bytes: Span<UInt8>, noteBytes: Int?, to row: inout RowWriter
     ) {
-        member("\"unique_id\":", bytes, record.uniqueID, to: &output)
-        member(",\"script_name\":", bytes, record.scriptName, to: &output)
-        member(",\"host_name\":", bytes, record.hostName, to: &output)
-        member(",\"file_name\":", bytes, record.fileName, to: &output)
-        member(",\"start_time\":", bytes, record.startTime, to: &output)
-        if let stopTime = record.stopTime {
-            member(",\"stop_time\":", bytes, stopTime, to: &output)
-        }
+        member("{\"unique_id\":", bytes, record.uniqueID, to: &row)
+        member(",\"script_name\":", bytes, record.scriptName, to: &row)
+        member(",\"host_name\":", bytes, record.hostName, to: &row)
+        member(",\"file_name\":", bytes, record.fileName, to: &row)
+        member(",\"start_time\":", bytes, record.startTime, to: &row)
+        if let stopTime = record.stopTime { member(",\"stop_time\":", bytes, stopTime, to: &row) }
         if let notes = record.notes, let noteBytes {
             var end = min(notes.upperBound, notes.lowerBound + noteBytes)
             // Not within a letter.
             while end > notes.lowerBound, end < notes.upperBound, bytes[end] & 0xC0 == 0x80 {
                 end -= 1
             }
-            member(",\"notes_short\":", bytes, notes.lowerBound..<end, to: &output)
+            member(",\"notes_short\":", bytes, notes.lowerBound..<end, to: &row)
         } else if let notes = record.notes {
-            JSONWriter.appendRaw(",\"notes\":", to: &output)
-            appendJSON(bytes, notes, to: &output)
+            row.append(",\"notes\":")
+            row.append(json: bytes.extracting(notes))
         }
         if let updatedIn = record.updatedIn {
-            member(",\"updated_in\":", bytes, updatedIn, to: &output)
+            member(",\"updated_in\":", bytes, updatedIn, to: &row)
         }
-        appendTimes(record, to: &output)
+        appendTimes(record, to: &row)
     }
 
     /// Appends start and stop as they were read when the event was recorded.
-    private static func appendTimes(_ record: RecordView, to output: inout [UInt8]) {
+    private static func appendTimes(_ record: RecordView, to row: inout RowWriter) {
         guard CivilTime.writable.contains(record.startedAt) else { return }
-        JSONWriter.appendRaw(",\"start_time_utc\":\"", to: &output)
-        RFC3339.append(record.startedAt, to: &output)
-        output.append(UInt8(ascii: "\""))
+        row.append(",\"start_time_utc\":\"")
+        row.append(time: record.startedAt)
+        row.append("\"")
         guard CivilTime.writable.contains(record.stoppedAt) else { return }
-        JSONWriter.appendRaw(",\"stop_time_utc\":\"", to: &output)
-        RFC3339.append(record.stoppedAt, to: &output)
-        JSONWriter.appendRaw("\",\"duration_seconds\":", to: &output)
-        appendSeconds(record.stoppedAt.microseconds &- record.startedAt.microseconds, to: &output)
+        row.append(",\"stop_time_utc\":\"")
+        row.append(time: record.stoppedAt)
+        row.append("\",\"duration_seconds\":")
+        appendSeconds(record.stoppedAt.microseconds &- record.startedAt.microseconds, to: &row)
     }
 
     /// Appends seconds as a number without needless digits.
-    private static func appendSeconds(_ microseconds: Int64, to output: inout [UInt8]) {
-        if microseconds < 0 { output.append(UInt8(ascii: "-")) }
-        let (seconds, rest) = microseconds.magnitude.quotientAndRemainder(dividingBy: 1_000_000)
-        JSONWriter.append(seconds, to: &output)
-        guard rest > 0 else { return }
-        output.append(UInt8(ascii: "."))
-        var (left, divisor) = (rest, UInt64(100_000))
-        while left > 0 {
-            output.append(UInt8(ascii: "0") + UInt8(truncatingIfNeeded: left / divisor))
-            (left, divisor) = (left % divisor, divisor / 10)
+    private static func appendSeconds(_ microseconds: Int64, to row: inout RowWriter) {
+        if microseconds < 0 { row.append("-") }
+        row.append(number: microseconds.magnitude / 1_000_000)
+        var rest: UInt64 = microseconds.magnitude % 1_000_000
+        if rest > 0 { row.append(".") }
+        while rest > 0 {
+            row.append(digit: rest / 100_000)
+            rest = rest % 100_000 * 10
         }
     }
 
+    private static func appendPlace(
+        _ record: RecordView, _ sequence: Sequence, to row: inout RowWriter
+    ) {
+        row.append(",\"sequence\":")
+        row.append(number: sequence.value)
+        row.append(",\"revision\":")
+        row.append(number: UInt64(record.revision.value))
+    }
+
+    /// Inlined, so that the name is copied as a constant.
+    @inline(__always)
     private static func member(
-        _ name: StaticString, _ bytes: Span<UInt8>, _ value: Range<Int>, to output: inout [UInt8]
+        _ name: StaticString, _ bytes: Span<UInt8>, _ value: Range<Int>, to row: inout RowWriter
     ) {
-        JSONWriter.append(bytes, in: value, behind: name, to: &output)
-    }
-
-    /// JSON as it was sent. Line breaks, which can only be white space in it, become spaces, so
-    /// that a row is one line.
-    private static func appendJSON(
-        _ bytes: Span<UInt8>, _ range: Range<Int>, to output: inout [UInt8]
-    ) {
-        let start = output.count
-        output.append(bytes.extracting(range))
-        for offset in start..<output.count where output[offset] == 0x0A || output[offset] == 0x0D {
-            output[offset] = UInt8(ascii: " ")
-        }
+        row.append(name)
+        row.append(string: bytes.extracting(value))
     }
 }

@@ -37,9 +37,9 @@ package enum EvidenceRow {
     /// Appends the last members of a line: the salt and the canonical record.
     static func appendEnd(of record: RecordView, in bytes: Span<UInt8>, to output: inout [UInt8]) {
         JSONWriter.appendRaw(",\"salt\":\"", to: &output)
-        output += Hex.encode(bytes.copy(record.salt)).utf8
+        Hex.append(bytes.extracting(record.salt), to: &output)
         JSONWriter.appendRaw("\",\"record\":\"", to: &output)
-        output += Base64.encode(bytes.copy(record.canonical)).utf8
+        Base64.append(bytes.extracting(record.canonical), to: &output)
         JSONWriter.appendRaw("\"}\n", to: &output)
     }
 

@@ -11,11 +11,8 @@ package struct RowSequence {
     /// Looks from the end: notes stand in front of it, and may have a member of that name.
     package init(_ row: Span<UInt8>) {
         var place = row.count - Self.name.count
-        while place > 0,
-            row[place] != UInt8(ascii: ",")
-                || !row.equals(Self.name.span, in: place..<(place + Self.name.count))
-        {
-            place -= 1
+        while place > 0, !row.equals(Self.name.span, in: place..<(place + Self.name.count)) {
+            place = row.lastOffset(of: UInt8(ascii: ","), in: 0..<place) ?? 0
         }
         let start = min(max(place, 0) + Self.name.count, row.count)
         var end = start

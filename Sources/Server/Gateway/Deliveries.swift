@@ -243,10 +243,7 @@ extension GatewayServer {
             return continueIndex(slice.head, slice.rows, connection, now: now) { $0.take(slice) }
         }
         switch connection.exchange {
-        case .replay:
-            advanceReplay(.slice(slice), connection, now: now)
-            // What it holds is counted, also if nothing was written.
-            queue(connection)
+        case .replay: deliver(slice, toReplayOf: connection, now: now)
         case .position(let check): finish(check, slice.head, connection, now: now)
         case .quotes(let search): finish(search, slice, connection, now: now)
         case .period(let period):

@@ -443,6 +443,7 @@ package final class GatewayServer {
         while place < queued.count {
             let connection = queued[place]
             place += 1
+            writeHeldRows(connection, now: now)
             connection.isQueued = false
             guard !connection.isClosed else { continue }
             sweepSchedule.schedule(connection.slot, at: .zero)

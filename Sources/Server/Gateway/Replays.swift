@@ -19,6 +19,27 @@ extension GatewayServer {
         offerRoom(connection, now: now)
     }
 
+    func deliver(_ slice: Slice, toReplayOf connection: ClientConnection, now: Instant) {
+        if connection.http.pendingOutput == 0 {
+            step(.sliceWhileDrained(slice), connection, now: now)
+        } else {
+            step(.slice(slice), connection, now: now)
+        }
+        if !hasHeldRows(connection) { offerRoom(connection, now: now) }
+        // Also if nothing was written: `flushQueued` continues the replay, and counts what it holds.
+        queue(connection)
+    }
+
+    /// Lets a replay write the rows that it held back until its next request was sent.
+    func writeHeldRows(_ connection: ClientConnection, now: Instant) {
+        if hasHeldRows(connection) { step(.querySent, connection, now: now) }
+    }
+
+    private func hasHeldRows(_ connection: ClientConnection) -> Bool {
+        guard case .replay(let replay) = connection.exchange else { return false }
+        return replay.value.awaitsQuerySent
+    }
+
     /// Tells a replay if its connection has room for another slice. True if it has asked for one.
     @discardableResult
     func offerRoom(_ connection: ClientConnection, now: Instant) -> Bool {

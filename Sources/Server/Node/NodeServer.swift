@@ -1,4 +1,5 @@
 import Bytes
+import Columns
 import Consensus
 import Crypto
 import Ledger
@@ -138,7 +139,9 @@ package final class NodeServer {
             directory: configuration.directory, manifest: recovered.catalogue.archive,
             index: index, clients: clientWrites
         ) { inbox.put(.maintained($0)) }
-        reader = try ReaderThread(directory: configuration.directory) { inbox.put(.read($0)) }
+        reader = try ReaderThread(
+            directory: configuration.directory, columns: configuration.settings.columns
+        ) { inbox.put(.read($0)) }
         space = try SpaceThread(directory: configuration.directory) { inbox.put(.surveyed($0)) }
         let own = replica.members.first { $0.id == recovered.identity.nodeID }
         let address =
@@ -287,6 +290,9 @@ package final class NodeServer {
                     + "nothing more is acknowledged until the node is started again")
         case .maintained(.success(let report)):
             if report.mayRemoveFiles { letGoOfFiles() }
+            if case .compaction(.swapped(_, let manifest, _)) = report {
+                reader.jobs.put(.follow(manifest))
+            }
             replica.maintained(report, &turn)
         case .maintained(.failure(.corrupt(let file, _, .indexTable))): reopen(file)
         case .maintained(.failure(let failure)): throw NodeFailure("the archive: \(failure)")
@@ -296,6 +302,7 @@ package final class NodeServer {
             ReadCrash.blaming(rows.fingerprint) { replica.settle(rows, &turn) }
         case .read(.crashed(let read)): connections.reportCrash(in: read)
         case .read(.failed(let failed)): replica.readFailed(failed, &turn)
+        case .read(.unusableColumns(let files)): replica.note(files)
         case .read(.found(let finding)): replica.noteFetch(finding, &turn)
         case .surveyed(let result):
             space.finish(now: now)

@@ -1,9 +1,11 @@
+import Columns
 import Crypto
 import Linux
 import PeerWire
 import Reading
 import Records
 import Replica
+import SegmentLog
 
 /// A thread that reads and writes out rows, so that a long replay does not hold up the log.
 final class ReaderThread: Sendable {
@@ -14,6 +16,7 @@ final class ReaderThread: Sendable {
         case unsettled(UnsettledSlice)
         /// Something came up while a file was read; whoever asked has its answer.
         case found(FetchJob.Finding)
+        case unusableColumns(UnusableColumnFiles)
         /// The thread has crashed in this read; the process ends in a moment.
         case crashed(ReadFingerprint)
     }
@@ -23,6 +26,8 @@ final class ReaderThread: Sendable {
         case fetch(FetchJob)
         /// Files were removed: an open one would still take its room.
         case letGo
+        /// Segments were replaced: their columns may hold erased events.
+        case follow(Manifest)
         case stop
     }
 
@@ -31,7 +36,7 @@ final class ReaderThread: Sendable {
 
     /// Starts the thread; `report` is called on it with each answer.
     init(
-        directory: String, report: @escaping @Sendable (Result) -> Void
+        directory: String, columns: ColumnSettings?, report: @escaping @Sendable (Result) -> Void
     ) throws(SystemError) {
         let jobs = try Mailbox<Work>(isBlocking: true)
         self.jobs = jobs
@@ -40,17 +45,19 @@ final class ReaderThread: Sendable {
             // Who appends does not wait for who reads the archive.
             Thread.giveWay()
             ReadCrash.report(by: { report(.crashed($0)) }) {
-                Self.serve(jobs, from: disk, report: report)
+                Self.serve(jobs, from: disk, columns: columns, report: report)
             }
         }
         _ = consume thread
     }
 
     private static func serve(
-        _ jobs: Mailbox<Work>, from disk: DirectoryDisk, report: (Result) -> Void
+        _ jobs: Mailbox<Work>, from disk: DirectoryDisk, columns: ColumnSettings?,
+        report: (Result) -> Void
     ) {
-        let source = ArchiveSource(disk: disk)
+        let source = ArchiveSource(disk: disk, columns: columns)
         var leaf = Leaf(hash: SHA256())
+        let bookmarks: Bookmarks = Bookmarks()
         var waiting: [Work] = []
         while true {
             waiting.removeAll(keepingCapacity: true)
@@ -59,15 +66,21 @@ final class ReaderThread: Sendable {
                 var frame: [UInt8] = []
                 switch job {
                 case .stop: return
-                case .letGo: disk.closeFiles()
+                case .letGo:
+                    disk.closeFiles()
+                    bookmarks.removeAll()
+                case .follow(let manifest): source.columns?.follow(manifest)
                 case .rows(let job):
                     let ending = ReadCrash.blaming(job.fingerprint) {
-                        job.run(source, leaf: &leaf, into: &frame)
+                        job.run(source, bookmarks: bookmarks, leaf: &leaf, into: &frame)
                     }
                     switch ending {
                     case .answered: report(.answer(.client(job.client), frame))
                     case .failed(let failed): report(.failed(failed))
                     case .unsettled(let slice): report(.unsettled(slice))
+                    }
+                    if let files = source.columns?.takeUnusable() {
+                        report(.unusableColumns(files))
                     }
                 case .fetch(let job):
                     let finding = job.run(source, into: &frame)
@@ -75,6 +88,7 @@ final class ReaderThread: Sendable {
                     report(.answer(job.destination, frame))
                 }
             }
+            bookmarks.readAhead(source)
         }
     }
 }

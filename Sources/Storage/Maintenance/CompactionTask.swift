@@ -210,6 +210,8 @@ extension Maintainer {
         _ segments: [SegmentDescriptor], through compaction: LogIndex
     ) throws(ReadFailure) {
         try removeFetched(except: segments)
+        // After an undone compaction, a segment with other content may have had the same name.
+        try removeFound(segments.map(\.columns))
         try onDisk { disk throws(DiskError) in
             try FetchedFiles.verify(segments, on: disk)
             try FetchedFiles.adopt(segments, on: disk)
@@ -285,7 +287,7 @@ extension Maintainer {
             let inputs: Range<Int> = manifest.places(
                 overlapping: output.firstIndex...output.lastIndex)
             for input in manifest.segments[inputs] where input.file != output.file {
-                files += [input.file, input.places]
+                files += [input.file, input.places, input.columns]
             }
         }
         return files
@@ -321,7 +323,7 @@ extension Maintainer {
 
     /// Files of segments, and state tables, that the archive covers and does not name.
     private func filesLeft(fetched: Bool) throws(ReadFailure) -> [String] {
-        var named = Set(manifest.segments.flatMap { [$0.file, $0.places] })
+        var named = Set(manifest.segments.flatMap { [$0.file, $0.places, $0.columns] })
         for segment in manifest.segments.suffix(StateTableFile.keptCount) {
             named.insert(FileName.state(segment.lastIndex))
         }
@@ -330,7 +332,8 @@ extension Maintainer {
                 guard !named.contains(name) else { return false }
                 let index = FileName.archivedSegment(named: name) ?? FileName.state(named: name)
                 let isReplaced = index.map { $0 <= manifest.lastIndex } ?? false
-                return isReplaced || fetched && FetchedFiles.isName(name)
+                return isReplaced || FileName.isColumns(name)
+                    || fetched && FetchedFiles.isName(name)
             }
         } catch { throw .disk(error) }
     }

@@ -49,6 +49,7 @@ extension Maintainer {
             restored.contains(where: $0.sequences.overlaps)
         }
         guard !lacking.isEmpty else { return }
+        try voidColumns()
         try onDisk { disk throws(DiskError) in try IndexTables.void(lacking, disk: disk) }
         hasVoidTables = true
     }

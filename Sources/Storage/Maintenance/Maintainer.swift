@@ -19,6 +19,8 @@ package struct Maintainer<D: Disk> {
     var forgetting: Forgetting?
     /// Some tables wait to be rebuilt by the next start: none is merged any more.
     var hasVoidTables: Bool = false
+    /// The column files were removed, and the tables cannot give the links for new ones.
+    var hasVoidColumns: Bool = false
     /// What was scrubbed last.
     var scrubbing: (segment: SegmentDescriptor, digests: ChunkDigests)?
     /// Bytes of rows that one step of writing an index table from others handles: about 20 ms of
@@ -103,6 +105,7 @@ package struct Maintainer<D: Disk> {
             return .installed
         case .compression(let task):
             do { return try perform(task) } catch { throw .disk(error) }
+        case .columns(let task): return .columns(try perform(task))
         case .compaction(let task):
             if case .takeOver(let fetched, _) = task, let refusal = try refusal(of: fetched) {
                 return refusal
@@ -167,6 +170,7 @@ package struct Maintainer<D: Disk> {
         try removeFetched(except: fetched)
         var next = next
         next.beginTakeover(from: manifest)
+        try voidColumns()
         try voidTables(lackingRowsOf: fetched)
         let stale = tables.tables.filter { erased.contains(where: $0.sequences.contains) }
         try onDisk { disk throws(DiskError) in

@@ -49,6 +49,7 @@ package enum MaintenanceTask: Equatable, Sendable {
     case markDifference(TreeRoot)
     case compaction(CompactionTask)
     case compression(CompressionTask)
+    case columns(ColumnTask)
 }
 
 /// A segment whose SEAL is applied.
@@ -97,12 +98,15 @@ package enum MaintenanceReport: Equatable, Sendable {
     case compaction(CompactionTaskReport)
     /// The segments that a `CompressionTask` got to, in its order.
     case compressed([StoredSegment])
+    case columns([ColumnOutcome])
     case done
 
     /// Whether the task may have removed files that others have open.
     package var mayRemoveFiles: Bool {
         switch self {
         case .compaction(.made), .compaction(.swept), .compressed, .done: true
+        case .columns(let outcomes):
+            outcomes.contains { if case .written = $0 { true } else { false } }
         default: false
         }
     }

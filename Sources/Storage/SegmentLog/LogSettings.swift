@@ -66,6 +66,13 @@ package enum FileName {
         digits(firstIndex.value) + ".\(generation).places"
     }
 
+    /// The columns of an archived segment.
+    package static func columns(_ firstIndex: LogIndex, generation: UInt32) -> String {
+        digits(firstIndex.value) + ".\(generation).columns"
+    }
+
+    package static func isColumns(_ name: String) -> Bool { name.hasSuffix(".columns") }
+
     /// The state table that was written at the SEAL with this index.
     package static func state(_ seal: LogIndex) -> String { digits(seal.value) + ".state" }
 

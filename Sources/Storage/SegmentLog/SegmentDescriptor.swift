@@ -41,6 +41,7 @@ package struct SegmentDescriptor: Equatable, Sendable {
     package var sealCount: UInt64 { UInt64(compaction?.sealCount ?? 1) }
     package var file: String { FileName.segment(firstIndex, generation: generation) }
     package var places: String { FileName.places(firstIndex, generation: generation) }
+    package var columns: String { FileName.columns(firstIndex, generation: generation) }
 
     /// The header that its file must begin with; `previous` is the segment before.
     package func header(after previous: SegmentDescriptor?) -> SegmentHeader {

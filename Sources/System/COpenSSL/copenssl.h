@@ -6,6 +6,7 @@
 #include <openssl/evp.h>
 #include <openssl/pem.h>
 #include <openssl/rand.h>
+#include <openssl/sha.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 
@@ -64,6 +65,25 @@ static inline int daybook_tls_peer_name(const SSL *session, char *buffer, int co
     return X509_NAME_get_text_by_NID(X509_get_subject_name(certificate), NID_commonName, buffer,
                                      count);
 }
+
+// SHA-256 without EVP, which frees and allocates its state for every digest: that takes longer than
+// hashing a leaf. OpenSSL 3 calls these functions deprecated, and has no other way to avoid it.
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wdeprecated-declarations"
+
+static inline size_t daybook_sha256_state_bytes(void) { return sizeof(SHA256_CTX); }
+
+static inline int daybook_sha256_begin(void *state) { return SHA256_Init(state); }
+
+static inline int daybook_sha256_update(void *state, const void *bytes, size_t count) {
+    return SHA256_Update(state, bytes, count);
+}
+
+static inline int daybook_sha256_finish(void *state, unsigned char *digest) {
+    return SHA256_Final(digest, state);
+}
+
+#pragma GCC diagnostic pop
 
 static inline EVP_PKEY *daybook_new_key(void) { return EVP_EC_gen("P-256"); }
 

@@ -14,8 +14,16 @@ enum SpaceLines {
                 + "(segments \(size("segment_bytes")), index \(size("index_bytes")), "
                 + "tree \(size("tree_bytes")), other \(size("other_bytes")), "
                 + "preallocated \(size("preallocated_bytes"))); \(growth(space, status))"
+                + missingColumns(node, status)
         }
         return lines.map { Printable.text($0) + "\n" }.joined()
+    }
+
+    private static func missingColumns(_ node: Int, _ status: JSONAnswer) -> String {
+        guard let columns = status.member("columns", node),
+            let count = UInt64(status.text("missing_segments", columns)), count > 0
+        else { return "" }
+        return "; \(Counted.text(count, "segment")) without columns"
     }
 
     private static func bytes(_ number: String) -> String {

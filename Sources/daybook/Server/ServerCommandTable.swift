@@ -8,7 +8,8 @@ enum ServerCommandTable {
                 .value("data", "DIR", "data directory", isRequired: true), config, listen,
                 requestDeadline, clientRegistration, consoleURL, consoleApplication,
                 electionTimeout, compactEvery, compactPolicy,
-                segmentBytes, scrubPeriod, uncompressedSegments, fetchRate, checkpointPeriod,
+                segmentBytes, scrubPeriod, uncompressedSegments, columns, fetchRate,
+                checkpointPeriod,
             ] + AbuseFlags.all + TLSFlags.web + MailFlags.all + SinkFlags.all + WitnessFlags.all
                 + OutboundFlags.all,
             examples: [
@@ -35,7 +36,8 @@ enum ServerCommandTable {
                         + "deleted"),
                 .value("genesis", "FILE", "the cluster's genesis file, for --founding"),
                 electionTimeout, compactEvery, compactPolicy, segmentBytes, scrubPeriod,
-                uncompressedSegments,
+                uncompressedSegments, columns,
+                .value("query-memory-mib", "N", "memory for columns", standard: "256"),
                 fetchRate, checkpointPeriod,
             ] + TLSFlags.peers + TLSFlags.monitor,
             examples: [
@@ -127,6 +129,8 @@ enum ServerCommandTable {
     private static let uncompressedSegments: Flag = .value(
         "uncompressed-segments", "N", "newest archived segments that stay uncompressed, or `all`",
         standard: "2")
+    private static let columns: Flag = .value(
+        "columns", "on|off", "write column files, and answer queries from them", standard: "on")
     private static let fetchRate = Flag.value(
         "fetch-mib-per-s", "N", "rate at which a lagging node fetches segments",
         standard: "64")

@@ -10,6 +10,7 @@ from support.stored_files import plain_bytes
 
 EDGES = (0, 1, 2**31, 2**32 - 1, 2**32, 2**40, 2**62 - 1, 2**62, 2**63 - 1, 2**63, 2**64 - 1, 2**64 - 2**57)
 PAGE = 4096
+COLUMN_FOOTER: int = 16
 ENTRY_HEADER = 56
 # Where a manifest's segment descriptors begin, their size, and offsets within one.
 DESCRIPTORS, DESCRIPTOR = 52, 172
@@ -67,6 +68,8 @@ def field_offset(path: Path, source: random.Random) -> int:
         return entry + 4 * source.randrange(source.choice((14, 14, 50)))
     if path.suffix == ".index":
         return source.choice((0, len(data) - PAGE)) + 4 * source.randrange(26)
+    if path.suffix == ".columns":
+        return source.randrange(_column_directory(data), len(data) - COLUMN_FOOTER)
     if path.name == "identity":
         # Not its flags: a node that is marked as joining rightly waits for a cluster to add it.
         return 4 * source.randrange(11)
@@ -89,6 +92,8 @@ def set_field(path: Path, offset: int, value: bytes) -> None:
     elif path.suffix == ".index":
         for page in (0, len(data) - PAGE):
             data[page + PAGE - 4 : page + PAGE] = crc32c(data[page : page + PAGE - 4])
+    elif path.suffix == ".columns":
+        data[-12:-8] = crc32c(data[_column_directory(original) : -COLUMN_FOOTER])
     elif path.name in ("vote", "persist"):
         for page in range(0, len(data), PAGE):
             data[page + offset : page + offset + len(value)] = value
@@ -110,6 +115,11 @@ def append_entries(path: Path, count: int, records: int) -> None:
         checksum = crc32c(head)
         parts.append(head + checksum)
     path.write_bytes(b"".join(parts))
+
+
+def _column_directory(data: bytes) -> int:
+    """Where the directory of a column file begins."""
+    return len(data) - COLUMN_FOOTER - int.from_bytes(data[-COLUMN_FOOTER:-12], "little")
 
 
 def _seal_pages(data: bytearray) -> None:

@@ -121,7 +121,7 @@ def keep_files(nodes, node, folder):
     """The files that say something: the log and the node's own; not what is made from them."""
     os.makedirs(folder, exist_ok=True)
     for name in os.listdir(nodes.data(node)):
-        if name.endswith((".places", ".index", ".summary")) or name in ("lock", "spare.segment"):
+        if name.endswith((".places", ".index", ".summary", ".columns")) or name in ("lock", "spare.segment"):
             continue
         shutil.copy(os.path.join(nodes.data(node), name), folder)
 

@@ -6,6 +6,7 @@ Never search a segment's raw bytes: in a compressed one the search finds nothing
 import contextlib
 import os
 import sys
+import unicodedata
 from pathlib import Path
 
 from support.harness import ROOT
@@ -18,11 +19,17 @@ import read_segments
 COMPRESSION_MARK: str = "compressed-needs-newer-daybook.segment"
 # For the environment of nodes whose test is about uncompressed files.
 NO_COMPRESSION: dict[str, str] = {"DAYBOOK_UNCOMPRESSED_SEGMENTS": "all"}
+# The most that a frame of a column file holds.
+SECTION_BYTES: int = 16 << 20
 
 
 def is_compressed(path: str | Path) -> bool:
     with open(path, "rb") as file:
         return file.read(len(compressed_segments.MAGIC)) == compressed_segments.MAGIC
+
+
+def is_columns(path: str | Path) -> bool:
+    return ".columns" in Path(path).name
 
 
 def plain_bytes(path: str | Path) -> bytes:
@@ -38,7 +45,16 @@ def write_plain(path: str | Path, data: bytes | bytearray) -> None:
 def searchable_bytes(path: str | Path) -> bytes:
     """Everything that can be recovered from any file: its raw bytes, then those of all zstd frames in it."""
     data: bytes = Path(path).read_bytes()
-    return data.rstrip(b"\0") + bytes(64) + b"".join(compressed_segments.scan_frames(data))
+    limit: int = SECTION_BYTES if is_columns(path) else compressed_segments.CHUNK_BYTES
+    return data.rstrip(b"\0") + bytes(64) + b"".join(compressed_segments.scan_frames(data, limit))
+
+
+def spellings(path: str | Path, text: bytes) -> set[bytes]:
+    """How the file would store the text: column files have notes in lower case, with decomposed accents."""
+    if not is_columns(path):
+        return {text}
+    decomposed: str = unicodedata.normalize("NFD", text.decode(errors="surrogateescape"))
+    return {text, unicodedata.normalize("NFD", decomposed.casefold()).encode(errors="surrogateescape")}
 
 
 def holding(directory: str | Path, *texts: bytes) -> list[str]:
@@ -56,7 +72,7 @@ def holding(directory: str | Path, *texts: bytes) -> list[str]:
         for path in paths:
             with contextlib.suppress(FileNotFoundError):
                 content: bytes = searchable_bytes(path) if path.is_file() else b""
-                if any(text in content for text in texts):
+                if any(form in content for text in texts for form in spellings(path, text)):
                     found.append(str(path.relative_to(directory)))
     return found
 

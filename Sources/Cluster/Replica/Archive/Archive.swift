@@ -38,6 +38,7 @@ struct Archive {
     var refusedUntil: Instant = .zero
     var scrub: Scrub
     var compression: CompressionSchedule
+    var columns: ColumnSchedule = ColumnSchedule()
     var compacting = Compacting()
     /// The step of a merge or purge of index tables that the maintainer is at, or will be.
     private var indexTask: MaintenanceTask?
@@ -65,7 +66,8 @@ struct Archive {
         if isFound { return .zero }
         var deadline = min(fetcher.deadline, compacting.deadline)
         for read in parkedReads { deadline = min(deadline, read.deadline) }
-        return isSettled ? min(deadline, scrub.deadline, compression.deadline) : deadline
+        return isSettled
+            ? min(deadline, scrub.deadline, compression.deadline, columns.deadline) : deadline
     }
 
     // MARK: Segments that come
@@ -119,6 +121,7 @@ struct Archive {
         case .merged(let table): merged(table, log, &turn)
         case .compaction(let report): compacted(report, &log, &turn)
         case .compressed(let stored): compression.finish(stored, &log, now: turn.now)
+        case .columns(let outcomes): columns.finish(outcomes, &log, now: turn.now)
         case .tree, .audited: preconditionFailure("\(report) is not of the archive")
         case .done: break
         }

@@ -135,6 +135,7 @@ extension Archive {
             turn.maintenance.append(.describe(fetch.segment, after: previous))
         }
         compression.repaired(fetch.segment, &log)
+        columns.repaired(fetch.segment)
         endRepair(of: first, &log, &turn)
         turn.wantsTurn = true
     }

@@ -96,6 +96,7 @@ extension Replica {
         status.logBytes = UInt64(clamping: log.catalogue.byteCount - log.storedSizes.savedByteCount)
         status.storage.disk = log.disks.own
         status.storage.bytesPerDay = log.disks.space?.bytesPerDay ?? 0
+        status.columns = archive.columns.status(log)
         status.space = log.disks.space?.usage
         status.storage.segments = UInt32(log.catalogue.segmentCount)
         status.storage.archivedThrough = log.catalogue.archive.lastIndex

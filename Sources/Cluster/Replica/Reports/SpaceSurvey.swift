@@ -55,7 +55,9 @@ package struct SpaceSurvey: Sendable {
                 let used: UInt64 = min(bytes, open.map { UInt64($0) } ?? bytes)
                 usage.segmentBytes &+= used
                 usage.preallocatedBytes &+= bytes - used
-            } else if name.hasSuffix(".index") || name.hasSuffix(".places") {
+            } else if name.hasSuffix(".index") || name.hasSuffix(".places")
+                || FileName.isColumns(name)
+            {
                 usage.indexBytes &+= bytes
             } else if FileName.isTree(name) {
                 usage.treeBytes &+= bytes
@@ -98,6 +100,7 @@ package struct SpaceSurvey: Sendable {
         var sum: Double = tail.reduce(0) { $0 + Double($1.byteCount) * ratio }
         for segment in archive[first...] {
             sum += compressedBytes(segment) ?? Double(segment.byteCount) * ratio
+            sum += Double(files[segment.columns] ?? 0)
         }
         let before: SegmentDescriptor? = archive[..<first].last
         let events: UInt64 = nextSequence.value - (before?.nextSequence.value ?? 0)

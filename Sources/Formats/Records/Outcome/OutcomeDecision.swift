@@ -1,5 +1,3 @@
-import JSON
-
 /// An outcome, and the note that decided it.
 package struct OutcomeDecision: Equatable, Sendable {
     /// In the order of their precedence.
@@ -44,19 +42,19 @@ package struct OutcomeDecision: Equatable, Sendable {
     }
 
     /// Appends the members of a row, each after a comma.
-    func append(to output: inout [UInt8]) {
+    func append(to row: inout RowWriter) {
         switch outcome {
-        case .ok: JSONWriter.appendRaw(",\"outcome\":\"ok\"", to: &output)
-        case .failed: JSONWriter.appendRaw(",\"outcome\":\"failed\"", to: &output)
-        case .running: JSONWriter.appendRaw(",\"outcome\":\"running\"", to: &output)
+        case .ok: row.append(",\"outcome\":\"ok\"")
+        case .failed: row.append(",\"outcome\":\"failed\"")
+        case .running: row.append(",\"outcome\":\"running\"")
         }
         guard let reason else { return }
-        JSONWriter.appendRaw(",\"outcome_note\":", to: &output)
-        JSONWriter.append(UInt64(reason.note), to: &output)
+        row.append(",\"outcome_note\":")
+        row.append(number: UInt64(reason.note))
         switch reason.rule {
-        case .stated: JSONWriter.appendRaw(",\"outcome_rule\":\"stated\"", to: &output)
-        case .member: JSONWriter.appendRaw(",\"outcome_rule\":\"member\"", to: &output)
-        case .text: JSONWriter.appendRaw(",\"outcome_rule\":\"text\"", to: &output)
+        case .stated: row.append(",\"outcome_rule\":\"stated\"")
+        case .member: row.append(",\"outcome_rule\":\"member\"")
+        case .text: row.append(",\"outcome_rule\":\"text\"")
         }
     }
 }

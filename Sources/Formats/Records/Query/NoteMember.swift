@@ -37,7 +37,7 @@ package struct NoteMember: Equatable, Sendable {
     }
 
     /// Texts that all notes that match have, as `TextFolding` reads them. A number has many spellings.
-    var requiredTexts: [[UInt8]] {
+    package var requiredTexts: [[UInt8]] {
         guard case .matches(let pattern) = test, number == nil else { return path }
         return pattern.parts + path
     }

@@ -48,6 +48,10 @@ package struct TextCondition: Equatable, Sendable {
         text.isFound(in: 0..<value.count, of: value.span)
     }
 
+    package func isFound(inValue value: Span<UInt8>) -> Bool {
+        text.isFound(in: 0..<value.count, of: value)
+    }
+
     private func isFound(
         _ attribute: Attributes, _ bytes: Span<UInt8>, _ range: Range<Int>?
     ) -> Bool {

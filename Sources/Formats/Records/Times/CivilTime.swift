@@ -22,23 +22,25 @@ struct CivilTime: Equatable {
     /// The time in UTC that `timestamp` names.
     init(_ timestamp: Timestamp) {
         let days = timestamp.microseconds.flooringDivision(by: Self.microsecondsPerDay)
-        let rest = Int(timestamp.microseconds - days * Self.microsecondsPerDay)
+        let rest: UInt64 = UInt64(timestamp.microseconds - days * Self.microsecondsPerDay)
         // Days to civil: H. Hinnant, "chrono-Compatible Low-Level Date Algorithms" (2014): years
         // begin in March, so that the leap day is the last one.
         let shifted = Int(days) + 719_468
         let era = (shifted >= 0 ? shifted : shifted - 146_096) / 146_097
-        let dayOfEra = shifted - era * 146_097
-        let yearOfEra =
-            (dayOfEra - dayOfEra / 1_460 + dayOfEra / 36_524 - dayOfEra / 146_096) / 365
-        let dayOfYear = dayOfEra - (365 * yearOfEra + yearOfEra / 4 - yearOfEra / 100)
-        let shiftedMonth = (5 * dayOfYear + 2) / 153
-        day = dayOfYear - (153 * shiftedMonth + 2) / 5 + 1
-        month = shiftedMonth < 10 ? shiftedMonth + 3 : shiftedMonth - 9
-        year = yearOfEra + era * 400 + (month <= 2 ? 1 : 0)
-        hour = rest / 3_600_000_000
-        minute = rest / 60_000_000 % 60
-        second = rest / 1_000_000 % 60
-        microsecond = rest % 1_000_000
+        // Unsigned from here on, which makes each division one multiplication.
+        let dayOfEra: UInt32 = UInt32(shifted - era * 146_097)
+        let yearOfEra: UInt32 =
+            (dayOfEra &- dayOfEra / 1_460 &+ dayOfEra / 36_524 &- dayOfEra / 146_096) / 365
+        let dayOfYear: UInt32 = dayOfEra &- (365 &* yearOfEra &+ yearOfEra / 4 &- yearOfEra / 100)
+        let shiftedMonth: UInt32 = (5 &* dayOfYear &+ 2) / 153
+        day = Int(dayOfYear &- (153 &* shiftedMonth &+ 2) / 5) + 1
+        month = Int(shiftedMonth) + (shiftedMonth < 10 ? 3 : -9)
+        year = Int(yearOfEra) + era * 400 + (month <= 2 ? 1 : 0)
+        let seconds: UInt32 = UInt32(rest / 1_000_000)
+        hour = Int(seconds / 3_600)
+        minute = Int(seconds / 60 % 60)
+        second = Int(seconds % 60)
+        microsecond = Int(rest % 1_000_000)
     }
 
     init(year: Int, month: Int, day: Int) {
@@ -91,6 +93,11 @@ package enum RFC3339 {
     /// Appends 27 characters: `YYYY-MM-DDTHH:MM:SS.ffffffZ`. A time outside the years 0 to 9999,
     /// which only a damaged file holds, becomes the nearest one within them.
     package static func append(_ timestamp: Timestamp, to output: inout [UInt8]) {
+        let text: InlineArray<27, UInt8> = characters(of: timestamp)
+        output.append(text.span)
+    }
+
+    static func characters(of timestamp: Timestamp) -> InlineArray<27, UInt8> {
         let (earliest, latest): (Int64, Int64) = (-62_167_219_200_000_000, 253_402_300_799_999_999)
         let time = CivilTime(
             Timestamp(microseconds: min(max(timestamp.microseconds, earliest), latest)))
@@ -110,7 +117,7 @@ package enum RFC3339 {
         put(time.microsecond / 100 % 100, at: 22, in: &text)
         put(time.microsecond % 100, at: 24, in: &text)
         text[26] = UInt8(ascii: "Z")
-        output.append(text.span)
+        return text
     }
 
     package static func text(_ timestamp: Timestamp) -> String {
@@ -147,7 +154,8 @@ package enum RFC3339 {
 
     /// Writes two digits.
     private static func put(_ value: Int, at place: Int, in text: inout InlineArray<27, UInt8>) {
-        text[place] = UInt8(ascii: "0") + UInt8(truncatingIfNeeded: value / 10)
-        text[place + 1] = UInt8(ascii: "0") + UInt8(truncatingIfNeeded: value % 10)
+        let number: UInt8 = UInt8(truncatingIfNeeded: value)
+        text[place] = UInt8(ascii: "0") &+ number / 10
+        text[place + 1] = UInt8(ascii: "0") &+ number % 10
     }
 }

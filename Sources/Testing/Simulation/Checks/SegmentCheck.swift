@@ -52,6 +52,9 @@ package enum SegmentCheck {
         for segment in archive.segments where !isGood(segment, on: disk) {
             throw Violation("\(segment.file) of node \(node) is not what the manifest says")
         }
+        if let name = archive.leftoverColumns(among: disk.names) {
+            throw Violation("\(name) of node \(node) is left over")
+        }
         let named = Set(archive.segments.flatMap { [$0.file, $0.places] })
         for name in disk.names where !named.contains(name) {
             guard let first = FileName.archivedSegment(named: name), first <= archive.lastIndex

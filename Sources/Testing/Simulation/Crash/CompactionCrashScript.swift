@@ -1,4 +1,5 @@
 package import Bytes
+import Columns
 import Crypto
 import Ledger
 import PeerWire
@@ -63,6 +64,7 @@ package struct CompactionCrashScript: CrashScript {
         var settings = ReplicaSettings()
         settings.log = LogSettings(segmentBytes: 1_024)
         settings.compactionSegments = 1 + random.below(3)
+        settings.columns = ColumnSettings()
         self.settings = settings
         let isOfUser = random.below(2) == 0
         self.steps = steps.map { step in

@@ -1,4 +1,5 @@
 package import Bytes
+import Columns
 import Crypto
 import Ledger
 import Records
@@ -48,6 +49,7 @@ package struct ExpiryCrashScript: CrashScript {
         var settings: ReplicaSettings = ReplicaSettings()
         settings.log = LogSettings(segmentBytes: 2_048)
         settings.compactionSegments = 1 + random.below(3)
+        settings.columns = ColumnSettings()
         self.settings = settings
     }
 

@@ -1,5 +1,8 @@
+import Bytes
+import Columns
 import Ledger
 import PeerWire
+import Reading
 import Records
 import Replica
 import SegmentLog
@@ -22,11 +25,25 @@ extension LoneNode {
                 throw Violation("\(name) is left over")
             }
         }
+        try checkColumns(among: names)
         for secret in secrets {
             for name in names where holds(secret, disk.contents(of: name) ?? []) {
                 throw Violation("\(name) holds \(secret), which was taken out")
             }
         }
+    }
+
+    /// Each archived segment has a column file, and a count from them is right.
+    private func checkColumns(among names: [String]) throws {
+        guard let settings = replica.settings.columns else { return }
+        let expected: [String] = replica.catalogue.archive.segments.map(\.columns)
+        guard names.filter({ $0.split(separator: ".").contains("columns") }) == expected else {
+            throw Violation("the column files among \(names) are not \(expected)")
+        }
+        var random: RandomSource = RandomSource(seed: UInt64(disk.operationCount))
+        let check: ColumnCheck = ColumnCheck(
+            replica: replica, source: ArchiveSource(disk: disk, columns: settings), disk: disk)
+        guard try check.check(&random, now: .zero) else { throw Violation("a count fails") }
     }
 
     private func holds(_ text: String, _ bytes: [UInt8]) -> Bool {

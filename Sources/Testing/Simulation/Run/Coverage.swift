@@ -49,7 +49,7 @@ package enum CoverageCase: String, CaseIterable, Sendable {
 
     // Clients.
     case duplicateAnswered, conflictAnswered, tokenRefused, answerUnknown, gatewayRestarted
-    case staleRead, revisionOfOtherRefused, revisedByOther
+    case staleRead, columnsCompared, revisionOfOtherRefused, revisedByOther
 
     // Sinks.
     case sinkTakenOver, sinkRecreated, sinkUpdated, sinkRewound, sinkResumedAhead, sinkResent

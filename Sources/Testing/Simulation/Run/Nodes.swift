@@ -411,5 +411,6 @@ extension Simulation {
                 process.replica.readFailed(failed, &process.turn)
             }
         }
+        try checkColumns(of: node)
     }
 }

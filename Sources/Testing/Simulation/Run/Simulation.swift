@@ -139,6 +139,7 @@ package final class Simulation {
         settings.pageWaitNanoseconds = 300_000_000
         settings.scrubPeriodNanoseconds = options.scrubPeriod
         settings.uncompressedSegments = options.uncompressedSegments
+        settings.columns = options.columns
         settings.treeNanoseconds = 200_000_000
         settings.checkpointNanoseconds = 1_000_000_000
         settings.signer = LogSigner(

@@ -1,4 +1,5 @@
 import Bytes
+package import Columns
 import Consensus
 import Records
 
@@ -290,6 +291,9 @@ package struct SimulationOptions: Equatable, Sendable {
     /// A third of the seeds compress nothing.
     var uncompressedSegments: Int? { [nil, 0, 2][Int(seed % 3)] }
 
+    /// Half of the seeds have columns. Runs with a planted bug have none, so that their stored seeds hold.
+    var columns: ColumnSettings? { bug == nil && seed.isMultiple(of: 2) ? .small : nil }
+
     var endCount: Int { nodeCount + gatewayCount }
 
     /// One line for each setting.
@@ -302,7 +306,8 @@ package struct SimulationOptions: Equatable, Sendable {
             "appends of \(maxEntriesPerAppend) entries and \(maxAppendBytes) bytes, in flight "
                 + "\(maxInflightBytes) bytes, \(entriesPerTurn) entries applied in a turn, "
                 + "\(heldSegments) archived segments held, "
-                + (uncompressedSegments.map { "\($0)" } ?? "all") + " uncompressed",
+                + (uncompressedSegments.map { "\($0)" } ?? "all") + " uncompressed"
+                + (columns == nil ? "" : ", columns"),
             "steps of \(mergeBytes) bytes in merges and \(supersededBytes) in passes, writes of "
                 + "\(writeEntries) entries and \(writeBytes) bytes, \(readBytesPerTurn) bytes read in a "
                 + "turn",
@@ -333,4 +338,14 @@ package struct SimulationOptions: Equatable, Sendable {
                 + situations.map { ", then \($0.rawValue)" }.joined(),
         ]
     }
+}
+
+extension ColumnSettings {
+    /// Several blocks in the smallest segment, and every filter counts as selective.
+    package static let small: ColumnSettings = {
+        var settings: ColumnSettings = ColumnSettings()
+        (settings.blockRows, settings.tailBlockRows) = (7, 4)
+        (settings.probedRecords, settings.selectiveRatio) = (0, 0)
+        return settings
+    }()
 }

@@ -188,7 +188,7 @@ final class SimulatedNode {
         process = Process(
             replica: replica, writer: writer,
             persist: PersistWriter(disk: disk, recovered: recovered), maintainer: maintainer,
-            source: ArchiveSource(disk: disk))
+            source: ArchiveSource(disk: disk, columns: settings.columns))
     }
 
     /// Makes the file of the next segment; without room for it the writer does without.

@@ -21,7 +21,7 @@ enum NodeStatusJSON {
         .optional("altered_from", .integer()), .optional("alteration", .text()),
         .optional("has_log_key", .flag), .optional("log_key_id", .hexadecimal(8)),
         .optional("unsigned_seconds", .integer()), .optional("signing_stalled", .flag),
-        .optional("space", SpaceEncoder.schema),
+        .optional("space", SpaceEncoder.schema), .optional("columns", SpaceEncoder.columnsSchema),
     ]
 
     /// `address` is nil for a reader who may not see addresses.
@@ -83,6 +83,7 @@ enum NodeStatusJSON {
             status?.storage ?? StorageStatus(), withheld: status?.withheldDifference, &object,
             to: &output)
         if let status { SpaceEncoder.append(status, &object, to: &output) }
+        if let columns = status?.columns { SpaceEncoder.append(columns, &object, to: &output) }
         TopologyEncoder.append(node, in: topology, &object, to: &output)
         if let leader = topology.leader, let member {
             MemberJSON.append(member, &object, to: &output)

@@ -1,7 +1,7 @@
 import JSON
 import PeerWire
 
-/// The member `space` of a node in `GET /v1/cluster`.
+/// The members `space` and `columns` of a node in `GET /v1/cluster`.
 enum SpaceEncoder {
     static let schema: Schema = .object(
         [
@@ -11,6 +11,19 @@ enum SpaceEncoder {
             .required("files", .integer()), .optional("bytes_per_day", .integer()),
             .optional("growth_seconds", .integer()),
         ], isOpen: true)
+
+    static let columnsSchema: Schema = .object(
+        [.required("bytes", .integer()), .required("missing_segments", .integer())], isOpen: true)
+
+    static func append(
+        _ columns: ColumnStatus, _ node: inout JSONObjectWriter, to output: inout [UInt8]
+    ) {
+        node.name("columns", to: &output)
+        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        object.member("bytes", columns.byteCount, to: &output)
+        object.member("missing_segments", UInt64(columns.missingSegments), to: &output)
+        object.close(to: &output)
+    }
 
     /// Writes nothing for a node that does not report its files.
     static func append(

@@ -96,7 +96,7 @@ package struct WriterNames {
                 while end < row.upperBound, bytes[end] != UInt8(ascii: "\"") { end += 1 }
                 return end < row.upperBound ? start..<end : nil
             }
-            place -= 1
+            place = bytes.lastOffset(of: UInt8(ascii: ","), in: row.lowerBound..<place) ?? -1
         }
         return nil
     }

@@ -95,6 +95,7 @@ package struct EventExport: Sendable {
     package mutating func append(_ rows: Span<UInt8>, to output: inout [UInt8]) -> Int {
         begin(&output)
         var start = 0
+        var lastRow: Range<Int>?
         while start < rows.count {
             let end = rows.lineFeed(from: start, end: rows.count)
             let row = rows.extracting(start..<end)
@@ -107,8 +108,10 @@ package struct EventExport: Sendable {
                 break
             }
             append(row: row, to: &output)
+            lastRow = start..<end
             start = end + 1
         }
+        if let lastRow { lastSequence = RowSequence(rows.extracting(lastRow)).value }
         return start
     }
 
@@ -133,9 +136,7 @@ package struct EventExport: Sendable {
             output.append(row)
         }
         rowCount += 1
-        let sequence = RowSequence(row).value
-        firstSequence = firstSequence ?? sequence
-        lastSequence = sequence
+        if firstSequence == nil { firstSequence = RowSequence(row).value }
     }
 
     /// Has the end say what is missing. nil: the servers could not count that.

@@ -35,6 +35,8 @@ struct EventSheet {
     private let columns: [Column]
     private(set) var cells: SheetCells
     private var document = JSONDocument()
+    /// The members of the columns, in their order.
+    private var members: MemberFinder
     /// Room for one text.
     private var text: [UInt8] = []
 
@@ -49,6 +51,7 @@ struct EventSheet {
         let removed: [Column] = includesRemoved ? [("removed", "", .removal)] : []
         let outcome: [Column] = includesOutcome ? [("outcome", "outcome", .text)] : []
         columns = ofAdministration ? Self.administration + removed : Self.events + outcome
+        members = MemberFinder(columns.map(\.member))
     }
 
     /// A mark by which Excel knows UTF-8, and the columns' names.
@@ -79,15 +82,16 @@ struct EventSheet {
             // Of a node that writes what this release cannot read: better here than nowhere.
             return append(line: row.copy(0..<row.count), to: &output)
         }
+        members.find(in: document, row)
         for (place, column) in columns.enumerated() {
             if place > 0 { output.append(UInt8(ascii: ",")) }
-            append(column, row, to: &output)
+            append(column, members.values[place], row, to: &output)
         }
         JSONWriter.appendRaw("\r\n", to: &output)
     }
 
     private mutating func append(
-        _ column: Column, _ row: Span<UInt8>, to output: inout [UInt8]
+        _ column: Column, _ node: Int?, _ row: Span<UInt8>, to output: inout [UInt8]
     ) {
         if column.content == .removal {
             if document.member("erased", of: document.root, in: row) != nil {
@@ -100,7 +104,6 @@ struct EventSheet {
             }
             return
         }
-        let node = document.member(column.member, of: document.root, in: row)
         guard let node else {
             if column.content == .long { output.append(UInt8(ascii: ",")) }
             return
@@ -110,18 +113,33 @@ struct EventSheet {
         case .time where document.kind(node) == .string:
             SheetCells.append(time: row.extracting(document[node].content), to: &output)
         case .time, .text, .long:
-            text.removeAll(keepingCapacity: true)
-            let isJSON: Bool = document.kind(node) != .string
-            if isJSON {
-                appendJSON(node, row)
-            } else {
-                document.appendUnescaped(node, from: row, to: &text)
-            }
-            let isCut = cells.append(text: text, isJSON: isJSON, to: &output)
+            let isCut: Bool = append(text: node, row, to: &output)
             guard column.content == .long else { return }
             JSONWriter.appendRaw(isCut ? ",1" : ",", to: &output)
         case .removal: break
         }
+    }
+
+    /// Appends a value as a text. True when it was cut.
+    private mutating func append(text node: Int, _ row: Span<UInt8>, to output: inout [UInt8])
+        -> Bool
+    {
+        let value: JSONNode = document[node]
+        let isJSON: Bool = value.kind != .string
+        // Without a copy, where there is nothing to unescape.
+        if !(node..<Int(value.next)).contains(where: { document[$0].hasEscapes }),
+            SheetCells.appendUnchanged(
+                row.extracting(isJSON ? value.range : value.content), to: &output)
+        {
+            return false
+        }
+        text.removeAll(keepingCapacity: true)
+        if isJSON {
+            appendJSON(node, row)
+        } else {
+            document.appendUnescaped(node, from: row, to: &text)
+        }
+        return cells.append(text: text, isJSON: isJSON, to: &output)
     }
 
     /// Writes JSON into `text` with its characters as they are: many programs send `\u00fc` for `ü`.

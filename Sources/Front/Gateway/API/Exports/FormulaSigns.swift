@@ -19,6 +19,15 @@ enum FormulaSigns {
         !text.isEmpty && (text[0] < 0x20 || isSign(text, at: 0))
     }
 
+    /// False if the first byte shows that the text begins neither with a sign nor with white space.
+    static func mayHideSign(atStartOf text: Span<UInt8>) -> Bool {
+        guard !text.isEmpty else { return false }
+        return switch text[0] {
+        case UInt8(ascii: "="), UInt8(ascii: "+"), UInt8(ascii: "-"), UInt8(ascii: "@"): true
+        default: text[0] <= 0x20 || text[0] >= 0x80
+        }
+    }
+
     /// The ascending offsets of the signs that an apostrophe before the text would not cover.
     static func innerOffsets(in text: [UInt8]) -> [Int] {
         var offsets: [Int] = []

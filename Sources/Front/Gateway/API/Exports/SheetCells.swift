@@ -15,6 +15,50 @@ struct SheetCells {
 
     init(guardsInnerSigns: Bool) { self.guardsInnerSigns = guardsInnerSigns }
 
+    /// Appends a text that needs no change, as most do. False for one that may: nothing is appended then.
+    static func appendUnchanged(_ text: Span<UInt8>, to output: inout [UInt8]) -> Bool {
+        guard text.count <= characterLimit, !FormulaSigns.mayHideSign(atStartOf: text) else {
+            return false
+        }
+        let start: Int = output.count
+        output.append(UInt8(ascii: "\""))
+        var copied: Int = 0
+        var offset: Int = nextSpecial(in: text, from: 0)
+        while offset < text.count {
+            guard text[offset] == UInt8(ascii: "\"") else {
+                output.removeLast(output.count - start)
+                return false
+            }
+            // The quote ends this part and begins the next, so it is doubled.
+            output.append(text.extracting(copied..<(offset + 1)))
+            copied = offset
+            offset = nextSpecial(in: text, from: offset + 1)
+        }
+        output.append(text.extracting(copied..<text.count))
+        output.append(UInt8(ascii: "\""))
+        return true
+    }
+
+    /// The offset of the next quote, semicolon or control character, or the end; eight bytes at a time.
+    private static func nextSpecial(in text: Span<UInt8>, from start: Int) -> Int {
+        let ones: UInt64 = 0x0101_0101_0101_0101
+        var offset: Int = start
+        while offset + 8 <= text.count {
+            let word: UInt64 = text.littleEndian(at: offset)
+            let quotes: UInt64 = (word ^ (ones &* 0x22)) &- ones
+            let semicolons: UInt64 = (word ^ (ones &* 0x3B)) &- ones
+            let controls: UInt64 = word &- (ones &* 0x20)
+            let marks: UInt64 = (quotes | semicolons | controls) & ~word & (ones &* 0x80)
+            if marks != 0 { return offset + marks.trailingZeroBitCount / 8 }
+            offset += 8
+        }
+        while offset < text.count, text[offset] >= 0x20, text[offset] != 0x22, text[offset] != 0x3B
+        {
+            offset += 1
+        }
+        return offset
+    }
+
     /// Appends a text. True when it was cut.
     @discardableResult
     mutating func append(
@@ -85,10 +129,13 @@ struct SheetCells {
 
     /// Appends a time as both take it: `2026-11-24 10:12:25.410`.
     static func append(time: Span<UInt8>, to output: inout [UInt8]) {
-        let milliseconds = "2026-11-24T10:12:25.410".utf8.count
-        for offset in 0..<min(time.count, milliseconds) where time[offset] != UInt8(ascii: "Z") {
-            output.append(time[offset] == UInt8(ascii: "T") ? UInt8(ascii: " ") : time[offset])
+        var text: InlineArray<23, UInt8> = .init(repeating: 0)
+        var count: Int = 0
+        for offset in 0..<min(time.count, text.count) where time[offset] != UInt8(ascii: "Z") {
+            text[count] = time[offset] == UInt8(ascii: "T") ? UInt8(ascii: " ") : time[offset]
+            count += 1
         }
+        output.append(text.span.extracting(0..<count))
     }
 
     /// Where a text ends that is no longer than a cell may be: in front of a character.

@@ -88,6 +88,10 @@ enum NodeMetrics {
             }
         }
         text.status(
+            "daybook_node_segments_without_columns",
+            "Archived segments that wait for a column file."
+        ) { UInt64($0.columns?.missingSegments ?? 0) }
+        text.status(
             "daybook_node_growth_period_seconds", "The period of its growth; 0 if unknown."
         ) { $0.space?.growthSeconds ?? 0 }
     }

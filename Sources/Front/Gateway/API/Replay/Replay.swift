@@ -3,6 +3,7 @@ package import Records
 
 // Invariants:
 // - at most one slice is requested at a time, and only a failed one again without room for output
+// - rows that wait for `querySent` are written before any other input has an effect
 // - no row is written unless the reader's access was checked after its slice arrived
 // - a failure before `begin` is a refusal, and after it an abort; only a complete response has `end`
 // - a reader is told if events that it asked for may have expired: by a header, a row or the ending
@@ -23,6 +24,11 @@ package struct Replay: Sendable {
         /// The first input. For `HEAD` nothing is read.
         case start(isHead: Bool)
         case slice(Slice)
+        /// The same while the connection has no output waiting. The replay may request the next slice
+        /// first, so that the node reads it while these rows are converted and sent.
+        case sliceWhileDrained(Slice)
+        /// Its request has left for the node. Comes in the turn of `sliceWhileDrained`.
+        case querySent
         /// No node answered in time.
         case sliceFailed
         /// The read must not be sent again.
@@ -62,6 +68,7 @@ package struct Replay: Sendable {
     private var access: EventAccess
     private var cursor: ReplayCursor
     private var output: ReplayOutput
+    private var sliceSize: SliceSize = SliceSize()
     /// Whether it waits for new events.
     package let follows: Bool
     private let isStale: Bool
@@ -73,6 +80,8 @@ package struct Replay: Sendable {
     private let startsAtEnd: Bool
     private let holdsBackUntil: Instant
     private var isAsking: Bool = false
+    /// The last slice, from the request for the next one until `querySent`.
+    private var unwritten: (rows: [UInt8], head: RowsHead)?
     /// When a slice first failed to come; nil while the stream advances or has nothing to send.
     private var stalledSince: Instant?
 
@@ -94,6 +103,8 @@ package struct Replay: Sendable {
     package var isEndless: Bool { follows && !output.form.isPage }
 
     package var heldBytes: Int { output.form.heldBytes + cursor.heldBytes }
+
+    package var awaitsQuerySent: Bool { unwritten != nil }
 
     /// The open request, if a `TailReader` can answer it.
     package var follower: Follower? {
@@ -120,6 +131,10 @@ package struct Replay: Sendable {
         _ input: Input, _ context: Context, _ state: GatewayState,
         into actions: inout [ExchangeAction]
     ) {
+        if let slice = unwritten {
+            unwritten = nil
+            write(slice.rows, slice.head, context.time.now, state, &actions)
+        }
         guard phase != .finished else { return }
         switch input {
         case .start(isHead: true):
@@ -129,7 +144,12 @@ package struct Replay: Sendable {
         case .start(isHead: false), .outputDrained:
             if !isAsking { ask(&actions) }
         case .slice(let slice):
-            if reauthorize(context, state, &actions) { take(slice, context, state, &actions) }
+            guard reauthorize(context, state, &actions) else { return }
+            take(slice, isDrained: false, context, state, &actions)
+        case .sliceWhileDrained(let slice):
+            guard reauthorize(context, state, &actions) else { return }
+            take(slice, isDrained: true, context, state, &actions)
+        case .querySent: break
         case .sliceFailed: retry(or: Refusal(.notReady), context, &actions)
         case .sliceRefused(let refusal): fail(refusal, &actions)
         case .sliceUnsupported(let refusal):
@@ -150,8 +170,18 @@ package struct Replay: Sendable {
         let hasBegun: Bool = phase == .streaming
         let consistency: Query.Consistency =
             hasBegun && !isStale ? .after(cursor.logEnd) : .of(stale: isStale, after: after)
-        let request: SliceRequest = cursor.request(reach: access.reach)
+        var request: SliceRequest = cursor.request(reach: access.reach)
+        if mayEnlarge(request) { request.byteLimit <<= sliceSize.doublings }
         actions.append(.query(consistency, request, anywhere: !hasBegun && after != nil))
+    }
+
+    /// Whether the response is the same wherever such slices end. A row for expired events ends with
+    /// its slice.
+    private func mayEnlarge(_ request: SliceRequest) -> Bool {
+        let isPlainExport: Bool =
+            request.form == .export && !request.export.includesRemoved
+            && !request.export.listsRevisions
+        return !follows && output.form.ignoresSliceEnds && (request.form == .rows || isPlainExport)
     }
 
     /// Checks the reader's access against the present directory. False if it has ended or changed.
@@ -173,7 +203,8 @@ package struct Replay: Sendable {
     }
 
     private mutating func take(
-        _ slice: Slice, _ context: Context, _ state: GatewayState, _ actions: inout [ExchangeAction]
+        _ slice: Slice, isDrained: Bool, _ context: Context, _ state: GatewayState,
+        _ actions: inout [ExchangeAction]
     ) {
         isAsking = false
         guard slice.head.outcome == .found else {
@@ -191,6 +222,7 @@ package struct Replay: Sendable {
             actions.append(.log(.overtakenByExpiry(cursor.range.from)))
             return fail(Refusal(.notReady), &actions)
         }
+        sliceSize.note(logEnd: slice.head.end, isDrained: isDrained, now: context.time.now)
         // So that the acknowledgement of this page needs no `PositionCheck`.
         actions.append(.noteLogEnd(slice.head.end))
         switch cursor.take(slice, hasBegun: phase == .streaming) {
@@ -201,7 +233,13 @@ package struct Replay: Sendable {
             if phase == .seekingStart, !cursor.isSeekingStart { phase = .awaitingFirstRows }
         case .rows(let rows):
             output.note(rows, last: slice.places.last?.sequence)
-            write(rows, slice.head, context.time.now, state, &actions)
+            // A follower's next request may go to a `TailReader` instead of a node.
+            if isDrained, phase == .streaming, !follows, !cursor.isFinished {
+                unwritten = (rows, slice.head)
+                ask(&actions)
+            } else {
+                write(rows, slice.head, context.time.now, state, &actions)
+            }
         }
     }
 

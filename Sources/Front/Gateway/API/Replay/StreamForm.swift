@@ -15,7 +15,7 @@ package struct StreamForm: Sendable {
         /// A page of a subscription.
         case page(EventPage)
         case export(EventExport)
-        case archive(ProofArchive)
+        case archive
     }
 
     /// https://html.spec.whatwg.org/multipage/server-sent-events.html
@@ -30,6 +30,8 @@ package struct StreamForm: Sendable {
     /// nil unless its filter has a query.
     var query: RequestedQuery?
     private var content = Content.rows
+    /// Not in `content`, where it could not be changed in place: it holds megabytes.
+    private var archive: ProofArchive?
 
     package init(_ page: EventPage) {
         self.init(keepsAlive: true)
@@ -44,7 +46,8 @@ package struct StreamForm: Sendable {
 
     init(_ archive: ProofArchive) {
         self.init()
-        content = .archive(archive)
+        content = .archive
+        self.archive = archive
     }
 
     package init(isEventStream: Bool = false, isCloudEvents: Bool = false, keepsAlive: Bool = false)
@@ -64,25 +67,28 @@ package struct StreamForm: Sendable {
     }
 
     /// Bytes that it keeps until there are more.
-    package var heldBytes: Int {
-        if case .archive(let archive) = content { return archive.heldBytes }
-        return 0
-    }
+    package var heldBytes: Int { archive?.heldBytes ?? 0 }
 
     /// Whether it has rows and no ending.
     var isBare: Bool { if case .rows = content { true } else { false } }
 
+    /// False if its bytes may depend on where slices end, like the parts of a tar, or the removals that a
+    /// full table counts.
+    var ignoresSliceEnds: Bool {
+        switch content {
+        case .rows: !isErasureListing
+        case .export(let export): export.format != .csv
+        case .page, .archive: false
+        }
+    }
+
     var isPage: Bool { if case .page = content { true } else { false } }
 
     /// Whether its rows have only what follows from signed bytes.
-    package var isCompleteExport: Bool {
-        if case .archive(let archive) = content { archive.isComplete } else { false }
-    }
+    package var isCompleteExport: Bool { archive?.isComplete ?? false }
 
     /// An event whose removal a complete export cannot prove. The response has to be broken off.
-    package var unprovenEvent: Sequence? {
-        if case .archive(let archive) = content { archive.unproven } else { nil }
-    }
+    package var unprovenEvent: Sequence? { archive?.unproven }
 
     /// What follows the sequence in the id of a Server-Sent Event, so that a client that reconnects
     /// keeps the moment of its relative times.
@@ -139,7 +145,7 @@ package struct StreamForm: Sendable {
         case .export(var export):
             export.report(leftOut)
             export.finish(&output)
-        case .archive(var archive): archive.finish(&output)
+        case .archive: archive?.finish(&output)
         }
         return output
     }
@@ -159,9 +165,9 @@ package struct StreamForm: Sendable {
         case .export(var export):
             export.append(rows.span, to: &output)
             content = .export(export)
-        case .archive(var archive):
-            archive.append(rows.span, to: &output)
-            content = .archive(archive)
+        case .archive:
+            archive?.append(rows.span, to: &output)
+            content = .archive
         }
         return output
     }

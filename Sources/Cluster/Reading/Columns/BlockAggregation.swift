@@ -1,0 +1,121 @@
+import Bytes
+import Columns
+import PeerWire
+import Records
+
+/// Feeds an `Aggregate` from the rows of blocks.
+struct BlockAggregation {
+    /// An attribute that runs are grouped by, in one block.
+    private struct Attribute {
+        let codes: IntegerColumn
+        let dictionary: ValueDictionary
+        /// By code; -1 until the value gets its first run.
+        var groups: [Int]
+    }
+
+    private static let batchLimit: Int = 512
+    /// One run can add this much to a sum, when its list of durations becomes pages.
+    private static let growthBytes: Int = 32 * 1_024
+    /// A batch is as long as keeps the aggregate within this distance of its limit, and so in a frame.
+    private static let slackBytes: Int = 4 * 1_024 * 1_024
+    /// Work for adding a run to one sum.
+    private static let runWork: Int = 10
+
+    private(set) var aggregate: Aggregate
+    private let store: ColumnStore
+    private let columns: [Column]
+    /// The sums that a run is added to.
+    private let sumCount: Int
+
+    init(_ grouping: Grouping, _ store: ColumnStore) {
+        aggregate = Aggregate(grouping)
+        self.store = store
+        columns = grouping.attributes.compactMap { Column($0) }
+        let buckets: Int = grouping.buckets == nil ? 0 : 1
+        sumCount = max(columns.count * (grouping.hasCells ? 2 : 1) + buckets, 1)
+    }
+
+    var hasRoom: Bool { aggregate.heldBytes < store.settings.aggregateBytes }
+
+    /// Adds the first of `rows`, and more while there is room. Returns how many; after a defect none.
+    mutating func add(_ rows: Span<Int32>, of block: ColumnBlock) throws(ByteDefect) -> Int {
+        let startColumn: IntegerColumn = try block.numbers(.startedAt)
+        let durationColumn: IntegerColumn = try block.numbers(.duration)
+        let finished: RowSet = try block.rows(with: .finished)
+        let failed: RowSet = try block.rows(with: .failed)
+        var attributes: [Attribute] = []
+        for column in columns {
+            let dictionary: ValueDictionary = try block.dictionary(column)
+            attributes.append(
+                Attribute(
+                    codes: try block.numbers(column), dictionary: dictionary,
+                    groups: [Int](repeating: -1, count: dictionary.count)))
+            store.add(work: 50 * min(dictionary.count, rows.count))
+        }
+        let size: Int = min(Self.batchLimit, rows.count)
+        var starts: [UInt64] = [UInt64](repeating: 0, count: size)
+        var numbers: [UInt64] = starts
+        var runs: [CountedRun] = [CountedRun](
+            repeating: CountedRun(
+                sequence: .zero, startedAt: .absent, duration: 0, isFailed: false),
+            count: size)
+        var groups: [Int] = [Int](repeating: 0, count: size * columns.count)
+        var added: Int = 0
+        while added < rows.count, added == 0 || hasRoom {
+            let room: Int = store.settings.aggregateBytes + Self.slackBytes - aggregate.heldBytes
+            let count: Int = min(
+                max(room / (sumCount * Self.growthBytes), 1), Self.batchLimit, rows.count - added)
+            let batch: Span<Int32> = rows.extracting(added..<added + count)
+            startColumn.gather(batch, into: &starts)
+            durationColumn.gather(batch, into: &numbers)
+            Self.fill(&runs, batch, base: block.base, starts.span, numbers.span, finished, failed)
+            for index in attributes.indices {
+                attributes[index].codes.gather(batch, into: &numbers)
+                resolve(
+                    numbers.span.extracting(0..<count), of: &attributes[index], at: index, &groups)
+            }
+            aggregate.add(
+                runs.span.extracting(0..<count),
+                groups: groups.span.extracting(0..<count * columns.count))
+            added += count
+        }
+        store.add(work: added * sumCount * Self.runWork)
+        return added
+    }
+
+    private static func fill(
+        _ runs: inout [CountedRun], _ rows: Span<Int32>, base: UInt64, _ starts: Span<UInt64>,
+        _ durations: Span<UInt64>, _ finished: RowSet, _ failed: RowSet
+    ) {
+        var output: MutableSpan<CountedRun> = runs.mutableSpan
+        let running: UInt64 = CountedRun.running
+        for index in 0..<rows.count {
+            let row: Int = Int(rows[index])
+            output[index] = CountedRun(
+                sequence: Sequence(base &+ UInt64(truncatingIfNeeded: row)),
+                startedAt: Timestamp(
+                    microseconds: IntegerColumn.microseconds(ofNumber: starts[index])),
+                duration: finished.contains(row) ? durations[index] : running,
+                isFailed: failed.contains(row))
+        }
+    }
+
+    /// Writes the group of each code, for the attribute at `index`.
+    private mutating func resolve(
+        _ codes: Span<UInt64>, of attribute: inout Attribute, at index: Int, _ groups: inout [Int]
+    ) {
+        let width: Int = columns.count
+        let lastCode: UInt64 = UInt64(attribute.groups.count - 1)
+        var output: MutableSpan<Int> = groups.mutableSpan
+        for run in 0..<codes.count {
+            let code: Int = Int(truncatingIfNeeded: min(codes[run], lastCode))
+            if attribute.groups[code] < 0 {
+                let bytes: [UInt8] = attribute.dictionary.bytes
+                attribute.groups[code] = aggregate.group(
+                    of: bytes.span.extracting(attribute.dictionary.range(of: code)),
+                    attribute: index)
+            }
+            output[run &* width &+ index] = attribute.groups[code]
+        }
+    }
+}

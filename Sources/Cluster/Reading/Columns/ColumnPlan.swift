@@ -1,0 +1,83 @@
+import Columns
+import Ledger
+import PeerWire
+import Records
+import RevisionTables
+import SegmentLog
+
+/// How a job may use columns.
+struct ColumnPlan: Sendable {
+    /// For a count, which needs no pieces.
+    struct Count: Sendable {
+        /// What the request asks for, and the part of it in which events can match.
+        let whole: Range<Sequence>
+        let stretch: Range<Sequence>
+        /// Erased events.
+        let hidden: SortedSequences
+    }
+
+    let view: ColumnView
+    let count: Count?
+}
+
+extension ReadContext {
+    /// nil if columns cannot help: they know only whole audit events, and no unique_ids.
+    func columnPlan(
+        for request: SliceRequest, whole: Range<Sequence>, stretch: Range<Sequence>
+    ) -> ColumnPlan? {
+        let filter: EventFilter = request.filter
+        guard let columnFiles, !stretch.isEmpty, request.named.isEmpty, filter.uniqueID == nil,
+            filter.resources == .auditEvents, request.matchLimit > 0,
+            request.form == .aggregate || !filter.acceptsErased(isNamed: false)
+        else { return nil }
+        var tail: [SegmentEntrySource]?
+        switch request.form {
+        case .count, .aggregate: tail = appliedTail()
+        case .places, .rows, .summaries, .sums, .listings, .export, .records: break
+        case .moments, .evidence, .signedEvidence, .removed, .removalRecords: return nil
+        }
+        guard
+            let view = ColumnView(
+                archive: catalogue.archive, tables: tables, tail: tail ?? [], files: columnFiles)
+        else { return nil }
+        let count: ColumnPlan.Count = ColumnPlan.Count(
+            whole: whole, stretch: stretch, hidden: ledger.retention.erasures.hidden)
+        return ColumnPlan(view: view, count: tail == nil ? nil : count)
+    }
+
+    /// nil if an entry is neither in its file nor in memory.
+    private func appliedTail() -> [SegmentEntrySource]? {
+        var sources: [SegmentEntrySource] = []
+        for segment in catalogue.tail where segment.firstIndex <= ledger.applied {
+            var index: LogIndex = min(segment.lastIndex, ledger.applied)
+            guard let last = catalogue.place(of: index) else { return nil }
+            var writtenEnd: Int = last.end
+            var unwritten: [Entry] = []
+            while index > durableIndex, index >= segment.firstIndex {
+                guard let entry = held(index) else { return nil }
+                unwritten.append(entry)
+                writtenEnd -= entry.header.byteCount
+                index = index.previous
+            }
+            sources.append(
+                SegmentEntrySource(
+                    firstIndex: segment.firstIndex,
+                    sequences: segment.header.firstSequence..<last.header.nextSequence,
+                    written: segment.header.byteCount..<writtenEnd, unwritten: unwritten.reversed())
+            )
+        }
+        return sources
+    }
+}
+
+extension Range<Sequence> {
+    /// What remains when a reading has passed `part`, with which the range begins or ends.
+    func after(_ part: Range<Sequence>, isFalling: Bool) -> Range<Sequence> {
+        isFalling ? lowerBound..<part.lowerBound : part.upperBound..<upperBound
+    }
+
+    /// What a reading passes before it comes to `sequence`.
+    func before(_ sequence: Sequence, isFalling: Bool) -> Range<Sequence> {
+        isFalling ? sequence.advanced(by: 1)..<upperBound : lowerBound..<sequence
+    }
+}

@@ -1,0 +1,177 @@
+import Bytes
+package import Columns
+import Ledger
+import Maintenance
+import PeerWire
+import Records
+import SegmentLog
+
+// Invariants:
+// - no file is written before the applied log has rules 4: older releases would not erase it
+// - one task is with the maintainer at a time
+// - no file is written if that could take the disk below its watermark
+
+/// Decides when which column file is checked or written, the newest segment first.
+struct ColumnSchedule {
+    /// Files that one task checks.
+    private static let batchCount: Int = 256
+    /// If events came during a task, the pause after it is this many times its duration, up to the limit.
+    private static let pauseFactor: UInt64 = 19
+    /// Also the pause while the disk has no room.
+    private static let pauseLimitNanoseconds: UInt64 = 10_000_000_000
+
+    /// A segment that has none is unchecked.
+    private enum State: Equatable {
+        case valid(byteCount: Int)
+        case missing
+        /// It waits for the repair of the segment.
+        case blocked
+    }
+
+    private struct Running {
+        let segments: [SegmentDescriptor]
+        let startedAt: Instant
+        let nextSequence: Sequence
+    }
+
+    private var states: [Digest: State] = [:]
+    /// Of the manifest that the queues were made from; nil if they have to be made again.
+    private var manifestVersion: UInt64?
+    /// The newest last.
+    private var unchecked: [SegmentDescriptor] = []
+    private var missing: [SegmentDescriptor] = []
+    private var running: Running?
+    private var pausedUntil: Instant = .zero
+    private var writtenCount: UInt64 = 0
+    private var validCount: Int = 0
+    private var validBytes: Int = 0
+
+    /// When a task is due.
+    var deadline: Instant {
+        guard running == nil, !(unchecked.isEmpty && missing.isEmpty) else {
+            return Instant(nanoseconds: .max)
+        }
+        return unchecked.isEmpty ? pausedUntil : .zero
+    }
+
+    /// nil while columns are off.
+    func fileState(_ log: ReplicatedLog) -> ColumnFileState? {
+        guard log.settings.columns != nil else { return nil }
+        return ColumnFileState(
+            version: writtenCount,
+            missingCount: max(log.catalogue.archive.segments.count - validCount, 0))
+    }
+
+    func status(_ log: ReplicatedLog) -> ColumnStatus? {
+        fileState(log).map {
+            ColumnStatus(
+                byteCount: UInt64(validBytes), missingSegments: UInt32(clamping: $0.missingCount))
+        }
+    }
+
+    /// Hands the next task to the maintainer, if one is due.
+    mutating func advance(_ log: ReplicatedLog, _ turn: inout Turn) {
+        guard let settings = log.settings.columns, log.ledger.rules.version >= .v4 else { return }
+        if manifestVersion != log.catalogue.archive.version { refresh(log.catalogue.archive) }
+        guard turn.now >= deadline else { return }
+        var segments: [SegmentDescriptor] = unchecked.suffix(Self.batchCount)
+        var task: ColumnTask = .check(segments)
+        if unchecked.isEmpty, let segment = missing.last {
+            let disk: DiskSpace = log.disks.own
+            guard disk.total == 0 || disk.free >= disk.watermark + UInt64(segment.byteCount) else {
+                pausedUntil = turn.now.advanced(byNanoseconds: Self.pauseLimitNanoseconds)
+                return
+            }
+            (segments, task) = ([segment], .build(segment, blockRows: settings.blockRows))
+        }
+        running = Running(
+            segments: segments, startedAt: turn.now, nextSequence: log.catalogue.nextSequence)
+        turn.maintenance.append(.columns(task))
+    }
+
+    private mutating func refresh(_ archive: Manifest) {
+        manifestVersion = archive.version
+        let known: [Digest: State] = states
+        (states, unchecked, missing, validCount, validBytes) = ([:], [], [], 0, 0)
+        for segment in archive.segments {
+            guard let state = known[segment.digest] else {
+                unchecked.append(segment)
+                continue
+            }
+            set(state, of: segment.digest)
+            if state == .missing { missing.append(segment) }
+        }
+    }
+
+    private mutating func set(_ state: State?, of digest: Digest) {
+        if case .valid(let byteCount) = states[digest] {
+            (validCount, validBytes) = (validCount - 1, validBytes - byteCount)
+        }
+        states[digest] = state
+        if case .valid(let byteCount) = state {
+            (validCount, validBytes) = (validCount + 1, validBytes + byteCount)
+        }
+    }
+
+    /// The maintainer has done the task.
+    mutating func finish(_ outcomes: [ColumnOutcome], _ log: inout ReplicatedLog, now: Instant) {
+        guard let running = running.take() else { return }
+        for (segment, outcome) in zip(running.segments, outcomes) {
+            switch outcome {
+            case .valid(let byteCount):
+                // A reader may have found a damaged section meanwhile.
+                if states[segment.digest] == nil {
+                    set(.valid(byteCount: byteCount), of: segment.digest)
+                }
+            case .written(let byteCount):
+                set(.valid(byteCount: byteCount), of: segment.digest)
+                writtenCount += 1
+                pause(after: running, log, now: now)
+            case .missing: set(.missing, of: segment.digest)
+            case .damagedSegment:
+                set(.blocked, of: segment.digest)
+                if log.catalogue.archive.names(segment) { log.note(damaged: segment.firstIndex) }
+            case .postponed: pausedUntil = now.advanced(byNanoseconds: Self.pauseLimitNanoseconds)
+            }
+        }
+        dropDone(running.segments, log.catalogue.archive)
+    }
+
+    private mutating func pause(after task: Running, _ log: ReplicatedLog, now: Instant) {
+        guard log.catalogue.nextSequence != task.nextSequence else { return }
+        let duration: UInt64 = min(
+            now.nanoseconds(since: task.startedAt), Self.pauseLimitNanoseconds)
+        pausedUntil = now.advanced(
+            byNanoseconds: min(duration * Self.pauseFactor, Self.pauseLimitNanoseconds))
+    }
+
+    /// After a build only one queue has changed, at its end.
+    private mutating func dropDone(_ segments: [SegmentDescriptor], _ archive: Manifest) {
+        guard segments.count == 1, let last = missing.last, last == segments[0] else {
+            return refresh(archive)
+        }
+        if states[last.digest] != .missing { missing.removeLast() }
+    }
+
+    mutating func note(_ unusable: UnusableColumnFiles) {
+        guard unusable.version == writtenCount else { return }
+        for digest in unusable.segments where states[digest] != .blocked {
+            if states[digest] != .missing { manifestVersion = nil }
+            set(.missing, of: digest)
+        }
+    }
+
+    mutating func repaired(_ segment: SegmentDescriptor) {
+        guard states[segment.digest] == .blocked else { return }
+        set(.missing, of: segment.digest)
+        manifestVersion = nil
+    }
+}
+
+extension Replica {
+    /// The reader could not use these files.
+    package mutating func note(_ unusable: UnusableColumnFiles) {
+        guard log.ledger.rules.version >= .v4 else { return }
+        archive.columns.note(unusable)
+    }
+}

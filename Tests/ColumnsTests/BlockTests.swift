@@ -1,0 +1,155 @@
+import Bytes
+import Records
+import Testing
+
+@testable import Columns
+
+struct BlockTests {
+    /// Compares a filter with the evaluator of records. Returns the rows that were certain to match, and
+    /// those that were left to the record.
+    private func compare(
+        _ filter: EventFilter, _ trial: BlockTrial, _ block: ColumnBlock,
+        _ settings: ColumnSettings = ColumnSettings()
+    ) throws -> (certain: Int, undecided: Int) {
+        let found: RowMatches = try BlockFilter(filter, settings).matches(
+            among: block.rowSet(of: block.sequences), of: block)
+        let compiled: CompiledFilter = CompiledFilter(filter)
+        var expected: RowSet = found.certain.cleared
+        for (sequence, bytes) in trial.records {
+            let record: RecordView = try RecordView(decoding: bytes.span, at: 0, end: bytes.count)
+            if compiled.accepts(record, in: bytes.span, recordedAt: BlockTrial.time(of: sequence)) {
+                expected.insert(Int(sequence.value - block.base))
+            }
+        }
+        #expect(found.certain.subtracting(expected).isEmpty, "too many for \(filter)")
+        #expect(expected.subtracting(found.possible).isEmpty, "too few for \(filter)")
+        return (found.certain.count, found.possible.count - found.certain.count)
+    }
+
+    private func notes(_ text: String) -> EventFilter {
+        var filter: EventFilter = EventFilter()
+        filter.search = TextCondition(term: text, in: .notes)
+        return filter
+    }
+
+    @Test(arguments: UInt64(0)..<3)
+    func `drawn filters agree with the evaluator of records, and decide most rows`(seed: UInt64)
+        throws
+    {
+        let trial: BlockTrial = try BlockTrial(seed: seed, count: 120)
+        // Without a cache, with one that evicts, and with one that holds everything.
+        let cacheBytes: Int = [0, 3_000, 1 << 20][Int(seed)]
+        let block: ColumnBlock = BlockTrial.open(trial.encoded, cacheBytes: cacheBytes)
+        var events: DrawnEvents = DrawnEvents(seed: seed + 50)
+        var (certain, undecided): (Int, Int) = (0, 0)
+        for number in 0..<400 {
+            var settings: ColumnSettings = ColumnSettings()
+            if number.isMultiple(of: 40) { settings.sliceWork = 100 }
+            let found = try compare(
+                events.filter(recorded: BlockTrial.recorded), trial, block, settings)
+            (certain, undecided) = (certain + found.certain, undecided + found.undecided)
+            #expect(block.cache.byteCount <= cacheBytes)
+        }
+        #expect(certain > 8_000 && undecided < certain / 2)
+    }
+
+    @Test func `a rare number reads only its page of notes`() throws {
+        let trial: BlockTrial = try BlockTrial(seed: 1, count: 4_000) {
+            "[\(10_000_019 + $0 * 7_919)]"
+        }
+        let block: ColumnBlock = BlockTrial.open(trial.encoded)
+        #expect(block.header.pages.count >= 5)
+        #expect(try compare(notes("\(10_000_019 + 2_345 * 7_919)"), trial, block) == (1, 0))
+        #expect(block.cache.statistics.searchedPages == 1)
+        // Flags, filters and the page.
+        #expect(block.cache.statistics.loadedSections == 3)
+    }
+
+    @Test func `the record decides for very long notes, and after many matches inside letters`()
+        throws
+    {
+        let texts: [String] = [
+            String(repeating: "한", count: 9_000) + " x", String(repeating: "é", count: 20) + " e",
+            "é é e", "é",
+        ]
+        let trial: BlockTrial = try BlockTrial(seed: 1, count: 4) { "[\"\(texts[$0])\"]" }
+        let block: ColumnBlock = BlockTrial.open(trial.encoded)
+        let undecided: RowSet = try block.rows(with: .irregular)
+        #expect(undecided.contains(Int(trial.records[0].sequence.value - block.base)))
+        #expect(try compare(notes("x"), trial, block).certain == 0)
+        let found = try compare(notes("e"), trial, block)
+        #expect(found.certain == 1 && found.undecided >= 2)
+    }
+
+    @Test func `links give the newest revisions at every moment`() throws {
+        let trial: BlockTrial = try BlockTrial(seed: 5, count: 90)
+        let block: ColumnBlock = BlockTrial.open(trial.encoded)
+        let ids: [[UInt8]] = try trial.records.map { record in
+            let bytes: [UInt8] = record.bytes
+            return bytes.span.copy(
+                try RecordView(decoding: bytes.span, at: 0, end: bytes.count).uniqueID)
+        }
+        for end in block.base...block.sequences.upperBound.value + 1 {
+            let expected: [Int32] = ids.indices.filter { index in
+                ids.indices.contains {
+                    $0 > index && ids[$0] == ids[index] && trial.records[$0].sequence.value < end
+                }
+            }.map { Int32(trial.records[$0].sequence.value - block.base) }
+            #expect(try block.superseded(before: Sequence(end)).rows(isFalling: false) == expected)
+        }
+    }
+
+    @Test(
+        arguments: [
+            ([5, 5], 0), ([1_000, 3_000, 256_000], 1), ([0, 1, 256], 2), ([7, 8, 1 << 32], 4),
+            ([0, 1, .max], 8),
+        ] as [([UInt64], Int)])
+    func `numbers take the fewest bytes, and come back`(values: [UInt64], width: Int) {
+        let layout: IntegerLayout = IntegerLayout(of: values)
+        let rows: [Int32] = values.indices.map { Int32(2 * $0 + 1) }
+        let column: IntegerColumn = IntegerColumn(
+            layout: layout,
+            packed: layout.interleave(layout.planes(of: values, at: rows, rowCount: 7)))
+        var found: [UInt64] = values.map { _ in 0 }
+        column.gather(rows.span, into: &found)
+        #expect(layout.width == width && found == values)
+    }
+
+    @Test func `sets of rows find their first member in either direction`() {
+        var random: RandomSource = RandomSource(seed: 1)
+        for _ in 0..<300 {
+            let members: [Int] = Set((0..<random.below(4)).map { _ in random.below(200) }).sorted()
+            var rows: RowSet = RowSet(0..<0, rowCount: 200)
+            for row in members { rows.insert(row) }
+            let ends: [Int] = [random.below(201), random.below(201)].sorted()
+            let range: Range<Int> = ends[0]..<ends[1]
+            #expect(rows.first(in: range, isFalling: false) == members.first(where: range.contains))
+            #expect(rows.first(in: range, isFalling: true) == members.last(where: range.contains))
+            #expect(RowSet(range, rowCount: 200).rows(isFalling: false) == range.map { Int32($0) })
+        }
+    }
+
+    @Test func `a header reads back, and forged blocks reach no trap`() throws {
+        let trial: BlockTrial = try BlockTrial(seed: 2, count: 20)
+        var bytes: [UInt8] = []
+        trial.encoded.header.append(to: &bytes)
+        var (cursor, end): (ByteCursor, Int) = (ByteCursor(0..<bytes.count), 0)
+        let header: BlockHeader = try BlockHeader(&cursor, bytes.span, offset: &end)
+        #expect(header == trial.encoded.header && end == trial.encoded.bytes.count)
+        var random: RandomSource = RandomSource(seed: 3)
+        let readable: Int = (0..<400).count { _ in
+            trial.readForged((0..<12).map { _ in UInt8(random.below(256)) })
+        }
+        #expect((40..<360).contains(readable))
+    }
+
+    /// If this fails, raise `FoldedText.version`: stored texts would no longer be found.
+    @Test func `texts are folded as version 1 stores them`() {
+        let json: [UInt8] = Array("Stra\\u00dfE \\\"Ü\\\" 한😀".utf8) + [0xFF]
+        var folded: [UInt8] = []
+        FoldedText.append(json.span, hasEscapes: true, to: &folded)
+        let expected: String = "strasse \"u\u{308}\" \u{1112}\u{1161}\u{11AB}😀"
+        #expect(
+            FoldedText.version == 1 && folded == Array(expected.utf8) + [0xF4, 0x90, 0x83, 0xBF])
+    }
+}

@@ -1,0 +1,62 @@
+import Ledger
+import PeerWire
+import Records
+import Testing
+
+@testable import Gateway
+
+/// How many bytes of rows a replay asks for.
+@Suite struct SliceSizeTests {
+    /// Replies quickly so many times, and returns the KiB of each next request.
+    private func sizes(_ count: Int, _ driver: inout ReplayDriver, end: UInt64 = 1_000) -> [UInt32]
+    {
+        var sizes: [UInt32] = []
+        for _ in 0..<count {
+            let sequence: UInt64 = driver.query?.slice.from.value ?? 0
+            driver.replyWhileDrained(sequence, end: end)
+            driver.step(.outputDrained)
+            sizes.append((driver.query?.slice.byteLimit ?? 0) / 1_024)
+        }
+        return sizes
+    }
+
+    @Test(arguments: ["/v1/events", "/v1/export?format=ndjson"])
+    func `slices of a fast client grow to a limit`(target: String) throws {
+        var driver: ReplayDriver = try ReplayDriver.streaming(target)
+        let found: [UInt32] = sizes(20, &driver)
+        #expect(Array(found[..<8]) == [128, 128, 128, 256, 256, 256, 256, 512])
+        #expect(found.max() == 512 && found.last == 512)
+    }
+
+    @Test func `a post makes slices small for a second`() throws {
+        var driver: ReplayDriver = try ReplayDriver.streaming("/v1/events")
+        _ = sizes(8, &driver)
+        let whilePosting: [UInt32] = sizes(20, &driver, end: 1_001)
+        #expect(whilePosting.max() == 128)
+        driver.wait(SliceSize.quietNanoseconds)
+        let afterwards: [UInt32] = sizes(9, &driver, end: 1_001)
+        #expect(afterwards.last == 512)
+    }
+
+    @Test func `a slow slice and a slow client each halve the size`() throws {
+        var driver: ReplayDriver = try ReplayDriver.streaming("/v1/events")
+        _ = sizes(8, &driver)
+        driver.wait(SliceSize.quickNanoseconds + 1)
+        let slow: [UInt32] = sizes(1, &driver)
+        #expect(slow == [256])
+        let actions: [String] = driver.reply([10], next: 11, end: 1_000)
+        #expect(actions == ["write"])
+        driver.step(.outputDrained)
+        #expect(driver.query?.slice.byteLimit == GatewayLimits.pageBytes)
+    }
+
+    @Test(arguments: [
+        "/v1/export?format=csv", "/v1/export?format=ndjson&include_removed=true",
+        "/v1/events?include_removed=true", "/v1/events?follow=true",
+    ])
+    func `other responses keep their slices`(target: String) throws {
+        var driver: ReplayDriver = try ReplayDriver.streaming(target)
+        let found: [UInt32] = sizes(12, &driver)
+        #expect(found.max() == 128 && driver.query?.slice.from == Sequence(13))
+    }
+}

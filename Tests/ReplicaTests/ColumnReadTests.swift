@@ -1,0 +1,130 @@
+import Bytes
+import Columns
+import Ledger
+import PeerWire
+import Reading
+import Records
+import SegmentLog
+import Simulation
+import Testing
+
+@testable import Replica
+
+struct ColumnReadTests {
+    /// Blocks of a few rows; whole segments; slices that are cut everywhere; hardly any cache.
+    private static func settings(_ number: Int) -> ColumnSettings {
+        var settings: ColumnSettings = number == 1 ? ColumnSettings() : .small
+        (settings.probedRecords, settings.selectiveRatio) = (0, 0)
+        if number == 2 { (settings.sliceWork, settings.aggregateBytes) = (30_000, 1) }
+        if number == 3 { settings.memoryBytes = 60_000 }
+        return settings
+    }
+
+    @Test(arguments: 0..<4)
+    func `columns and the scan agree at every step of erasures, expiries and compactions`(
+        number: Int
+    ) throws {
+        var node: ColumnNode = try ColumnNode(seed: UInt64(number), Self.settings(number))
+        for _ in 0..<8 {
+            try node.post(entries: 3)
+            try node.compare(reads: 4)
+        }
+        try node.post(["id 3", "id 4"])
+        try node.run(.erase(uniqueID: Array("id 3".utf8), reason: "asked for"), reads: 1)
+        try node.run(.addHold(NamedID(uniqueID: Array("id 4".utf8)), reason: "court"))
+        node.node.clockAhead += 2 * Int64(ColumnNode.day)
+        try node.post(entries: 8, ids: 20..<45)
+        let expiry: CompactionOrder = CompactionOrder(
+            policy: .expire, keptMicroseconds: ColumnNode.day, sealsFirst: true)
+        try node.run(.compact(expiry), reads: 1)
+        #expect(node.archive.segments.contains { $0.sealCount > 1 })
+        // Expired unique_ids are posted again.
+        try node.post(entries: 12)
+        try node.compare(reads: 20)
+        try node.run(.compact(CompactionOrder(policy: .latest, sealsFirst: true)), reads: 1)
+        try node.post(entries: 6)
+        try node.restart()
+        try node.compare(reads: 30)
+        #expect(node.columnReads > 60 && node.matchCount > 500)
+        #expect(try node.store.heldBytes <= Self.settings(number).memoryBytes || number == 3)
+    }
+
+    @Test func `a count is one slice that reads no segment, no table and no entry twice`() throws {
+        var node: ColumnNode = try ColumnNode(seed: 1, ColumnSettings())
+        try node.post(entries: 150)
+        try #require(node.archive.segments.count > ReadJob.passedSegments / 2)
+        #expect(try node.compare(node.count).count == 1)
+        let before: ColumnStatistics = try node.store.statistics
+        let lookups: Int = node.node.replica.log.lookupCount
+        node.node.disk.readCounts = [:]
+        node.node.query(1, .slice(node.count))
+        node.node.turn()
+        #expect(try node.node.slices().map(\.matchCount) == [30])
+        #expect(node.node.disk.readCounts == [:] && node.node.replica.log.lookupCount == lookups)
+        try node.post(["new"])
+        try node.compare(node.count)
+        #expect(try node.store.statistics.encodedEntries <= before.encodedEntries + 2)
+    }
+
+    @Test func `a selective search reads only the segments with a match, and others no columns`()
+        throws
+    {
+        var settings: ColumnSettings = ColumnSettings()
+        settings.probedRecords = 16
+        var node: ColumnNode = try ColumnNode(seed: 1, settings)
+        try node.post(entries: 30)
+        try node.post(["needle"])
+        try node.post(entries: 30)
+        var request: SliceRequest = node.count
+        (request.form, request.filter.newestBefore) = (.rows, nil)
+        request.until = node.archive.nextSequence
+        request.filter.require(.not(.term(.outcome(.failed))))
+        try node.compare(request)
+        #expect(node.columnReads == 0)
+        request.filter.query = .term(.word(TextCondition(term: "NEEDLE", in: .notes)))
+        node.node.disk.readCounts = [:]
+        node.node.query(1, .slice(request))
+        node.node.turn()
+        #expect(try node.node.slices().map(\.matchCount) == [1])
+        let segments: Int? = node.node.disk.readCounts?.keys.count { $0.hasSuffix(".segment") }
+        #expect(node.archive.segments.count > 8 && (1...4).contains(segments ?? 0))
+    }
+
+    @Test func `entries that only the followers have on disk are counted`() throws {
+        var node: ColumnNode = try ColumnNode(seed: 1)
+        node.node = try ScriptedNode(members: 3, columns: .small)
+        try node.node.lead()
+        for ids in [["a", "b"], ["a", "c"], ["c"]] {
+            try node.post(ids, isWritten: ids[1...] == ["b"])
+            node.node.acknowledge()
+            node.node.acknowledge(by: 3)
+        }
+        try #require(!node.node.tasks.isEmpty)
+        #expect(try node.compare(node.count).map(\.matchCount) == [3] && node.columnReads == 1)
+        try node.compare(reads: 20)
+    }
+
+    @Test func `a file that links into a segment is rebuilt when an expiry changes that one`()
+        throws
+    {
+        var node: ColumnNode = try ColumnNode(seed: 1)
+        try node.post(["old"])
+        try node.post(entries: 10)
+        node.node.clockAhead += 2 * Int64(ColumnNode.day)
+        try node.post(entries: 10, ids: 50..<60)
+        let revised: Sequence = node.node.replica.ledger.nextSequence
+        try node.post(["old"])
+        try node.post(entries: 10, ids: 50..<60)
+        let segment: SegmentDescriptor = node.archive.segments[
+            try #require(node.archive.place(holding: revised))]
+        let expiry: CompactionOrder = CompactionOrder(
+            policy: .expire, keptMicroseconds: ColumnNode.day, sealsFirst: true)
+        try node.run(.compact(expiry))
+        let file: ColumnFile<SimulatedDisk> = try #require(
+            ColumnFile(of: segment, in: node.archive, on: node.node.disk))
+        #expect(node.files.contains(segment.columns) && file.validByteCount() == nil)
+        try node.compare(node.count)
+        try node.node.write()
+        #expect(file.validByteCount() != nil && node.missingCount == 0)
+    }
+}

@@ -1,0 +1,1 @@
+../ColumnsTests/DrawnEvents.swift

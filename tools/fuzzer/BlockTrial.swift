@@ -1,0 +1,1 @@
+../../Tests/ColumnsTests/BlockTrial.swift
