@@ -239,6 +239,7 @@ struct SliceReading {
     private mutating func entry(at place: Place) throws(Damage) -> Entry {
         if let lastRead, lastRead.header == place.header { return lastRead }
         room -= place.byteCount
+        let source: any EntrySource = self.source
         let entry: Entry
         do {
             entry = try bookmark?.entry(at: place, source) ?? source.entry(at: place)
