@@ -50,6 +50,27 @@ struct FetcherTests {
         }
     }
 
+    @Test func `what the responding peer lacks is missing without a timeout for each segment`() {
+        var now = Instant(nanoseconds: 1)
+        var fetcher = Fetcher(bytesPerSecond: 1 << 30, answerNanoseconds: patience, seed: 1)
+        let names = (1...20).map { SegmentName(firstIndex: LogIndex($0), generation: 0) }
+        for name in names { fetcher.want(.chunkDigests(name), from: peers) }
+        _ = asked(&fetcher, now)
+        now = now.advanced(byNanoseconds: patience)
+        var silentCount = 0
+        for _ in 0..<40 {
+            for (peer, question) in asked(&fetcher, now) {
+                guard peer == NodeID(3) else {
+                    silentCount += 1
+                    continue
+                }
+                _ = fetcher.take(Fetched(id: question.id, outcome: .absent), from: peer, now: now)
+            }
+        }
+        #expect(silentCount > 0, "the silent peer may have recovered")
+        #expect(names.dropFirst(2).allSatisfy(fetcher.missingSegments.contains))
+    }
+
     @Test(arguments: [76 * 3_600_000_000_000, 1 << 60, .max - 1] as [UInt64])
     func `pieces are asked for after any time in which none was`(idle: UInt64) {
         for rate: UInt64 in [1 << 20, 64 << 20, 10_000 << 20] {

@@ -33,7 +33,7 @@ struct Fetcher {
         var notBefore = Instant.zero
         /// A peer said that it lacks the item, or every peer was silent once already.
         var isDoubtful = false
-        /// It pauses because no peer gave it.
+        /// No peer gave it, or only silent ones are left to ask.
         var isMissing = false
     }
 
@@ -128,6 +128,10 @@ struct Fetcher {
                 continue
             }
             guard let line = nextLine(for: wanted[index]) else { continue }
+            // The silent peer is still asked, but waiting for it would cost a timeout for each item.
+            let isMissing: Bool =
+                lines[line].isSilent && wanted[index].isDoubtful && !wanted[index].failed.isEmpty
+            defer { if isMissing { wanted[index].isMissing = true } }
             guard roomAt[line] <= now else {
                 dueAt = min(dueAt, roomAt[line])
                 continue
