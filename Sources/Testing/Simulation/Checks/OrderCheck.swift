@@ -59,12 +59,15 @@ struct OrderCheck {
 
     /// What expects a revision may have been refused when it came first, and be taken when its batch
     /// is sent again: then it stands behind what came after it. So does an event whose owner could not be
-    /// read for damage, but not behind another one of its unique_id.
+    /// read for damage, but not behind another one of its unique_id. So does one that was refused as
+    /// somebody else's until that event expired.
     private func checkGateways() throws(Violation) {
+        let reused: Set<[UInt8]> = reusedIDs
         var highest: [Place: UInt64] = [:]
         for operation in history.operations {
             guard let (content, sequence) = appended(operation), askedOnce[content],
-                case .append(_, expected: nil) = operation.request
+                case .append(_, expected: nil) = operation.request,
+                !reused.contains(history.contents[content].uniqueID)
             else { continue }
             let place = Place(
                 gateway: operation.gateway, life: operation.gatewayLife,
@@ -76,6 +79,24 @@ struct OrderCheck {
             }
             highest[place] = sequence
         }
+    }
+
+    /// The unique_ids that got a first revision after an earlier one of theirs had a receipt.
+    private var reusedIDs: Set<[UInt8]> {
+        var lowest: [[UInt8]: UInt64] = [:]
+        var newestFirst: [[UInt8]: UInt64] = [:]
+        for operation in history.operations {
+            guard case .append(let content, _) = operation.request,
+                case .receipt(let receipt) = operation.answer,
+                receipt.verdict == .appended || receipt.verdict == .duplicate
+            else { continue }
+            let id: [UInt8] = history.contents[content].uniqueID
+            lowest[id] = min(lowest[id] ?? .max, receipt.sequence.value)
+            if receipt.revision == Revision(1) {
+                newestFirst[id] = max(newestFirst[id] ?? 0, receipt.sequence.value)
+            }
+        }
+        return Set(newestFirst.filter { $0.value != lowest[$0.key] }.keys)
     }
 
     /// Where events have one order.

@@ -52,7 +52,15 @@ extension Simulation {
     private func flipBit(of node: SimulatedNode, _ catalogue: Catalogue, in index: LogIndex) {
         guard let place = catalogue.place(of: index) else { return }
         let offset = place.offset + Int(random.below(UInt64(place.byteCount)))
-        node.disk.flipBit(offset * 8 + Int(random.below(8)), of: place.file)
+        let bit: Int = offset * 8 + Int(random.below(8))
+        node.disk.flipBit(bit, of: place.file)
+        // Both lengths raised alike are exactly what a cut write of a longer entry leaves.
+        guard let bytes: [UInt8] = node.disk.contents(of: place.file) else { return }
+        let whole: Int = Int(bytes.span.littleEndian(UInt32.self, at: place.offset + 4))
+        let body: Int = Int(bytes.span.littleEndian(UInt32.self, at: place.offset + 48))
+        guard whole > place.byteCount, whole == EntryHeader.paddedSize(bodyByteCount: body)
+        else { return }
+        node.disk.flipBit(bit, of: place.file)
     }
 
     // MARK: The voter that nobody remembers
