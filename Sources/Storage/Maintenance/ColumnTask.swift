@@ -41,7 +41,7 @@ extension Maintainer {
         guard !hasVoidColumns, tables.nextSequence == manifest.nextSequence else {
             return .postponed
         }
-        do throws(ColumnFile<D>.Failure) {
+        do throws(ColumnFileError) {
             return .written(byteCount: try file.write(tables, blockRows: blockRows))
         } catch {
             switch error {

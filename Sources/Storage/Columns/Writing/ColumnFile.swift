@@ -9,14 +9,14 @@ package import SegmentLog
 // - a file gets its name when it is whole and durable, and only if the segment has the manifest's digest
 // - no temporary file outlives `write`, unless the disk fails. The next start removes that one
 
+package enum ColumnFileError: Error {
+    /// The segment cannot be read, or the file cannot be written.
+    case file(ReadFailure)
+    case index(IndexFailure)
+}
+
 /// The column file of one archived segment.
 package struct ColumnFile<D: Disk> {
-    package enum Failure: Error {
-        /// The segment cannot be read, or the file cannot be written.
-        case file(ReadFailure)
-        case index(IndexFailure)
-    }
-
     private let segment: SegmentDescriptor
     private let previous: SegmentDescriptor?
     private let manifest: Manifest
@@ -40,8 +40,8 @@ package struct ColumnFile<D: Disk> {
     }
 
     /// Writes the file and returns its size. `tables` must be those of the manifest.
-    package func write(_ tables: IndexTables, blockRows: Int) throws(Failure) -> Int {
-        do throws(Failure) {
+    package func write(_ tables: IndexTables, blockRows: Int) throws(ColumnFileError) -> Int {
+        do throws(ColumnFileError) {
             try onDisk { () throws(DiskError) in try disk.createAnew(temporary) }
             let byteCount: Int = try writeBlocks(tables, blockRows: blockRows)
             try onDisk { () throws(DiskError) in
@@ -57,7 +57,7 @@ package struct ColumnFile<D: Disk> {
         }
     }
 
-    private func writeBlocks(_ tables: IndexTables, blockRows: Int) throws(Failure) -> Int {
+    private func writeBlocks(_ tables: IndexTables, blockRows: Int) throws(ColumnFileError) -> Int {
         var encoder: SegmentEncoder = SegmentEncoder(
             first: segment.firstSequence, rowLimit: blockRows, zstd: Zstandard())
         var directory: ColumnDirectory = ColumnDirectory(digest: segment.digest)
@@ -86,7 +86,7 @@ package struct ColumnFile<D: Disk> {
     private func encodeEntry(
         _ walk: inout SegmentWalk<D>, _ encoder: inout SegmentEncoder, _ tables: IndexTables,
         linked: inout Set<Int>
-    ) throws(Failure) -> Bool {
+    ) throws(ColumnFileError) -> Bool {
         let step: SegmentWalk<D>.Step?
         do { step = try walk.next() } catch { throw .file(error) }
         guard let step else { return false }
@@ -113,7 +113,7 @@ package struct ColumnFile<D: Disk> {
 
     private func flush(
         _ encoder: inout SegmentEncoder, to directory: inout ColumnDirectory, at offset: inout Int
-    ) throws(Failure) {
+    ) throws(ColumnFileError) {
         for block in encoder.finished {
             directory.blocks.append(block.header)
             try append(block.bytes, at: &offset)
@@ -121,7 +121,7 @@ package struct ColumnFile<D: Disk> {
         encoder.finished.removeAll()
     }
 
-    private func append(_ bytes: [UInt8], at offset: inout Int) throws(Failure) {
+    private func append(_ bytes: [UInt8], at offset: inout Int) throws(ColumnFileError) {
         let start: Int = offset
         try onDisk { () throws(DiskError) in
             try disk.writeUnsynced([bytes], to: temporary, at: start)
@@ -129,7 +129,7 @@ package struct ColumnFile<D: Disk> {
         offset += bytes.count
     }
 
-    private func onDisk(_ work: () throws(DiskError) -> Void) throws(Failure) {
+    private func onDisk(_ work: () throws(DiskError) -> Void) throws(ColumnFileError) {
         do { try work() } catch { throw .file(.disk(error)) }
     }
 }
