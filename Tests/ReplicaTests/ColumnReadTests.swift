@@ -49,6 +49,25 @@ struct ColumnReadTests {
         #expect(try node.store.heldBytes <= Self.settings(number).memoryBytes || number == 3)
     }
 
+    @Test(arguments: [(3, 64), (64, 3), (5, 7)])
+    func `counts stay right when a file's blocks end elsewhere than those in memory did`(
+        fileRows: Int, tailRows: Int
+    ) throws {
+        var settings: ColumnSettings = ColumnSettings()
+        (settings.blockRows, settings.tailBlockRows) = (fileRows, tailRows)
+        var node: ColumnNode = try ColumnNode(seed: 1, settings)
+        for _ in 0..<30 {
+            try node.post(entries: 1, ids: 0..<6)
+            try node.compare(node.count)
+            var earlier: SliceRequest = node.count
+            let end: UInt64 = node.node.replica.ledger.nextSequence.value
+            earlier.filter.newestBefore = Sequence(end - min(end, 8))
+            earlier.until = earlier.filter.newestBefore
+            try node.compare(earlier)
+        }
+        #expect(node.files.count > 2)
+    }
+
     @Test func `a count is one slice that reads no segment, no table and no entry twice`() throws {
         var node: ColumnNode = try ColumnNode(seed: 1, ColumnSettings())
         try node.post(entries: 150)
@@ -117,14 +136,14 @@ struct ColumnReadTests {
         try node.post(entries: 10, ids: 50..<60)
         let segment: SegmentDescriptor = node.archive.segments[
             try #require(node.archive.place(holding: revised))]
+        let before: [UInt8] = try #require(node.node.disk.contents(of: segment.columns))
         let expiry: CompactionOrder = CompactionOrder(
             policy: .expire, keptMicroseconds: ColumnNode.day, sealsFirst: true)
         try node.run(.compact(expiry))
         let file: ColumnFile<SimulatedDisk> = try #require(
             ColumnFile(of: segment, in: node.archive, on: node.node.disk))
-        #expect(node.files.contains(segment.columns) && file.validByteCount() == nil)
-        try node.compare(node.count)
-        try node.node.write()
         #expect(file.validByteCount() != nil && node.missingCount == 0)
+        #expect(node.node.disk.contents(of: segment.columns) != before)
+        try node.compare(node.count)
     }
 }

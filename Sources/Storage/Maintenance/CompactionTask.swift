@@ -133,6 +133,8 @@ extension Maintainer {
                 var next = manifest
                 next.replace(with: outputs, through: compaction)
                 replacedFiles += replaced(by: outputs)
+                // After an undone compaction, a segment with other content may have had the same name.
+                try removeFound(outputs.filter { !manifest.names($0) }.map(\.columns))
                 if PlantedBug.inputsRemovedEarly.isPlanted { try removeFound(replacedFiles) }
                 // Also if no segment changed: a later state table no longer says how to repeat it.
                 try store(next)

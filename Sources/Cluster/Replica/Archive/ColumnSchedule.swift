@@ -9,7 +9,7 @@ import SegmentLog
 // Invariants:
 // - no file is written before the applied log has rules 4: older releases would not erase it
 // - one task is with the maintainer at a time
-// - no file is written if that could take the disk below its watermark
+// - no file is written if that could take the disk below twice its watermark
 
 /// Decides when which column file is checked or written, the newest segment first.
 struct ColumnSchedule {
@@ -37,6 +37,7 @@ struct ColumnSchedule {
     private var states: [Digest: State] = [:]
     /// Of the manifest that the queues were made from; nil if they have to be made again.
     private var manifestVersion: UInt64?
+    private var compactedThrough: LogIndex = .zero
     /// The newest last.
     private var unchecked: [SegmentDescriptor] = []
     private var missing: [SegmentDescriptor] = []
@@ -78,7 +79,8 @@ struct ColumnSchedule {
         var task: ColumnTask = .check(segments)
         if unchecked.isEmpty, let segment = missing.last {
             let disk: DiskSpace = log.disks.own
-            guard disk.total == 0 || disk.free >= disk.watermark + UInt64(segment.byteCount) else {
+            guard disk.total == 0 || disk.free / 2 >= disk.watermark + UInt64(segment.byteCount)
+            else {
                 pausedUntil = turn.now.advanced(byNanoseconds: Self.pauseLimitNanoseconds)
                 return
             }
@@ -91,7 +93,14 @@ struct ColumnSchedule {
 
     private mutating func refresh(_ archive: Manifest) {
         manifestVersion = archive.version
-        let known: [Digest: State] = states
+        var known: [Digest: State] = states
+        // An expiry outdates the files that link into its segments.
+        if compactedThrough != archive.compactedThrough,
+            archive.segments.contains(where: \.hasExpiry)
+        {
+            known = known.filter { $0.value == .missing || $0.value == .blocked }
+        }
+        compactedThrough = archive.compactedThrough
         (states, unchecked, missing, validCount, validBytes) = ([:], [], [], 0, 0)
         for segment in archive.segments {
             guard let state = known[segment.digest] else {

@@ -18,6 +18,8 @@ package final class ColumnStore {
     private let cache: SectionCache
     private let segments: SegmentColumns
     private var links: FarLinks = FarLinks()
+    /// Of the blocks that `links` was loaded from. Whether a link leaves its block depends on them.
+    private var layoutVersion: UInt64 = 0
     private var manifestVersion: UInt64 = 0
     private var compactedThrough: LogIndex = .zero
 
@@ -46,6 +48,9 @@ package final class ColumnStore {
         cache.work = 0
         follow(view.archive)
         segments.follow(view)
+        if layoutVersion != segments.layoutVersion {
+            (links, layoutVersion) = (FarLinks(), segments.layoutVersion)
+        }
         limitCache()
         return true
     }

@@ -33,6 +33,8 @@ final class SegmentColumns {
     private var unusable: Set<Digest> = []
     private var unreported: [Digest] = []
     private var filesVersion: UInt64 = 0
+    /// Rises when blocks are given up whose successors may begin and end at other sequences.
+    private(set) var layoutVersion: UInt64 = 0
 
     init(_ settings: ColumnSettings, _ cache: SectionCache) {
         self.settings = settings
@@ -73,6 +75,7 @@ final class SegmentColumns {
         let digest: Digest = view.archive.segments[place].digest
         close { $0.segment.digest == digest }
         noteUnusable(digest)
+        layoutVersion += 1
     }
 
     /// The blocks of the segment with `sequence`, up to `end` or else to its own end. Columns are made
@@ -177,6 +180,7 @@ final class SegmentColumns {
     private func dropMemory(where isDropped: (LogIndex) -> Bool) {
         for first in memory.keys.filter(isDropped) {
             cache.release(memory.removeValue(forKey: first)?.heldBlocks ?? [])
+            layoutVersion += 1
         }
     }
 }
