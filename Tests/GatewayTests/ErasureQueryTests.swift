@@ -40,7 +40,9 @@ import Testing
 
     @Test(arguments: [
         ("order 48213", "48213 of an ORDER", true), ("order 48213", "order 7", false),
-        ("ada OR bob", "bob", true), ("ada -bob", "bob", false), ("ada host:h", "ada", true),
+        ("ada OR bob", "bob", true), ("ada -bob", "bob", false),
+        ("id:run-17 error", "error", false),
+        ("id:run-17 error", "error in run-17", true), ("ada outcome:failed", "ada", true),
         ("notes.rows:5", "order 512", false), ("notes.rows:5", "notes.rows:5", true),
     ])
     func `a record is erased if it quotes the texts as the query combines them`(

@@ -160,7 +160,18 @@ struct QueryRouteTests {
     @Test(arguments: [#"Ann "Nan" Lee"#, #""Nan""#, #"a""b"#, #"DOMAIN\ann"#])
     func `a text is found in a query that has it as a phrase`(text: String) {
         let query: String = "host:a OR notes:\(EventQuery.quote(text))"
-        #expect(QuotingRecord.quotations(inQuery: query).contains { $0.contains(text) })
+        #expect(Self.quotes(query, text))
         #expect(query.contains(QuotingRecord.unescapedPart(of: text)))
+    }
+
+    @Test(arguments: ["Art", "Ed", "shop", "2026", "OR", "host"])
+    func `the syntax of a recorded query quotes nothing`(text: String) {
+        let query = "started:>2026-01-01 (outcome:failed OR application:shop) -host:fm1"
+        #expect(!Self.quotes(query, text) && Self.quotes(query, "fm1"))
+    }
+
+    private static func quotes(_ query: String, _ term: String) -> Bool {
+        let text = QuotedText(term: term)
+        return text.selects(QuotingRecord.quotations(inQuery: query, for: text, ["shop"]))
     }
 }

@@ -65,9 +65,10 @@ struct ErasureSelection {
     func quotes(erasingFor reason: String?, retries: Bool) throws -> ErasedQuotes {
         var quotes: ErasedQuotes = ErasedQuotes()
         let isSearch: Bool = !(term ?? "").isEmpty
-        let query: String? = matches.flatMap { $0.texts.isEmpty ? nil : $0.query }
+        // Beside --search a query only narrows, as a filter does.
+        let query: String? = matches.flatMap { isSearch || $0.texts.isEmpty ? nil : $0.query }
         // As with --search, the values of filters are not searched for if there is a text.
-        for text in texts where isSearch || query == nil {
+        for text in texts where query == nil {
             try quotes.search(
                 for: text, as: "search.term", reason: isSearch ? reason : nil, retries: retries,
                 client)

@@ -99,7 +99,7 @@ package struct QuoteSearch: Sendable {
         let live: [SubscriptionRow] = (state.directory?.subscriptions ?? []).filter { row in
             let texts: [String] =
                 [row.term] + QuotingRecord.quotations(inFilters: row.filters, applications)
-                + QuotingRecord.quotations(inQuery: row.query)
+                + QuotingRecord.quotations(inQuery: row.query, for: text, applications)
             return texts.contains { text.isFound(in: Array($0.utf8)) }
         }
         var page: QuotePage = QuotePage(canErase: state.logRules >= .v4)

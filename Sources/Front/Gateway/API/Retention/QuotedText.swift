@@ -10,6 +10,11 @@ struct QuotedText: Sendable {
         case all([Condition])
         case any([Condition])
 
+        init(quoting value: [UInt8]) {
+            let term: String = String(decoding: value, as: UTF8.self)
+            self = .text(TextCondition(term: term, in: QuotedText.attributes))
+        }
+
         func accepts(_ quotations: [[UInt8]]) -> Bool {
             switch self {
             case .text(let text): quotations.contains { text.isFound(in: $0) }
@@ -50,6 +55,12 @@ struct QuotedText: Sendable {
 
     /// Whether `value` has any of the texts.
     func isFound(in value: [UInt8]) -> Bool { sought.contains { $0.isFound(in: value) } }
+
+    /// Whether the whole text of a recorded query counts, with its operators and field names. A
+    /// single word is looked for only in its terms.
+    func isSought(inWhole recorded: String) -> Bool {
+        recorded == query || texts.contains { $0.utf8.contains { " \"():*".utf8.contains($0) } }
+    }
 
     /// Whether something that quotes these texts is to be erased.
     func selects(_ quotations: [String]) -> Bool {
@@ -99,12 +110,16 @@ struct QuotedText: Sendable {
         pattern.parts.max { $0.count < $1.count } ?? []
     }
 
-    /// The expression with only its words and phrases that are not negated.
+    /// The expression with only its words and phrases that are not negated, and the values that narrow them.
     private static func condition(for expression: QueryExpression) -> Condition? {
         switch expression {
         case .all(let operands):
             let conditions: [Condition] = operands.compactMap { condition(for: $0) }
-            return conditions.isEmpty ? nil : Condition.all(conditions)
+            guard !conditions.isEmpty else { return nil }
+            let values: [Condition] = operands.filter { condition(for: $0) == nil }
+                .map { texts(in: $0).filter { !$0.isEmpty } }.filter { !$0.isEmpty }
+                .map { .any($0.map(Condition.init(quoting:))) }
+            return Condition.all(conditions + values)
         case .any(let operands):
             let conditions: [Condition] = operands.compactMap { condition(for: $0) }
             return conditions.isEmpty ? nil : Condition.any(conditions)

@@ -55,7 +55,7 @@ struct QuotingRecord: Sendable {
         var quotations: [String] =
             Self.knownParameters[action].map { json.members(of: details, except: $0) } ?? []
         if Self.erasableActions.contains(action) {
-            quotations += json.quotations(in: details, applications)
+            quotations += json.quotations(in: details, for: text, applications)
         }
         let isQuoted: Bool = quotations.contains(where: has)
         guard action != "audit_events_fmp/remove",
@@ -97,8 +97,24 @@ struct QuotingRecord: Sendable {
         }
     }
 
+    /// The texts that a query compares events with. Its syntax, times and existing `applications` are none.
+    static func quotations(
+        inQuery query: String, for text: QuotedText, _ applications: Set<String>
+    ) -> [String] {
+        // Any moment will do, because times quote nothing.
+        let now: Timestamp = Timestamp(microseconds: 1 << 51)
+        guard !text.isSought(inWhole: query),
+            let parsed = try? EventQuery(parsing: query, now: now, times: TimeReading())
+        else { return spellings(of: query) }
+        return parsed.expression.terms.flatMap { term -> [String] in
+            let values: [String] = term.values.map { String(decoding: $0, as: UTF8.self) }
+            guard case .pattern(.application, _) = term else { return values }
+            return values.filter { !applications.contains($0) }
+        }
+    }
+
     /// A query as it was written, and with the doubled quotes of its phrases as single ones.
-    static func quotations(inQuery query: String) -> [String] {
+    private static func spellings(of query: String) -> [String] {
         let quote: UInt8 = UInt8(ascii: "\"")
         var unescaped: [UInt8] = []
         var rest: ArraySlice<UInt8> = ArraySlice(query.utf8)
@@ -148,10 +164,16 @@ struct QuotingRecord: Sendable {
         }
 
         /// The search term, the query and the compared values of a request.
-        func quotations(in details: Int, _ applications: Set<String>) -> [String] {
+        func quotations(in details: Int, for text: QuotedText, _ applications: Set<String>)
+            -> [String]
+        {
             parameters(in: details).flatMap { (name, values) -> [String] in
                 if name == "search.term" { return values }
-                if name == "q" { return values.flatMap(QuotingRecord.quotations(inQuery:)) }
+                if name == "q" {
+                    return values.flatMap {
+                        QuotingRecord.quotations(inQuery: $0, for: text, applications)
+                    }
+                }
                 let filters: [String] = name == "filters" ? values : values.map { "\(name):\($0)" }
                 return QuotingRecord.quotations(inFilters: filters, applications)
             }
@@ -181,5 +203,23 @@ extension EventCondition {
     /// Whether its value is a text that a sender wrote into events.
     package var quotesEvents: Bool {
         if case .value(let attribute, _) = meaning { attribute != .application } else { false }
+    }
+}
+
+extension QueryTerm {
+    /// The texts, names of members and numbers that it looks for in events.
+    fileprivate var values: [[UInt8]] {
+        switch self {
+        case .word(let text), .text(let text): return [text.folded]
+        case .exact(_, let value): return [value]
+        case .pattern(_, let pattern): return pattern.parts
+        case .member(let member):
+            let path: [UInt8] = Array(member.path.joined(separator: [UInt8(ascii: ".")]))
+            switch member.test {
+            case .matches(let pattern): return [path] + pattern.parts
+            case .compares(_, let number): return [path, number]
+            }
+        case .duration, .started, .recorded, .outcome, .finished: return []
+        }
     }
 }
