@@ -110,6 +110,18 @@ struct SegmentSummaryTests {
         #expect(passed >= 300)
     }
 
+    @Test func `a run with an unreadable stop_time is found among the finished ones`() throws {
+        let record = TestSegment.auditRecord(
+            "a", script: "s", host: "h", file: "f", startedAt: 1, stoppedAt: .min)
+        var summary = SegmentSummary()
+        summary.insert(
+            try TestSegment.view(record), in: record.span, recordedAt: Timestamp(microseconds: 1))
+        summary.finish()
+        var filter = EventFilter()
+        filter.state = .finished
+        #expect(summary.mayMatch(filter))
+    }
+
     @Test(arguments: [1, 3, 100])
     func `a query skips segments too, and none with a match`(valueCount: Int) throws {
         var skippedCount: Int = 0

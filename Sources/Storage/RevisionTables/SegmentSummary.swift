@@ -164,8 +164,9 @@ package struct SegmentSummary: Equatable, Sendable {
         case .text(let search): return mayMatch(search) ? nil : false
         case .started(let range): return startedAt.areWithin(range)
         case .recorded(let range): return recordedAt.areWithin(range)
-        case .finished, .duration: return stoppedAt.least <= stoppedAt.greatest ? nil : false
-        case .word, .member, .outcome: return nil
+        case .duration: return stoppedAt.least <= stoppedAt.greatest ? nil : false
+        // A run with an unreadable stop_time has finished too.
+        case .word, .member, .outcome, .finished: return nil
         }
     }
 
