@@ -52,6 +52,18 @@ import Testing
         #expect(text.selects([quotation]) == isErased)
     }
 
+    @Test(arguments: [
+        (#""mail":"pia@ex.org""#, "pia@ex.org", true), (#""cust": 99001"#, "99001", true),
+        (#"notes."ivy@ex.org":*"#, "ivy@ex.org", true), ("77123 script:S", "liaison", false),
+        ("77123 li", "liaison", true), ("script:S", "liaison", true),
+    ])
+    func `a record is named for the telling texts of a query`(
+        query: String, value: String, isNamed: Bool
+    ) throws {
+        let text: QuotedText = QuotedText(query: query, try Self.expression(query))
+        #expect(text.isFound(in: Array(value.utf8)) == isNamed)
+    }
+
     @Test func `a listing has its part and the plan's moment`() throws {
         var gateway: TestGateway = TestGateway()
         gateway.make(.knowOwners, at: gateway.wall)

@@ -26,7 +26,9 @@ struct QueryMatches {
         do throws(CommandFailure) {
             plan = try JSONAnswer(try client.answer(to: request))
         } catch {
-            throw CommandFailure(error.code, "--query: \(error); nothing was erased")
+            let isUnknown: Bool = error.description.hasPrefix("not-found")
+            let cause: String = isUnknown ? "the gateway is too old: upgrade it" : "\(error)"
+            throw CommandFailure(error.code, "--query: \(cause); nothing was erased")
         }
         guard let end = try EraseCommand.nextSequence(client, consequence: "nothing was erased")
         else {

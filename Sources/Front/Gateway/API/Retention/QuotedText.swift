@@ -27,6 +27,8 @@ struct QuotedText: Sendable {
     /// Where an administrative record has its subject and its details.
     private static let attributes: TextCondition.Attributes = [.scriptName, .notes]
 
+    private static let tellingBytes: Int = 3
+
     /// The words, phrases and values that are not negated.
     let texts: [String]
     private let sought: [TextCondition]
@@ -45,8 +47,15 @@ struct QuotedText: Sendable {
 
     /// `expression` is the parsed `query`.
     init(query: String, _ expression: QueryExpression) {
-        let found: [String] = Self.texts(in: expression).filter { !$0.isEmpty }
-            .map { String(decoding: $0, as: UTF8.self) }
+        let all: [[UInt8]] = Self.texts(in: expression).filter { !$0.isEmpty }
+        let words: [[UInt8]] = Self.words(in: expression)
+        // A value such as `S` is in nearly every record, and says nothing beside a longer text.
+        let telling: [[UInt8]] = all.filter { $0.count >= Self.tellingBytes || words.contains($0) }
+        var found: [String] = []
+        for bytes in (telling.isEmpty ? all : telling) + words.compactMap(Self.memberValue) {
+            let text: String = String(decoding: bytes, as: UTF8.self)
+            if !found.contains(text) { found.append(text) }
+        }
         texts = found
         sought = found.map { TextCondition(term: $0, in: Self.attributes) }
         condition = Self.condition(for: expression)
@@ -92,7 +101,28 @@ struct QuotedText: Sendable {
         }
     }
 
-    /// Empty if the term quotes nothing of an event. Of a pattern it is the longest literal part.
+    private static func words(in expression: QueryExpression) -> [[UInt8]] {
+        expression.terms.compactMap { term -> [UInt8]? in
+            switch term {
+            case .word(let text), .text(let text): text.folded
+            default: nil
+            }
+        }
+        .filter(texts(in: expression).contains)
+    }
+
+    /// The value of a pasted `"name": value`, which other searches quote without the name.
+    private static func memberValue(of word: [UInt8]) -> [UInt8]? {
+        let (quote, colon): (UInt8, UInt8) = (UInt8(ascii: "\""), UInt8(ascii: ":"))
+        let parts: [ArraySlice<UInt8>] = word.split(separator: quote, maxSplits: 1)
+        guard word.first == quote, parts.count == 2, parts[1].first == colon else { return nil }
+        var value: ArraySlice<UInt8> = parts[1].dropFirst().drop { $0 == quote || $0 == 0x20 }
+        if value.last == quote { value.removeLast() }
+        return value.count >= tellingBytes ? Array(value) : nil
+    }
+
+    /// Empty if the term quotes nothing of an event. Of a pattern it is the longest literal part, and of
+    /// a member with any value its name.
     private static func text(of term: QueryTerm) -> [UInt8] {
         switch term {
         case .word(let text), .text(let text): return text.folded
@@ -101,7 +131,8 @@ struct QuotedText: Sendable {
             return attribute == .application ? [] : longestPart(of: pattern)
         case .member(let member):
             guard case .matches(let pattern) = member.test else { return [] }
-            return longestPart(of: pattern)
+            let value: [UInt8] = longestPart(of: pattern)
+            return value.isEmpty ? member.path.last ?? [] : value
         case .duration, .started, .recorded, .outcome, .finished: return []
         }
     }
