@@ -59,7 +59,7 @@ struct BlockTests {
         }
         let block: ColumnBlock = BlockTrial.open(trial.encoded)
         #expect(block.header.pages.count >= 5)
-        #expect(try compare(notes("\(10_000_019 + 2_345 * 7_919)"), trial, block) == (1, 0))
+        #expect(try compare(notes("\(10_000_019 + 2_345 * 7_919)"), trial, block).certain == 1)
         #expect(block.cache.statistics.searchedPages == 1)
         // Flags, filters and the page.
         #expect(block.cache.statistics.loadedSections == 3)

@@ -41,7 +41,10 @@ import Testing
         case .status:
             [PeerVersion.v3, .v4, .v5].map { version in
                 Sample.written { Sample.status.append(to: &$0, speaking: version) }.count
-            }
+            } + [
+                sample.payload.count
+                    - Sample.written { Sample.status.columns?.append(to: &$0) }.count
+            ]
         // Readers of everything are asked for as ever.
         case .query where ["query 5", "query 6"].contains(sample.name):
             [sample.payload.count - 8 - Sample.reach.application.count]

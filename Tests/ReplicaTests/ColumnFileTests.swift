@@ -52,7 +52,7 @@ struct ColumnFileTests {
         throws
     {
         var node: ColumnNode = try ColumnNode(seed: 2)
-        try node.post(entries: 40)
+        while node.files.count < 6 { try node.post(entries: 1) }
         let (files, disk): ([String], SimulatedDisk) = (node.files, node.node.disk)
         let originals: [[UInt8]] = files.compactMap(disk.contents(of:))
         try #require(files.count >= 6 && files.count == node.archive.segments.count)

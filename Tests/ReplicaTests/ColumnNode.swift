@@ -132,7 +132,8 @@ struct ColumnNode {
         node.source = ArchiveSource(disk: node.disk)
         let expected: [Slice] = try read(request)
         node.source = source
-        #expect(try Self.result(found, request) == Self.result(expected, request), "\(request)")
+        let results: [[String]] = try [found, expected].map { try Self.result($0, request) }
+        #expect(results[0] == results[1], "\(request)")
         matchCount += found.reduce(0) { $0 + Int($1.matchCount) }
         return found
     }

@@ -91,16 +91,16 @@ struct ColumnReadTests {
         var settings: ColumnSettings = ColumnSettings()
         settings.probedRecords = 16
         var node: ColumnNode = try ColumnNode(seed: 1, settings)
-        try node.post(entries: 30)
+        try node.post(entries: 70)
         try node.post(["needle"])
-        try node.post(entries: 30)
+        try node.post(entries: 70)
         var request: SliceRequest = node.count
         (request.form, request.filter.newestBefore) = (.rows, nil)
         request.until = node.archive.nextSequence
         request.filter.require(.not(.term(.outcome(.failed))))
         try node.compare(request)
         #expect(node.columnReads == 0)
-        request.filter.query = .term(.word(TextCondition(term: "NEEDLE", in: .notes)))
+        request.filter.query = .term(.exact(.uniqueID, Array("needle".utf8)))
         node.node.disk.readCounts = [:]
         node.node.query(1, .slice(request))
         node.node.turn()
@@ -113,13 +113,17 @@ struct ColumnReadTests {
         var node: ColumnNode = try ColumnNode(seed: 1)
         node.node = try ScriptedNode(members: 3, columns: .small)
         try node.node.lead()
+        node.node.acknowledge()
+        node.node.turn()
         for ids in [["a", "b"], ["a", "c"], ["c"]] {
             try node.post(ids, isWritten: ids[1...] == ["b"])
             node.node.acknowledge()
             node.node.acknowledge(by: 3)
         }
         try #require(!node.node.tasks.isEmpty)
-        #expect(try node.compare(node.count).map(\.matchCount) == [3] && node.columnReads == 1)
+        let counts: [UInt32] = try node.compare(node.count).map(\.matchCount)
+        #expect(counts == [3])
+        #expect(node.columnReads == 1)
         try node.compare(reads: 20)
     }
 

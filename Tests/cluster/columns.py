@@ -13,7 +13,7 @@ from support.named_checks import run_checks
 from support.stored_files import flip_stored, holding
 from support.wire import equal, event, holds
 
-RUNS: int = 900
+RUNS: int = 1_500
 BATCH: int = 60
 QUERIES: tuple[str, ...] = (
     "",
@@ -29,7 +29,7 @@ SECRETS: tuple[bytes, ...] = (b"Rumpelstilzchen", b"Dornroeschen")
 
 
 def run(number: int, is_finished: bool) -> Any:
-    start: str = f"2026-03-{1 + number // 40:02}T10:00"
+    start: str = f"2026-03-{1 + number // 50:02}T10:00"
     fields: dict[str, object] = {
         "script_name": f"Step {number % 7}",
         "host_name": f"fm{number % 3}",

@@ -63,9 +63,10 @@ package struct Aggregate: Sendable {
         precondition(groups.count == runs.count * width, "\(groups.count) groups of \(runs.count)")
         runCount += UInt32(runs.count)
         let (hasBuckets, hasCells): (Bool, Bool) = (grouping.buckets != nil, grouping.hasCells)
+        if width == 1, !hasBuckets { return table.add(runs, to: groups) }
         for index in 0..<runs.count {
             let run: CountedRun = runs[index]
-            let start: Int64 = run.startedAt.microseconds
+            let start: Int64 = run.start
             var bucket: Int = Self.ungrouped
             if hasBuckets, start != .min {
                 if !lastBucket.microseconds.contains(start) { findBucket(at: run.startedAt) }

@@ -62,6 +62,53 @@ struct DurationHistograms: Sendable {
         buffer.put(littleEndian: UInt16(truncatingIfNeeded: bin), at: start(handle) + 4 + 2 * index)
     }
 
+    /// Adds runs from `first` on to the sums of their groups, until one needs more of the buffer or
+    /// 256 are done. Returns the index of the next one.
+    mutating func addWhileRoom(
+        _ runs: Span<CountedRun>, from first: Int, groups: Span<Int>, to table: inout [RunSum]
+    ) -> Int {
+        var sums: MutableSpan<RunSum> = table.mutableSpan
+        var bytes: MutableSpan<UInt8> = buffer.mutableSpan
+        var raw: MutableRawSpan = unsafe bytes.mutableBytes
+        var counters: InlineArray<256, Int> = InlineArray(repeating: 0)
+        var (index, counterCount): (Int, Int) = (first, 0)
+        let end: Int = min(runs.count, first + counters.count)
+        while index < end {
+            let (run, group): (CountedRun, Int) = (runs[index], groups[index])
+            if run.duration != CountedRun.running {
+                let bin: Int = Self.bin(of: run.duration)
+                let start: Int = Int(sums[group].histogram) &* Self.blockBytes
+                let count: Int = Int(sums[group].finished)
+                if count > Self.listLimit {
+                    let page: Handle = unsafe raw.unsafeLoadUnaligned(
+                        fromByteOffset: start &+ 4 &* (bin &>> 7), as: Handle.self
+                    ).littleEndian
+                    guard page != 0 else { break }
+                    counters[counterCount] = Int(page) &* Self.blockBytes &+ (bin & 127) &* 4
+                    counterCount &+= 1
+                } else {
+                    // The limit is a whole number of blocks, so a full list ends here too.
+                    let place: Int = count % Self.binsPerBlock
+                    guard place != 0 else { break }
+                    raw.storeBytes(
+                        of: UInt16(truncatingIfNeeded: bin).littleEndian,
+                        toByteOffset: start &+ 4 &+ 2 &* place, as: UInt16.self)
+                }
+            }
+            sums[group].add(run)
+            index &+= 1
+        }
+        // Most counters miss the cache. In a loop of their own the misses overlap.
+        for place in 0..<counterCount {
+            let offset: Int = counters[place]
+            let counter: UInt32 = unsafe raw.unsafeLoadUnaligned(
+                fromByteOffset: offset, as: UInt32.self)
+            raw.storeBytes(
+                of: (counter.littleEndian &+ 1).littleEndian, toByteOffset: offset, as: UInt32.self)
+        }
+        return index
+    }
+
     @inline(__always)
     private mutating func increment(_ bin: Int, in directory: Handle) {
         let offset: Int = ensurePage(bin &>> 7, in: directory) &+ (bin & 127) &* 4

@@ -2,21 +2,33 @@ import Bytes
 package import Records
 
 /// What an aggregate needs to know of an event's newest revision, apart from its values.
+///
+/// It holds plain numbers, because other modules can inline only code without the types of `Records`.
+@usableFromInline
 package struct CountedRun: Equatable, Sendable {
     /// The duration of a run without a stop_time.
     package static let running: UInt64 = .max
 
-    package var sequence: Sequence
-    /// May be `absent`: then the run is in no bucket.
-    package var startedAt: Timestamp
+    @usableFromInline let sequenceNumber: UInt64
+    @usableFromInline let start: Int64
     /// In microseconds, or `running`.
-    package var duration: UInt64
-    package var isFailed: Bool
+    @usableFromInline package var duration: UInt64
+    @usableFromInline package var isFailed: Bool
+
+    package var sequence: Sequence { Sequence(sequenceNumber) }
+    /// May be `absent`: then the run is in no bucket.
+    package var startedAt: Timestamp { Timestamp(microseconds: start) }
+
+    package init(sequence: Sequence, startedAt: Timestamp, duration: UInt64, isFailed: Bool) {
+        self.init(
+            sequenceNumber: sequence.value, start: startedAt.microseconds, duration: duration,
+            isFailed: isFailed)
+    }
 
     @inlinable
-    package init(sequence: Sequence, startedAt: Timestamp, duration: UInt64, isFailed: Bool) {
-        self.sequence = sequence
-        self.startedAt = startedAt
+    package init(sequenceNumber: UInt64, start: Int64, duration: UInt64, isFailed: Bool) {
+        self.sequenceNumber = sequenceNumber
+        self.start = start
         self.duration = duration
         self.isFailed = isFailed
     }
@@ -62,13 +74,13 @@ package struct RunSum: Equatable, Sendable {
     mutating func add(_ run: CountedRun) {
         count &+= 1
         failed &+= run.isFailed ? 1 : 0
-        let start: Int64 = run.startedAt.microseconds
+        let start: Int64 = run.start
         earliest = min(earliest, start == .min ? .max : start)
         latest = max(latest, start)
         guard run.duration != CountedRun.running else { return }
         finished &+= 1
         microseconds &+= UInt128(run.duration)
-        offer(longest: run.duration, at: run.sequence)
+        if run.duration >= longest { offer(longest: run.duration, at: run.sequence) }
     }
 
     /// Leaves the histogram to the caller.

@@ -29,6 +29,17 @@ package struct SumTable: Sendable {
         return sums.count - 1
     }
 
+    /// Adds each run to the group at the same index.
+    mutating func add(_ runs: Span<CountedRun>, to groups: Span<Int>) {
+        var next: Int = 0
+        while true {
+            next = histograms.addWhileRoom(runs, from: next, groups: groups, to: &sums)
+            guard next < runs.count else { return }
+            add(runs[next], to: groups[next])
+            next += 1
+        }
+    }
+
     @inline(__always)
     mutating func add(_ run: CountedRun, to group: Int) {
         var sum: RunSum = sums[group]

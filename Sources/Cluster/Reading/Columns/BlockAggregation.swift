@@ -92,9 +92,8 @@ struct BlockAggregation {
         for index in 0..<rows.count {
             let row: Int = Int(rows[index])
             output[index] = CountedRun(
-                sequence: Sequence(base &+ UInt64(truncatingIfNeeded: row)),
-                startedAt: Timestamp(
-                    microseconds: IntegerColumn.microseconds(ofNumber: starts[index])),
+                sequenceNumber: base &+ UInt64(truncatingIfNeeded: row),
+                start: IntegerColumn.microseconds(ofNumber: starts[index]),
                 duration: finished.contains(row) ? durations[index] : running,
                 isFailed: failed.contains(row))
         }

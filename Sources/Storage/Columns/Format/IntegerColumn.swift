@@ -80,6 +80,7 @@ struct IntegerLayout: Equatable, Sendable {
 }
 
 /// A decoded column: one number for each row of a block.
+@usableFromInline
 package struct IntegerColumn {
     let layout: IntegerLayout
     /// `layout.width` bytes for each row.

@@ -1,7 +1,8 @@
 /// A set of a block's rows, one bit each. Sets that are combined belong to the same block.
+@usableFromInline
 package struct RowSet: Equatable, Sendable {
     /// Bit `i` of word `w` stands for row 64 `w` + `i`.
-    package var words: [UInt64]
+    @usableFromInline package var words: [UInt64]
 
     init(words: [UInt64]) { self.words = words }
 
