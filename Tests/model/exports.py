@@ -47,11 +47,7 @@ def check_export(world, read):
     response = read.send(world, accept=lambda _: form == "tar")
     world.sync()
     if form == "tar" and response.status in (404, 503):
-        expect(
-            response.status == 404 and world.checkpoint_size > 0,
-            False,
-            "a tar finds no checkpoint",
-        )
+        expect(response.status == 404 and world.checkpoint_size > 0, False, "a tar finds no checkpoint")
         return
     denied = resource_is_denied(read) or (is_complete and read.reader.application is not None)
     if refusals := read.refusals(invalid=invalid, denied=denied):

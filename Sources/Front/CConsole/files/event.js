@@ -66,7 +66,7 @@ function sent(row) {
   const parts = [["Unique ID", make("span", { class: "mono" }, row.unique_id)], ["Script", only("script_name", row.script_name)],
     ["Host", only("host_name", row.host_name)], ["File", only("file_name", row.file_name)],
     ["Started", time("start_time", row.start_time_utc)], ["Stopped", time("stop_time", row.stop_time_utc)],
-    ["Recorded", [whole(row.recorded_at), make("small", null, `entry ${row.sequence.toLocaleString("en")}, revision ${row.revision}, by ${row.written_by_name ?? row.written_by} for ${row.application}`)]]];
+    ["Recorded", [whole(row.recorded_at), make("small", null, `entry ${row.sequence.toLocaleString("en")}, revision ${row.revision}, by ${row.written_by_name ?? row.written_by}${row.application ? ` for ${row.application}` : ""}`)]]];
   if (row.updated_in) parts.push(["Updated in", row.updated_in]);
   if (row.script_name !== undefined) parts.push(["Outcome", /** @type {any} */ (explainOutcome(row))]);
   if (row.notes) parts.push(["Notes", notes(row)]);
