@@ -155,6 +155,8 @@ def erasure(run: Run) -> None:
     limit = stored.ErasedEvents(servers)
     limit.prepare(items)
     servers.client.call(Request("POST", "/v1/cluster/seal"))
+    # The next segment gets its file with its first entry.
+    servers.post_seconds(1)
     servers.settle()
     affected = sum(uncompressed_bytes(Path(servers.cluster.data(node))) for node in servers.cluster.nodes)
     before = {name: servers.written_bytes(thread) for name, thread in WRITERS.items()}

@@ -73,7 +73,10 @@ def field_offset(path: Path, source: random.Random) -> int:
     if path.name == "identity":
         # Not its flags: a node that is marked as joining rightly waits for a cluster to add it.
         return 4 * source.randrange(11)
-    return 4 * source.randrange(15 if path.name in ("vote", "persist") else len(data) // 4)
+    if path.name == "vote":
+        # Not its awaited term: a node rightly waits for a leader of that term.
+        return source.choice([*range(0, 36, 4), *range(48, 60, 4)])
+    return 4 * source.randrange(15 if path.name == "persist" else len(data) // 4)
 
 
 def set_field(path: Path, offset: int, value: bytes) -> None:
