@@ -40,29 +40,38 @@ struct PolicySavings {
             UInt64(status.text("rules", $0))
         }
         if rules ?? 0 >= UInt64(LogRules.v4.rawValue) { policies.append("expire:\(days)") }
-        let limit: UInt64 = Self.indexAndTreeBytes(status)
-        for policy in policies {
-            let sum: EstimateSum = try CompactionPreview.fetch(policy: policy, client)
-            let expired: UInt64 = min(sum.expired, limit / Self.bytesPerEvent)
-            rows.append(
-                Row(
-                    policy: policy, events: sum.gone,
-                    segmentBytes: Int64(clamping: sum.before) - Int64(clamping: sum.after),
-                    indexAndTreeBytes: expired * Self.bytesPerEvent))
-        }
-    }
-
-    /// Of the leader, whose files the dry runs read.
-    private static func indexAndTreeBytes(_ status: JSONAnswer) -> UInt64 {
-        let root: Int = status.document.root
         let leader: Int? = status.elements("nodes", root).first {
             status.text("id", $0) == status.text("leader", root)
         }
-        guard let space = leader.flatMap({ status.member("space", $0) }),
+        let limit: UInt64 = leader.flatMap { Self.indexAndTreeBytes(of: $0, status) } ?? .max
+        for policy in policies {
+            let sum: EstimateSum = try CompactionPreview.fetch(policy: policy, client)
+            let expired: UInt64 = min(sum.expired, limit / Self.bytesPerEvent)
+            let freed: Int64 = Int64(clamping: sum.before) - Int64(clamping: sum.after)
+            let columns: UInt64 = leader.flatMap { Self.columnBytes(freed, of: $0, status) } ?? 0
+            rows.append(
+                Row(
+                    policy: policy, events: sum.gone, segmentBytes: freed,
+                    indexAndTreeBytes: min(
+                        columns.saturatingAdd(expired * Self.bytesPerEvent), limit)))
+        }
+    }
+
+    private static func indexAndTreeBytes(of node: Int, _ status: JSONAnswer) -> UInt64? {
+        guard let space = status.member("space", node),
             let index = UInt64(status.text("index_bytes", space)),
             let tree = UInt64(status.text("tree_bytes", space))
-        else { return .max }
+        else { return nil }
         return index.saturatingAdd(tree)
+    }
+
+    /// What column files lose if the segments lose `freed` bytes: about the same share.
+    private static func columnBytes(_ freed: Int64, of node: Int, _ status: JSONAnswer) -> UInt64? {
+        guard freed > 0, let columns = status.member("columns", node),
+            let bytes = UInt64(status.text("bytes", columns)),
+            let log = UInt64(status.text("log_bytes", node)), log > 0
+        else { return nil }
+        return UInt64(UInt128(bytes) * UInt128(min(UInt64(freed), log)) / UInt128(log))
     }
 
     var text: String {
