@@ -78,7 +78,7 @@ class Sweep:
             "first_name": "Ada", "last_name": "King", "reason": "a reason", "rules": "# none",
             "service": "notifications", "route": "alerts/read", "record_reads": False, "sequence": 1,
             "kind": "webhook", "node": 2, "address": self.address, "tile": "0/000",
-            "search.term": "nobody@example.com", "unique_ids": ["0-8", "0-9"],
+            "search.term": "nobody@example.com", "unique_ids": ["0-8", "0-9"], "q": "nobody",
             "policy": "expire:36500", "every_seconds": 86_400,
         }
         wanted = [*operation.required, "application"]

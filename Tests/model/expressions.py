@@ -36,7 +36,11 @@ class Context(NamedTuple):
 
 
 def fits(pattern: Pattern, text: str) -> bool:
-    regex: str = ".*".join(re.escape(fold(part)) for part in pattern)
+    """Each part in the middle takes its first place, because backtracking would take exponential time."""
+    first, *rest = (re.escape(fold(part)) for part in pattern)
+    regex: str = (
+        first + "".join(f"(?>.*?{part})" for part in rest[:-1]) + "".join(f".*{part}" for part in rest[-1:])
+    )
     return re.fullmatch(regex, fold(text), re.DOTALL) is not None
 
 
@@ -200,7 +204,14 @@ def terms(tree: Expression) -> list[Term]:
     return [tree] if isinstance(tree, Term) else [term for part in children(tree) for term in terms(part)]
 
 
+def cancel_negations(tree: Expression) -> Expression:
+    while isinstance(tree, Not) and isinstance(tree.part, Not):
+        tree = tree.part.part
+    return tree
+
+
 def conjuncts(tree: Expression) -> list[Expression]:
+    tree = cancel_negations(tree)
     return [each for part in tree.parts for each in conjuncts(part)] if isinstance(tree, And) else [tree]
 
 
@@ -211,6 +222,7 @@ def required_times(tree: Expression, field: str) -> tuple[Time, ...]:
 
 def holds_for_erasure(tree: Expression, revisions: list[Entry], context: Context) -> bool:
     """What `erase --query` makes of the revisions of one event, oldest first."""
+    tree = cancel_negations(tree)
     if isinstance(tree, And | Or):
         combine: Callable[[Any], bool] = all if isinstance(tree, And) else any
         return combine(holds_for_erasure(part, revisions, context) for part in tree.parts)
