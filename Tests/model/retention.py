@@ -191,7 +191,13 @@ def apply_setting(world, policy: str | None, periods: dict[str, int]) -> None:
         previewed: int = json.loads(world.command(*command, "--json").stdout)["events_gone"]
         expect(compare_log(world), [], "the preview of a setting removes revisions", "previews")
         states: list[str] = [entry.state for entry in model.log]
+        previous = world.status()["compaction"]["run"]
         world.command(*command, "--confirm")
+        # The first run rests for as long as the previous one took.
+        world.wait(
+            lambda: world.status()["compaction"]["run"] != previous,
+            Violation("retained", "a new setting begins no run"),
+        )
     else:
         world.command("retention", "clear", "--confirm")
     model.retention, model.periods, model.is_retention_suspended = policy, periods, False
