@@ -57,6 +57,7 @@ extension Directory {
     /// Cuts every position to `end`. Leases end too: a page of the old log must not be acknowledged
     /// in the new one, where its sequences belong to other events.
     fileprivate mutating func rewindReaders(to end: Sequence) {
+        monitors.rewind(to: end)
         subscriptionTable.updateAll { row in
             row.position = min(row.position, end)
             row.sink?.history.dropSkipped(from: end)

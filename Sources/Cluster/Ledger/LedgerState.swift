@@ -70,6 +70,8 @@ extension Ledger {
         if format >= .fourthRules { appendExpirySection(to: &bytes) }
         if format >= .fourthRules { retentionSetting?.append(to: &bytes) }
         if format >= .fourthRules { retention.appendCaseSection(to: &bytes) }
+        if format >= .fourthRules { directory.monitors.appendSection(to: &bytes) }
+        if format >= .fourthRules { directory.tokenTable.appendExpiries(to: &bytes) }
     }
 
     /// Goes on from a state that `appendState` wrote, or wrote once. `archive` has tables of all
@@ -106,6 +108,8 @@ extension Ledger {
         if format >= .fourthRules {
             retentionSetting = try RetentionSettingState.read(&cursor, bytes)
             try retention.readCaseSection(&cursor, bytes)
+            try directory.monitors.readSection(&cursor, bytes)
+            try directory.tokenTable.readExpiries(&cursor, bytes)
         }
     }
 }

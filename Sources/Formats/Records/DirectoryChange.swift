@@ -98,6 +98,8 @@ package enum DirectoryChange: Equatable, Sendable {
     case pauseSink(SubscriptionID, Bool)
     /// From `LogRules.v4` on.
     case changeSink(SubscriptionID, SinkChange)
+    /// From `LogRules.v4` on.
+    case monitor(MonitorChange)
 
     /// Reads the change of this kind; nil when no change has it.
     init?(
@@ -149,6 +151,7 @@ package enum DirectoryChange: Equatable, Sendable {
         case 45:
             let id: SubscriptionID = SubscriptionID(try cursor.integer(bytes))
             self = .changeSink(id, try SinkChange(&cursor, bytes))
+        case 60: self = .monitor(try MonitorChange(&cursor, bytes))
         default: return nil
         }
     }
@@ -222,6 +225,9 @@ package enum DirectoryChange: Equatable, Sendable {
         case .changeSink(let id, let change):
             bytes.append(45)
             bytes.append(littleEndian: id.value)
+            change.append(to: &bytes)
+        case .monitor(let change):
+            bytes.append(60)
             change.append(to: &bytes)
         default: preconditionFailure("\(self) is written elsewhere")
         }

@@ -195,6 +195,11 @@ extension DirectoryCommand.Change {
     ) throws(ByteDefect) {
         switch kind {
         case 1: self = .createToken(try TokenRow(&cursor, bytes))
+        case 61:
+            var row: TokenRow = try TokenRow(&cursor, bytes)
+            row.expiresAt = try cursor.optionalTime(bytes)
+            guard row.expiresAt != nil else { throw ByteDefect(offset: cursor.offset - 8) }
+            self = .createToken(row)
         case 2: self = .revokeToken(TokenID(try cursor.integer(bytes)))
         case 3: self = .compact(try CompactionOrder(&cursor, bytes))
         case 4:
@@ -237,8 +242,9 @@ extension DirectoryCommand.Change {
     private func appendPlain(to bytes: inout [UInt8]) {
         switch self {
         case .createToken(let row):
-            bytes.append(1)
+            bytes.append(row.expiresAt == nil ? 1 : 61)
             row.append(to: &bytes)
+            if row.expiresAt != nil { bytes.append(optional: row.expiresAt) }
         case .revokeToken(let id):
             bytes.append(2)
             bytes.append(littleEndian: id.value)

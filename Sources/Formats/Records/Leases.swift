@@ -10,6 +10,8 @@ package enum LeaseSubject: Hashable, Comparable, Sendable {
     case subscription(SubscriptionID)
     /// The alerts of the chat target with this name.
     case chat(String)
+    /// The evaluation of all monitors.
+    case monitors
 
     package init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
         switch try cursor.integer(bytes, as: UInt8.self) {
@@ -19,6 +21,7 @@ package enum LeaseSubject: Hashable, Comparable, Sendable {
             let name: String = try cursor.text(bytes)
             guard ChatTarget.isName(name) else { throw ByteDefect(offset: cursor.offset) }
             self = .chat(name)
+        case 4: self = .monitors
         default: throw ByteDefect(offset: cursor.offset - 1)
         }
     }
@@ -32,6 +35,7 @@ package enum LeaseSubject: Hashable, Comparable, Sendable {
         case .chat(let name):
             bytes.append(3)
             bytes.append(counted: name)
+        case .monitors: bytes.append(4)
         }
     }
 }

@@ -118,6 +118,7 @@ extension DirectoryCommand {
             update.term = update.term.map { _ in "" }
             update.query = update.query.map { _ in "" }
             stripped = .changeSink(id, .update(update))
+        case .monitor(let change): stripped = .monitor(change.withoutQuotedText)
         case .mail(.rules): stripped = .mail(.rules(""))
         case .mail(.reports(let reports)):
             stripped = .mail(

@@ -77,6 +77,8 @@ package struct TokenRow: Equatable, Identifiable, Sendable, PermissionHolder {
     package let secretDigest: [UInt8]
     package var createdAt: Timestamp
     package var revokedAt: Timestamp?
+    /// The first moment at which it is refused. From `LogRules.v4` on.
+    package var expiresAt: Timestamp?
     package var reach = Reach.all
     /// Who made it, as records say it (`Writer`); empty where that is not known.
     package var maker = ""

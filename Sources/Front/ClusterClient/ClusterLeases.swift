@@ -24,7 +24,7 @@ extension ClusterClient {
             switch (change.subject, change.action) {
             case (.mail, .hold): reports.append(.claim(change.holder))
             case (.mail, .release): reports.append(.release(change.holder))
-            case (.chat, _): break
+            case (.chat, _), (.monitors, _): break
             case (.subscription(let id), .hold):
                 uses.append(
                     SubscriptionUse(

@@ -74,7 +74,10 @@ extension Directory {
     }
 
     package func standing(of id: TokenID, at now: Timestamp) -> Standing {
-        if let token = token(id) { return token.revokedAt == nil ? .usable : .unknown }
+        if let token = token(id) {
+            guard token.revokedAt == nil else { return .unknown }
+            return token.expiresAt.map { now < $0 } ?? true ? .usable : .expired
+        }
         guard let session = session(id), user(session.user) != nil else { return .unknown }
         guard let expiry = expiry(of: session) else { return .usable }
         return now < expiry ? .usable : .expired

@@ -12,6 +12,8 @@ extension Directory {
         if cursor.remaining > 0 { try readAccess(&cursor, bytes) }
         try readSinkHistories(&cursor, bytes)
         try mail.readAlertSection(&cursor, bytes)
+        try monitors.readSection(&cursor, bytes)
+        try tokenTable.readExpiries(&cursor, bytes)
         try cursor.finish()
     }
 
@@ -22,6 +24,8 @@ extension Directory {
         append(to: &bytes, format: knowsOwners ? .removals : .rules)
         appendSinkHistories(to: &bytes)
         mail.appendAlertSection(to: &bytes)
+        monitors.appendSection(to: &bytes)
+        tokenTable.appendExpiries(to: &bytes)
         return bytes
     }
 

@@ -57,6 +57,7 @@ extension Directory {
         case .updateApplication(let change): return update(change, at: time)
         case .deleteApplication(let slug):
             delete(application: slug)
+            monitors.delete(application: slug, at: time)
             settle(nil, of: slug, at: time)
         case .createRole(let row): return create(row)
         case .updateRole(let role, let name, let permissions, let reach):
@@ -83,6 +84,8 @@ extension Directory {
         case .leases(let changes): for change in changes { note(change, at: time) }
         case .pauseSink(let id, let isPaused): pause(sink: id, isPaused, at: time)
         case .changeSink(let id, let change): apply(change, to: id, at: time)
+        case .monitor(let change):
+            for order in monitors.apply(change, at: time) { mail.owe(order, at: time) }
         }
         return true
     }

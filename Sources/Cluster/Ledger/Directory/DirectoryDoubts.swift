@@ -23,6 +23,7 @@ extension Directory {
         case .doubt(let doubt): isNews(doubt)
         case .sink(let report): isNews(report)
         case .compactionPassed(let sequences): !readers(passedBy: sequences).isEmpty
+        case .monitors(let report): monitors.isNews(report)
         default: mail.isNews(report, at: time)
         }
     }
@@ -41,6 +42,13 @@ extension Directory {
     /// Tells developers of doubts and sinks among the reports; one that is no news by now changes nothing.
     mutating func note(_ reports: [MailReport], at time: Timestamp) {
         for case .sink(let report) in reports { note(report, at: time) }
+        for case .monitors(let report) in reports {
+            let (orders, isFull): ([MailOrder], Bool) = monitors.apply(report, at: time)
+            for order in orders { mail.owe(order, at: time) }
+            guard isFull else { continue }
+            let reason: String = "\(MonitorLimits.openIncidents) incidents are open already"
+            mail.notify(.dropped, at: time, reason: reason)
+        }
         for case .compactionPassed(let sequences) in reports {
             noteCompaction(of: sequences, at: time)
         }

@@ -33,6 +33,7 @@ package enum DirectoryObjection: UInt8, CaseIterable, Error, Sendable {
     /// An administrator took the user's records, or made the user without any on purpose.
     case keptOut = 18
     case unknownSubscription = 19
+    case unknownMonitor = 20
 }
 
 extension Directory {
@@ -62,6 +63,10 @@ extension Directory {
                 revokedTokenCount < DirectoryLimits.revokedTokens
             else { throw .full }
             try grant(row, authority)
+            // Otherwise a token could outlast its expiry through one that it makes.
+            if let limit = token(author)?.expiresAt, row.expiresAt.map({ $0 > limit }) ?? true {
+                throw .beyondAuthor
+            }
             guard row.kind == .administrator || self.application(row.application) != nil else {
                 throw .unknownApplication
             }
@@ -163,6 +168,7 @@ extension Directory {
         case .createSubscription(let row): try judge(row, author)
         case .deleteSubscription(let id): try judge(deletionOf: id, author)
         case .changeSink(let id, let change): try validate(change, of: id)
+        case .monitor(let change): try monitors.validate(change)
         case .pauseSink(let id, _):
             guard subscription(id)?.sink != nil else { throw .unknownSubscription }
         case .mail, .knowOwners, .useSubscriptions, .leases: throw .permission
@@ -270,6 +276,7 @@ extension DirectoryChange {
         case .recordReads: ("cluster", "settings")
         case .createSubscription(let row) where row.sink != nil: ("sinks", "create")
         case .pauseSink, .changeSink: ("sinks", "update")
+        case .monitor(let change): change.permission
         // Applications' tokens may have them, too: judged by itself.
         case .createSubscription, .deleteSubscription, .useSubscriptions, .leases: nil
         }

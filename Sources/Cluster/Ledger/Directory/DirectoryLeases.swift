@@ -20,6 +20,8 @@ extension Directory {
         case .mail: mail.leaseRecord
         case .subscription(let id): subscription(id)?.lease
         case .chat(let name): mail.isInUse(target: name) ? mail.leaseRecord(ofTarget: name) : nil
+        case .monitors:
+            monitors.monitors.isEmpty && monitors.holder == nil ? nil : monitors.leaseRecord
         }
     }
 
@@ -29,7 +31,8 @@ extension Directory {
         for row in subscriptionTable.rows(in: .leased) where row.readUntil > time {
             held.append(row.lease)
         }
-        return held + mail.targetLeases.map { mail.leaseRecord(ofTarget: $0.name) }
+        held += mail.targetLeases.map { mail.leaseRecord(ofTarget: $0.name) }
+        return monitors.holder == nil ? held : held + [monitors.leaseRecord]
     }
 
     private mutating func store(_ record: LeaseRecord) {
@@ -39,6 +42,7 @@ extension Directory {
                 record.until == .absent
                 ? nil : MailLease(gateway: record.holder, until: record.until)
         case .chat(let name): mail.store(record, ofTarget: name)
+        case .monitors: monitors.holder = record.until == .absent ? nil : record.holder
         case .subscription(let id):
             subscriptionTable.update(id) { row in
                 row.reader = record.holder

@@ -18,7 +18,10 @@ extension TokenRow: IndexedRow {
         var groups: [Group] = [.created(createdAt), .application(application)]
         guard revokedAt == nil else { return groups }
         groups += [.active, .activeIn(application: application)]
-        if kind == .administrator, permissions.contains("*") { groups.append(.administersCluster) }
+        // One that expires cannot be the last administrator.
+        if kind == .administrator, permissions.contains("*"), expiresAt == nil {
+            groups.append(.administersCluster)
+        }
         if reach == .all { groups.append(.reachesAll) }
         return groups
     }

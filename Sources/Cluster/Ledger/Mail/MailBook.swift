@@ -217,7 +217,7 @@ package struct MailBook: Equatable, Sendable {
                 $0.state == .witnessConflict && $0.rule.hasSameBytes(as: witness)
                     && ($0.readAt == nil || $0.reason == Self.conflictReason(size))
             }
-        case .doubt, .sink, .compactionPassed: return false
+        case .doubt, .sink, .compactionPassed, .monitors: return false
         }
     }
 
@@ -342,8 +342,8 @@ package struct MailBook: Equatable, Sendable {
             notify(.witnessConflict, at: time, reason: Self.conflictReason(size)) {
                 $0.rule = witness
             }
-        // The directory knows applications and sinks.
-        case .doubt, .sink, .compactionPassed: break
+        // The directory knows applications, sinks and monitors.
+        case .doubt, .sink, .compactionPassed, .monitors: break
         }
     }
 
@@ -437,6 +437,7 @@ extension Notification {
         case .alert(let event):
             rule = event.rule
             sequence = event.sequence
+        case .incidents(let notice): rule = "monitor \(notice.items[0].incident.monitorName)"
         }
     }
 }

@@ -16,14 +16,13 @@ struct OwedCounts: Equatable, Sendable {
     mutating func remove(_ order: MailOrder) { count(order, step: -1) }
 
     private mutating func count(_ order: MailOrder, step: Int) {
-        guard case .alert(let event) = order.subject else { return }
-        Self.add(step, to: &byEvent[event.uniqueID])
         if let target = order.target {
             Self.add(step, to: &byTarget[target.name])
             chat += step
-        } else {
-            Self.add(step, to: &mailBySequence[event.sequence])
         }
+        guard case .alert(let event) = order.subject else { return }
+        Self.add(step, to: &byEvent[event.uniqueID])
+        if order.target == nil { Self.add(step, to: &mailBySequence[event.sequence]) }
     }
 
     private static func add(_ step: Int, to count: inout Int?) {

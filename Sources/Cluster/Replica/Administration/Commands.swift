@@ -100,7 +100,9 @@ extension ReplicatedLog {
             return error == .permission || error == .credential ? .refused : .objected(error)
         }
         switch request.command.change {
-        case .createToken, .look: return nil
+        case .createToken(let row):
+            return row.expiresAt != nil && ledger.rules.version < .v4 ? .refused : nil
+        case .look: return nil
         case .revokeToken(let id):
             return ledger.directory.token(id) == nil ? .unknownToken : nil
         case .directory(let change):
@@ -115,6 +117,9 @@ extension ReplicatedLog {
                 return ledger.rules.version < .v4 ? .refused : nil
             case .deleteApplication(let slug) where ledger.hasRetentionPeriod(application: slug):
                 return .objected(.inUse)
+            case .monitor where ledger.rules.version < .v4: return .refused
+            case .monitor(.dismiss(let dismissal)) where dismissal.through >= ledger.nextSequence:
+                return .refused
             case .changeSink where ledger.rules.version < .v4: return .refused
             case .changeSink(_, .resume(let from)) where from > ledger.nextSequence: return .refused
             case .createSession(_, .some) where ledger.rules.version < .v4: return .refused

@@ -28,6 +28,11 @@ extension Replica {
         where mailing.reports.count < PendingMail.limit && !mailing.reports.contains(report) {
             if case .witnessConflict = report, log.ledger.rules.version < .v4 { continue }
             if case .targetBusy = report, log.ledger.rules.version < .v4 { continue }
+            if case .monitors(let new) = report {
+                guard new.position <= log.ledger.nextSequence else { continue }
+                // Only one of them can count, and each may be large.
+                mailing.reports.removeAll { if case .monitors = $0 { true } else { false } }
+            }
             if report == .upgradeAlerts || report == .countRuns { continue }
             mailing.reports.append(report)
             if case .sink(let report) = report, case .released = report.news {

@@ -4,6 +4,8 @@ package import Bytes
 package enum MailSubject: Equatable, Sendable {
     case welcome(UserID)
     case alert(AlertedEvent)
+    /// From `LogRules.v4` on.
+    case incidents(IncidentNotice)
 }
 
 /// An event as a mail tells of it. Texts are cut, so that mail that is owed stays small.
@@ -74,7 +76,7 @@ package struct MailOrder: Equatable, Sendable {
     package init(recipient: String, subject: MailSubject) {
         self.recipient = recipient
         self.subject = subject
-        if case .alert = subject { target = ChatTarget(recipient) } else { target = nil }
+        if case .welcome = subject { target = nil } else { target = ChatTarget(recipient) }
     }
 
     package init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
@@ -83,6 +85,7 @@ package struct MailOrder: Equatable, Sendable {
         switch try cursor.integer(bytes, as: UInt8.self) {
         case 1: subject = .welcome(UserID(try cursor.integer(bytes)))
         case 2: subject = .alert(try AlertedEvent(&cursor, bytes))
+        case 3: subject = .incidents(try IncidentNotice(&cursor, bytes))
         default: throw ByteDefect(offset: cursor.offset - 1)
         }
         self.init(recipient: recipient, subject: subject)
@@ -97,6 +100,9 @@ package struct MailOrder: Equatable, Sendable {
         case .alert(let event):
             bytes.append(2)
             event.append(to: &bytes)
+        case .incidents(let notice):
+            bytes.append(3)
+            notice.append(to: &bytes)
         }
     }
 }
@@ -142,6 +148,8 @@ package enum MailReport: Equatable, Sendable {
     case countRuns
     /// The chat target of this name wants no request before this time. From `LogRules.v4` on.
     case targetBusy(String, until: Timestamp)
+    /// From `LogRules.v4` on.
+    case monitors(MonitorReport)
 
     /// The report as rules before `LogRules.v3` know it; nil where they know none.
     package var older: MailReport? {
@@ -151,7 +159,7 @@ package enum MailReport: Equatable, Sendable {
             .failed(mail, attempt: attempt, reason: reason)
         case .slow(let mail): .overdue(mail)
         case .witnessConflict: nil
-        case .upgradeAlerts, .countRuns, .targetBusy: nil
+        case .upgradeAlerts, .countRuns, .targetBusy, .monitors: nil
         case .doubt, .sink, .compactionPassed: nil
         case .claim, .delivered, .failed, .overdue, .release: self
         }
@@ -187,6 +195,7 @@ package enum MailReport: Equatable, Sendable {
         case 40: self = .compactionPassed(try cursor.sequences(bytes))
         case 30: self = .upgradeAlerts
         case 32: self = .countRuns
+        case 60: self = .monitors(try MonitorReport(&cursor, bytes))
         case 31:
             let name: String = try cursor.text(bytes)
             guard ChatTarget.isName(name) else { throw ByteDefect(offset: place) }
@@ -233,6 +242,9 @@ package enum MailReport: Equatable, Sendable {
             report.append(to: &bytes)
         case .upgradeAlerts: bytes.append(30)
         case .countRuns: bytes.append(32)
+        case .monitors(let report):
+            bytes.append(60)
+            report.append(to: &bytes)
         case .targetBusy(let name, let until):
             bytes.append(31)
             bytes.append(counted: name)

@@ -86,7 +86,7 @@ extension MailRules {
     }
 
     /// Whether a text can be the address of somebody: what mail servers refuse is theirs to say.
-    static func isAddress(_ text: String) -> Bool {
+    package static func isAddress(_ text: String) -> Bool {
         let parts = text.split(separator: "@", omittingEmptySubsequences: false)
         return parts.count == 2 && parts.allSatisfy { !$0.isEmpty } && text.utf8.count <= 254
             && text.utf8.allSatisfy {

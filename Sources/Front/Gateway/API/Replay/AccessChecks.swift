@@ -53,6 +53,9 @@ struct AccessChecks {
         {
             earliestExpiry = min(earliestExpiry ?? expiry, expiry)
         }
+        if let expiry = state.directory?.token(access.credential.id)?.expiresAt {
+            earliestExpiry = min(earliestExpiry ?? expiry, expiry)
+        }
         return true
     }
 }
@@ -63,7 +66,8 @@ extension DirectoryCommand.Change {
         switch self {
         case .createToken, .addHold, .removeHold, .erase, .look, .directory(.createUser),
             .directory(.useSessions), .directory(.mail), .directory(.createSubscription),
-            .directory(.useSubscriptions), .directory(.leases), .directory(.changeSink):
+            .directory(.useSubscriptions), .directory(.leases), .directory(.changeSink),
+            .directory(.monitor):
             false
         default: true
         }

@@ -1,0 +1,223 @@
+package import Records
+
+// Invariants:
+// - committed state, the same on every replica, and on every gateway that has heard as much
+// - an open incident has a monitor, and no other open incident has its key
+// - a report is applied whole, together with its position and its messages, or not at all
+
+/// A monitor with what the log adds to its definition. Times are the log's.
+package struct MonitorRow: Equatable, Identifiable, Sendable {
+    /// From 1, never given twice.
+    package let id: UInt64
+    package internal(set) var definition: MonitorDefinition
+    package let createdAt: Timestamp
+    /// When its rule was last changed. No run is expected before that.
+    package internal(set) var changedAt: Timestamp
+    /// Due times until then have been compared with its runs.
+    package internal(set) var checkedThrough: Timestamp
+    package internal(set) var mutedUntil: Timestamp?
+
+    package var name: String { definition.name }
+
+    package func isMuted(at time: Timestamp) -> Bool { mutedUntil.map { time < $0 } ?? false }
+}
+
+/// Monitors, their incidents, and the problems that people have dismissed.
+package struct MonitorBook: Equatable, Sendable {
+    struct DismissalKey: Hashable {
+        let script: UInt64
+        let problem: ScriptProblem
+    }
+
+    /// In ascending order of names.
+    package internal(set) var monitors: [MonitorRow] = []
+    package internal(set) var incidents: IncidentTable = IncidentTable()
+    var dismissals: [DismissalKey: Dismissal] = [:]
+    /// Counts the commands and reports that were applied.
+    package internal(set) var revision: UInt64 = 0
+    /// Events before it have caused all their transitions; nil until a report says so.
+    package internal(set) var position: Sequence?
+    /// The gateway that evaluates.
+    var holder: Identifier?
+    var monitorCount: UInt64 = 0
+    /// Derived.
+    var namesByID: [UInt64: String] = [:]
+
+    package init() {}
+
+    package func monitor(named name: String) -> MonitorRow? {
+        offset(of: name).map { monitors[$0] }
+    }
+
+    package func monitor(_ id: UInt64) -> MonitorRow? { namesByID[id].flatMap(monitor(named:)) }
+
+    package func dismissal(of script: UInt64, _ problem: ScriptProblem) -> Dismissal? {
+        dismissals[DismissalKey(script: script, problem: problem)]
+    }
+
+    package var dismissalCount: Int { dismissals.count }
+
+    package var leaseRecord: LeaseRecord {
+        LeaseRecord(
+            subject: .monitors, generation: .permanent, termNanoseconds: LeaseTerm.mailNanoseconds,
+            holder: holder ?? Identifier(high: 0, low: 0),
+            until: holder == nil ? .absent : .untilReleased)
+    }
+
+    private func offset(of name: String) -> Int? {
+        let offset: Int = monitors.partitionPoint { $0.name < name }
+        return offset < monitors.count && monitors[offset].name == name ? offset : nil
+    }
+
+    // MARK: Commands
+
+    func validate(_ change: MonitorChange) throws(DirectoryObjection) {
+        switch change {
+        case .create(let definition):
+            guard offset(of: definition.name) == nil else { throw .exists }
+            guard monitors.count < MonitorLimits.monitors else { throw .full }
+        case .update(let definition):
+            guard offset(of: definition.name) != nil else { throw .unknownMonitor }
+        case .delete(let name), .mute(let name, _), .test(let name):
+            guard offset(of: name) != nil else { throw .unknownMonitor }
+        case .dismiss, .undismiss: break
+        }
+    }
+
+    /// Returns the messages that it causes. A change of an unknown monitor does nothing.
+    mutating func apply(_ change: MonitorChange, at time: Timestamp) -> [MailOrder] {
+        revision += 1
+        var notices: NoticeBatch = NoticeBatch()
+        switch change {
+        case .create(let definition): create(definition, at: time)
+        case .update(let definition): update(definition, at: time)
+        case .delete(let name): delete(at: time) { $0.name == name }
+        case .mute(let name, let until):
+            if let offset = offset(of: name) { monitors[offset].mutedUntil = until }
+        case .test(let name):
+            if let row = monitor(named: name) { notices.addTest(of: row, at: time) }
+        case .dismiss(let dismissal): add(dismissal, at: time)
+        case .undismiss(let script, let problem):
+            dismissals[DismissalKey(script: script, problem: problem)] = nil
+        }
+        return notices.orders
+    }
+
+    private mutating func create(_ definition: MonitorDefinition, at time: Timestamp) {
+        guard offset(of: definition.name) == nil else { return }
+        monitorCount += 1
+        let row: MonitorRow = MonitorRow(
+            id: monitorCount, definition: definition, createdAt: time, changedAt: time,
+            checkedThrough: time)
+        monitors.insert(row, at: monitors.partitionPoint { $0.name < definition.name })
+        namesByID[row.id] = row.name
+    }
+
+    /// Open incidents stay. The gateway that evaluates closes those that the new rule does not find.
+    private mutating func update(_ definition: MonitorDefinition, at time: Timestamp) {
+        guard let offset = offset(of: definition.name) else { return }
+        if monitors[offset].definition.rule != definition.rule {
+            (monitors[offset].changedAt, monitors[offset].checkedThrough) = (time, time)
+        }
+        monitors[offset].definition = definition
+    }
+
+    private mutating func delete(at time: Timestamp, where isGone: (MonitorRow) -> Bool) {
+        let ids: Set<UInt64> = Set(monitors.filter(isGone).map(\.id))
+        for incident in incidents.open where ids.contains(incident.key.monitor) {
+            incidents.close(
+                incident.key, Incident.Closure(time: time, ending: .monitorChanged, run: nil))
+        }
+        monitors.removeAll { ids.contains($0.id) }
+        for id in ids { namesByID[id] = nil }
+        // The next monitor starts at the end of the log.
+        if monitors.isEmpty { position = nil }
+    }
+
+    /// Monitors that see only this application go with it.
+    mutating func delete(application slug: String, at time: Timestamp) {
+        let count: Int = monitors.count
+        delete(at: time) {
+            $0.definition.rule.reach == .own && $0.definition.rule.application == slug
+        }
+        if monitors.count != count { revision += 1 }
+    }
+
+    private mutating func add(_ new: Dismissal, at time: Timestamp) {
+        let key: DismissalKey = DismissalKey(script: new.script, problem: new.problem)
+        var dismissal: Dismissal = new
+        dismissal.through = max(new.through, dismissals[key]?.through ?? .zero)
+        dismissal.dismissedAt = time
+        dismissals[key] = dismissal
+        guard dismissals.count > MonitorLimits.dismissals,
+            let oldest = dismissals.values.min(by: Self.isOlder)
+        else { return }
+        dismissals[DismissalKey(script: oldest.script, problem: oldest.problem)] = nil
+    }
+
+    static func isOlder(_ left: Dismissal, _ right: Dismissal) -> Bool {
+        (left.dismissedAt, left.script, left.problem) < (
+            right.dismissedAt, right.script, right.problem
+        )
+    }
+
+    // MARK: Reports
+
+    package func isNews(_ report: MonitorReport) -> Bool {
+        report.revision == revision && !monitors.isEmpty
+    }
+
+    /// Returns the messages that it causes, and whether an incident found no room.
+    mutating func apply(
+        _ report: MonitorReport, at time: Timestamp
+    ) -> (orders: [MailOrder], isFull: Bool) {
+        guard isNews(report) else { return ([], false) }
+        revision += 1
+        position = max(position ?? .zero, report.position)
+        var notices: NoticeBatch = NoticeBatch()
+        var isFull: Bool = false
+        for transition in report.transitions {
+            switch transition {
+            case .open(let key, let cause):
+                guard let row = monitor(key.monitor), incidents[key] == nil else { continue }
+                isFull = !incidents.insert(key, monitorName: row.name, cause, at: time) || isFull
+                announce(key, at: time, &notices)
+            case .announce(let key): announce(key, at: time, &notices)
+            case .close(let key, let ending, let run):
+                let closure: Incident.Closure = Incident.Closure(
+                    time: time, ending: ending, run: run)
+                guard let incident = incidents.close(key, closure), let row = monitor(key.monitor),
+                    incident.announcedAt != nil, !row.isMuted(at: time)
+                else { continue }
+                notices.add(.closed, incident, of: row)
+            case .checked(let id, let through):
+                guard let offset = namesByID[id].flatMap(offset(of:)) else { continue }
+                monitors[offset].checkedThrough = max(monitors[offset].checkedThrough, through)
+            }
+        }
+        return (notices.orders, isFull)
+    }
+
+    private mutating func announce(
+        _ key: IncidentKey, at time: Timestamp, _ notices: inout NoticeBatch
+    ) {
+        guard let row = monitor(key.monitor), let incident = incidents[key],
+            !row.isMuted(at: time), !row.definition.delivery.targets.isEmpty,
+            incident.announcedAt != time
+        else { return }
+        incidents.noteAnnouncement(of: key, at: time)
+        notices.add(incident.announcedAt == nil ? .opened : .reminder, incident, of: row)
+    }
+
+    // MARK: A restore
+
+    /// For a new cluster on a log that ends before `end`: later sequences will belong to other events.
+    mutating func rewind(to end: Sequence) {
+        guard revision > 0 else { return }
+        revision += 1
+        holder = nil
+        position = position.map { min($0, end) }
+        incidents.forgetRuns(from: end)
+        dismissals = dismissals.filter { $0.value.through < end }
+    }
+}

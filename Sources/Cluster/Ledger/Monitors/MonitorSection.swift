@@ -1,0 +1,57 @@
+import Bytes
+import Records
+
+// Monitors in the state table and on the way to gateways. The section exists only after the first
+// command about them, so older logs keep their digests.
+
+extension MonitorBook {
+    private static let sectionTag: UInt8 = 60
+
+    func appendSection(to bytes: inout [UInt8]) {
+        guard revision > 0 else { return }
+        bytes.append(Self.sectionTag)
+        bytes.append(littleEndian: revision)
+        bytes.append(optional: position)
+        bytes.append(holder == nil ? 0 : 1)
+        holder?.append(to: &bytes)
+        bytes.append(littleEndian: monitorCount)
+        bytes.append(littleEndian: UInt32(monitors.count))
+        for row in monitors {
+            bytes.append(littleEndian: row.id)
+            row.definition.append(to: &bytes)
+            for time in [row.createdAt, row.changedAt, row.checkedThrough] {
+                bytes.append(littleEndian: time.microseconds)
+            }
+            bytes.append(optional: row.mutedUntil)
+        }
+        incidents.append(to: &bytes)
+        bytes.append(littleEndian: UInt32(dismissals.count))
+        for dismissal in dismissals.values.sorted(by: Self.isOlder) { dismissal.append(to: &bytes) }
+    }
+
+    mutating func readSection(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
+        guard cursor.remaining > 0, bytes[cursor.offset] == Self.sectionTag else { return }
+        _ = try cursor.take(1)
+        revision = try cursor.counter(bytes)
+        position = try cursor.optionalSequence(bytes)
+        if try cursor.flag(bytes) {
+            holder = Identifier(bytes, at: try cursor.take(Identifier.encodedSize).lowerBound)
+        }
+        monitorCount = try cursor.counter(bytes)
+        for _ in 0..<(try cursor.integer(bytes, as: UInt32.self)) {
+            let row: MonitorRow = MonitorRow(
+                id: try cursor.integer(bytes), definition: try MonitorDefinition(&cursor, bytes),
+                createdAt: try cursor.time(bytes), changedAt: try cursor.time(bytes),
+                checkedThrough: try cursor.time(bytes), mutedUntil: try cursor.optionalTime(bytes))
+            guard row.id <= monitorCount, namesByID.updateValue(row.name, forKey: row.id) == nil,
+                monitors.last.map({ $0.name < row.name }) ?? true
+            else { throw ByteDefect(offset: cursor.offset) }
+            monitors.append(row)
+        }
+        incidents = try IncidentTable(&cursor, bytes)
+        for dismissal in try cursor.list(bytes, Dismissal.init) {
+            dismissals[DismissalKey(script: dismissal.script, problem: dismissal.problem)] =
+                dismissal
+        }
+    }
+}

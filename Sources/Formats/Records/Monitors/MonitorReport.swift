@@ -1,0 +1,81 @@
+import Bytes
+
+/// What the gateway that evaluates monitors has found. It counts only if no other report or command
+/// about monitors was applied since `revision`. So a report that comes twice or late changes nothing.
+package struct MonitorReport: Equatable, Sendable {
+    package enum Transition: Equatable, Sendable {
+        /// Ignored if that incident is open.
+        case open(IncidentKey, IncidentCause)
+        case close(IncidentKey, IncidentEnding, run: Sequence?)
+        /// Sends a reminder, or the first message after a muting.
+        case announce(IncidentKey)
+        /// The monitor's due times until then have been compared with its runs.
+        case checked(monitor: UInt64, through: Timestamp)
+    }
+
+    /// Transitions of one report. More wait for the next.
+    package static let limit: Int = 16_384
+
+    /// The `MonitorBook.revision` that it continues.
+    package let revision: UInt64
+    /// Events before this sequence have caused all their transitions.
+    package let position: Sequence
+    package let transitions: [Transition]
+
+    package init(revision: UInt64, position: Sequence, transitions: [Transition]) {
+        precondition(transitions.count <= Self.limit, "\(transitions.count) transitions at once")
+        self.revision = revision
+        self.position = position
+        self.transitions = transitions
+    }
+
+    init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
+        revision = try cursor.integer(bytes)
+        position = try cursor.optionalSequence(bytes) ?? .zero
+        transitions = try cursor.list(bytes, limit: Self.limit, Self.transition)
+    }
+
+    private static func transition(
+        _ cursor: inout ByteCursor, _ bytes: Span<UInt8>
+    ) throws(ByteDefect) -> Transition {
+        switch try cursor.integer(bytes, as: UInt8.self) {
+        case 1: return .open(try IncidentKey(&cursor, bytes), try IncidentCause(&cursor, bytes))
+        case 2:
+            return .close(
+                try IncidentKey(&cursor, bytes), try cursor.enumeration(bytes),
+                run: try cursor.optionalSequence(bytes))
+        case 3: return .announce(try IncidentKey(&cursor, bytes))
+        case 4:
+            return .checked(
+                monitor: try cursor.integer(bytes),
+                through: try cursor.optionalTime(bytes) ?? .absent)
+        default: throw ByteDefect(offset: cursor.offset - 1)
+        }
+    }
+
+    func append(to bytes: inout [UInt8]) {
+        bytes.append(littleEndian: revision)
+        bytes.append(littleEndian: position.value)
+        bytes.append(littleEndian: UInt32(transitions.count))
+        for transition in transitions {
+            switch transition {
+            case .open(let key, let cause):
+                bytes.append(1)
+                key.append(to: &bytes)
+                cause.append(to: &bytes)
+            case .close(let key, let ending, let run):
+                bytes.append(2)
+                key.append(to: &bytes)
+                bytes.append(ending.rawValue)
+                bytes.append(optional: run)
+            case .announce(let key):
+                bytes.append(3)
+                key.append(to: &bytes)
+            case .checked(let monitor, let through):
+                bytes.append(4)
+                bytes.append(littleEndian: monitor)
+                bytes.append(littleEndian: through.microseconds)
+            }
+        }
+    }
+}
