@@ -40,6 +40,11 @@ package struct SliceRequest: Equatable, Sendable {
         case records = 12
         /// Nothing of each: an `Aggregate` of all of them.
         case aggregate = 13
+        /// Its start, duration and outcome, by script and host: a list of `RunSeries`.
+        case runs = 14
+
+        /// Whether a slice has one table for all its matches, which columns can give.
+        package var isTable: Bool { self == .aggregate || self == .runs }
 
         /// Whether it has a row for every sequence, whatever the filter says.
         package var isEvidence: Bool { self == .evidence || self == .signedEvidence }
@@ -62,6 +67,8 @@ package struct SliceRequest: Equatable, Sendable {
     package var export: ExportOptions = ExportOptions()
     /// Sent only with the form `aggregate`.
     package var grouping: Grouping = Grouping()
+    /// Sent only with the form `runs`.
+    package var runs: RunSelection = RunSelection()
     /// Matches after which the slice ends.
     package var matchLimit = UInt32.max
     /// Bytes of rows after which it ends.
@@ -91,6 +98,7 @@ package struct SliceRequest: Equatable, Sendable {
         self.form = form
         if form == .export { export = try ExportOptions(&cursor, bytes) }
         if form == .aggregate { grouping = try Grouping(&cursor, bytes) }
+        if form == .runs { runs = try RunSelection(&cursor, bytes) }
         matchLimit = try cursor.integer(bytes)
         byteLimit = try cursor.integer(bytes)
         waits = try cursor.integer(bytes, as: UInt8.self) != 0
@@ -113,6 +121,7 @@ package struct SliceRequest: Equatable, Sendable {
         payload.append(form.rawValue)
         if form == .export { export.append(to: &payload) }
         if form == .aggregate { grouping.append(to: &payload) }
+        if form == .runs { runs.append(to: &payload) }
         payload.append(littleEndian: matchLimit)
         payload.append(littleEndian: byteLimit)
         payload.append(waits ? 1 : 0)

@@ -104,8 +104,8 @@ struct SliceReading {
         let isOpen = filter.newestBefore.map { $0 > job.indexed } ?? false
         matchLimit = min(
             isOpen ? max(asked, ReadJob.openMatches) : asked,
-            // So an aggregate always fits a frame.
-            isSettled || job.request.form == .aggregate ? settled : .max)
+            // So a table always fits a frame.
+            isSettled || job.request.form.isTable ? settled : .max)
         byteLimit = min(Int(job.request.byteLimit), ReadJob.rowBytes)
         room = job.entryLimit
         next = job.head.next
@@ -324,7 +324,8 @@ struct SliceReading {
         case .removed: return takeRemoved(stored, sequence)
         case .removalRecords: return try takeRemovalRecord(stored, of: entry, sequence, recordedAt)
         case .records: return try takeStored(stored, of: entry, sequence, recordedAt)
-        case .count, .places, .rows, .summaries, .sums, .aggregate, .moments, .listings, .export:
+        case .count, .places, .rows, .summaries, .sums, .aggregate, .runs, .moments, .listings,
+            .export:
             break
         }
         let isExempt: Bool = filter.wantsAllAdministration && stored.resource == .administration
@@ -393,7 +394,7 @@ struct SliceReading {
             return exportErased(sequence, recordedAt, leafHash, isNamed: isNamed)
         }
         // An erased event has nothing that could be summed.
-        guard job.request.form != .sums, job.request.form != .aggregate,
+        guard job.request.form != .sums, !job.request.form.isTable,
             filter.acceptsErased(isNamed: isNamed)
         else { return }
         let start = found.rows.count
@@ -435,7 +436,8 @@ struct SliceReading {
                 noteBytes: 200, includesOutcome: job.includesOutcome, to: &found.rows)
         case .sums: EventSums.appendFacts(record, in: bytes, to: &found.rows)
         case .aggregate:
-            AggregateFacts.append(record, in: bytes, job.request.grouping, to: &found.rows)
+            RunFacts.append(record, in: bytes, job.request.grouping.attributes, to: &found.rows)
+        case .runs: RunFacts.append(record, in: bytes, RunTable.attributes, to: &found.rows)
         }
         keep(
             sequence, startedAt: record.startedAt, key, rowFrom: start,

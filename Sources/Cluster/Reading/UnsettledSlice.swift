@@ -133,7 +133,8 @@ package struct UnsettledSlice: Sendable {
                 switch request.form {
                 case .count: break
                 case .sums: rows = sums
-                case .aggregate: rows = AggregateFacts.aggregate(found, request.grouping)
+                case .aggregate: rows = RunFacts.aggregate(found, request.grouping)
+                case .runs: rows = RunFacts.table(found, request.runs)
                 case .places, .rows, .summaries, .moments, .listings, .evidence, .signedEvidence,
                     .removed, .removalRecords, .records:
                     slice.places = matches.map(\.place)

@@ -9,8 +9,9 @@ package struct CountedRun: Equatable, Sendable {
     /// The duration of a run without a stop_time.
     package static let running: UInt64 = .max
 
-    @usableFromInline let sequenceNumber: UInt64
-    @usableFromInline let start: Int64
+    @usableFromInline package let sequenceNumber: UInt64
+    /// In microseconds.
+    @usableFromInline package let start: Int64
     /// In microseconds, or `running`.
     @usableFromInline package var duration: UInt64
     @usableFromInline package var isFailed: Bool
@@ -31,6 +32,12 @@ package struct CountedRun: Equatable, Sendable {
         self.start = start
         self.duration = duration
         self.isFailed = isFailed
+    }
+
+    /// Orders runs by their starts, and then by their sequences.
+    @inlinable
+    package func precedes(_ other: CountedRun) -> Bool {
+        start == other.start ? sequenceNumber < other.sequenceNumber : start < other.start
     }
 
     /// 0 for a run that stopped before it started, or whose times could not be read.

@@ -4,7 +4,7 @@ import PeerWire
 import Records
 
 /// Feeds an `Aggregate` from the rows of blocks.
-struct BlockAggregation {
+struct BlockAggregation: BlockConsumer {
     /// An attribute that runs are grouped by, in one block.
     private struct Attribute {
         let codes: IntegerColumn
@@ -21,7 +21,7 @@ struct BlockAggregation {
     /// Work for adding a run to one sum.
     private static let runWork: Int = 10
 
-    private(set) var aggregate: Aggregate
+    private var aggregate: Aggregate
     private let store: ColumnStore
     private let columns: [Column]
     /// The sums that a run is added to.
@@ -37,12 +37,11 @@ struct BlockAggregation {
 
     var hasRoom: Bool { aggregate.heldBytes < store.settings.aggregateBytes }
 
-    /// Adds the first of `rows`, and more while there is room. Returns how many; after a defect none.
+    func append(to bytes: inout [UInt8]) { aggregate.append(to: &bytes) }
+
     mutating func add(_ rows: Span<Int32>, of block: ColumnBlock) throws(ByteDefect) -> Int {
-        let startColumn: IntegerColumn = try block.numbers(.startedAt)
-        let durationColumn: IntegerColumn = try block.numbers(.duration)
-        let finished: RowSet = try block.rows(with: .finished)
-        let failed: RowSet = try block.rows(with: .failed)
+        let size: Int = min(Self.batchLimit, rows.count)
+        var reader: RunBatch = try RunBatch(block, size: size)
         var attributes: [Attribute] = []
         for column in columns {
             let dictionary: ValueDictionary = try block.dictionary(column)
@@ -52,13 +51,7 @@ struct BlockAggregation {
                     groups: [Int](repeating: -1, count: dictionary.count)))
             store.add(work: 50 * min(dictionary.count, rows.count))
         }
-        let size: Int = min(Self.batchLimit, rows.count)
-        var starts: [UInt64] = [UInt64](repeating: 0, count: size)
-        var numbers: [UInt64] = starts
-        var runs: [CountedRun] = [CountedRun](
-            repeating: CountedRun(
-                sequence: .zero, startedAt: .absent, duration: 0, isFailed: false),
-            count: size)
+        var numbers: [UInt64] = [UInt64](repeating: 0, count: size)
         var groups: [Int] = [Int](repeating: 0, count: size * columns.count)
         var added: Int = 0
         while added < rows.count, added == 0 || hasRoom {
@@ -66,9 +59,8 @@ struct BlockAggregation {
             let count: Int = min(
                 max(room / (sumCount * Self.growthBytes), 1), Self.batchLimit, rows.count - added)
             let batch: Span<Int32> = rows.extracting(added..<added + count)
-            startColumn.gather(batch, into: &starts)
-            durationColumn.gather(batch, into: &numbers)
-            Self.fill(&runs, batch, base: block.base, starts.span, numbers.span, finished, failed)
+            reader.read(batch)
+            let runs: [CountedRun] = reader.runs
             for index in attributes.indices {
                 attributes[index].codes.gather(batch, into: &numbers)
                 resolve(
@@ -81,22 +73,6 @@ struct BlockAggregation {
         }
         store.add(work: added * sumCount * Self.runWork)
         return added
-    }
-
-    private static func fill(
-        _ runs: inout [CountedRun], _ rows: Span<Int32>, base: UInt64, _ starts: Span<UInt64>,
-        _ durations: Span<UInt64>, _ finished: RowSet, _ failed: RowSet
-    ) {
-        var output: MutableSpan<CountedRun> = runs.mutableSpan
-        let running: UInt64 = CountedRun.running
-        for index in 0..<rows.count {
-            let row: Int = Int(rows[index])
-            output[index] = CountedRun(
-                sequenceNumber: base &+ UInt64(truncatingIfNeeded: row),
-                start: IntegerColumn.microseconds(ofNumber: starts[index]),
-                duration: finished.contains(row) ? durations[index] : running,
-                isFailed: failed.contains(row))
-        }
     }
 
     /// Writes the group of each code, for the attribute at `index`.

@@ -7,7 +7,7 @@ import Records
 // - the slice has exactly the matches in front of `next`, as a scan would find them
 // - whatever goes wrong ends the slice. If it has not advanced by then, the job scans
 
-/// Answers a slice of the form `count` or `aggregate` from columns.
+/// Answers a slice of the form `count`, `aggregate` or `runs` from columns.
 struct ColumnCount {
     private let request: SliceRequest
     private let view: ColumnView
@@ -15,7 +15,7 @@ struct ColumnCount {
     private let store: ColumnStore
     private let filter: BlockFilter
     private var records: RecordCheck
-    private var aggregation: BlockAggregation?
+    private var consumer: (any BlockConsumer)?
     private var supersession: Supersession?
     private var matchCount: Int = 0
 
@@ -30,7 +30,8 @@ struct ColumnCount {
         self.store = store
         filter = BlockFilter(request.filter, store.settings)
         records = RecordCheck(job, source)
-        if request.form == .aggregate { aggregation = BlockAggregation(request.grouping, store) }
+        if request.form == .aggregate { consumer = BlockAggregation(request.grouping, store) }
+        if request.form == .runs { consumer = BlockRuns(request, store) }
     }
 
     /// nil if it could not advance.
@@ -49,7 +50,7 @@ struct ColumnCount {
                 }
             }
             rest = rest.after(done, isFalling: isFalling)
-            guard done == part.sequences, aggregation?.hasRoom ?? true else { break }
+            guard done == part.sequences, consumer?.hasRoom ?? true else { break }
         }
         guard rest != range else { return nil }
         var slice: Slice = Slice(head: head)
@@ -61,7 +62,7 @@ struct ColumnCount {
             slice.head.next = isLast ? plan.whole.upperBound : rest.lowerBound
         }
         slice.matchCount = UInt32(matchCount)
-        aggregation?.aggregate.append(to: &slice.rows)
+        consumer?.append(to: &slice.rows)
         return slice
     }
 
@@ -96,9 +97,9 @@ struct ColumnCount {
         }
         let found: Int = matches.certain.count
         var taken: Int = min(found, Int(request.matchLimit) - matchCount)
-        if taken < found || aggregation != nil && found > 0 {
+        if taken < found || consumer != nil && found > 0 {
             let ordered: [Int32] = matches.certain.rows(isFalling: request.isFalling)
-            taken = try aggregation?.add(ordered.span.extracting(0..<taken), of: block) ?? taken
+            taken = try consumer?.add(ordered.span.extracting(0..<taken), of: block) ?? taken
             if taken < found {
                 let next: Sequence = Sequence(block.base + UInt64(ordered[taken]))
                 done = range.before(next, isFalling: request.isFalling)

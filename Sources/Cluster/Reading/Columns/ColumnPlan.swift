@@ -28,11 +28,11 @@ extension ReadContext {
         let filter: EventFilter = request.filter
         guard let columnFiles, !stretch.isEmpty, request.named.isEmpty, filter.uniqueID == nil,
             filter.resources == .auditEvents, request.matchLimit > 0,
-            request.form == .aggregate || !filter.acceptsErased(isNamed: false)
+            request.form.isTable || !filter.acceptsErased(isNamed: false)
         else { return nil }
         var tail: [SegmentEntrySource]?
         switch request.form {
-        case .count, .aggregate: tail = appliedTail()
+        case .count, .aggregate, .runs: tail = appliedTail()
         case .places, .rows, .summaries, .sums, .listings, .export, .records: break
         case .moments, .evidence, .signedEvidence, .removed, .removalRecords: return nil
         }
