@@ -1,0 +1,76 @@
+// Monitors and their previews in words.
+
+import { make, plural } from "./dom.js";
+import { TARGET_KINDS, exactLength, isChatTarget } from "./monitor-fields.js";
+import { PROBLEMS, timeElement } from "./problems.js";
+import { nameOf } from "./script-data.js";
+import { currentZone, whole } from "./time.js";
+
+/** @typedef {import("./api.js").Row} Row */
+
+/** @type {Record<number, string>} */
+const UNIT_NAMES = { 1: "second", 60: "minute", 3600: "hour", 86400: "day" };
+const PREVIEW_EXAMPLES = 5;
+
+/** @param {number} seconds */
+function lengthText(seconds) {
+  const { count, unit } = exactLength(seconds);
+  return plural(count, UNIT_NAMES[unit]);
+}
+
+/**
+ * What a monitor reports, as a sentence.
+ * @param {Row} monitor
+ */
+export function ruleText(monitor) {
+  const schedule = monitor.cron ? `“${monitor.cron.replaceAll(" ", "\u00a0")}”${monitor.time_zone ? ` in ${monitor.time_zone}` : ""}`
+    : monitor.interval_seconds ? `due every ${lengthText(monitor.interval_seconds)}` : monitor.observed_schedule && "observed schedule";
+  const grace = monitor.grace_seconds ? `, ${lengthText(monitor.grace_seconds)} of grace` : "";
+  const parts = [
+    monitor.failures > 0 && (monitor.failures > 1 ? `${monitor.failures} failures in a row` : "failures"),
+    schedule && `${monitor.misses > 1 ? `${monitor.misses} missed runs in a row` : "missed runs"} (${schedule}${grace})`,
+    monitor.max_duration_seconds > 0 && `runs over ${lengthText(monitor.max_duration_seconds)}`, monitor.hung && "hanging runs", monitor.slower && "slowdowns",
+  ].filter(Boolean).map(String);
+  const per = monitor.per === "script" ? ", for each script" : monitor.per === "host" ? ", for each script and host" : "";
+  return parts.length ? `Reports ${new Intl.ListFormat("en-GB").format(parts)}${per}.` : "Reports nothing.";
+}
+
+/** @param {string} target */
+export function targetText(target) {
+  const [kind, name] = target.split(":");
+  return isChatTarget(target) ? `${TARGET_KINDS[kind] ?? kind}: ${name}` : target;
+}
+
+/**
+ * Why messages may not arrive. Only this gateway's set-up is known; another gateway may have what it lacks.
+ * @param {string[]} targets @param {Row | null} available the response of /v1/targets @returns {string[]}
+ */
+export function deliveryWarnings(targets, available) {
+  if (!targets.length) return ["No target: incidents are listed, but nobody is told."];
+  if (!available) return [];
+  const missing = targets.filter(isChatTarget).map((target) => target.split(":")[1]).filter((name) => !available.targets.includes(name));
+  return [
+    ...(!available.mail && !targets.every(isChatTarget) ? ["Mail is not set up on this gateway."] : []),
+    ...missing.map((name) => `This gateway has no chat target ${name}.`),
+  ];
+}
+
+/**
+ * The next due times, and the incidents that a rule would have opened.
+ * @param {Row} preview
+ */
+export function previewParts(preview) {
+  const kinds = Object.keys(PROBLEMS).filter((problem) => preview.incidents[problem] > 0);
+  const total = kinds.reduce((sum, problem) => sum + preview.incidents[problem], 0);
+  const examples = preview.examples.slice(0, PREVIEW_EXAMPLES);
+  return [
+    preview.next_due?.length > 0 && [make("h3", null, `Next due (${currentZone()})`), make("ul", { id: "preview-due" }, preview.next_due.map((/** @type {string} */ time) => make("li", null, whole(time))))],
+    make("h3", null, `In the last ${plural(preview.days, "day")}`),
+    make("p", { id: "preview-count" }, "It would have opened ", make("b", null, plural(total, "incident")), `, in ${plural(preview.runs, "run")} of ${plural(preview.scripts, "script")}.`),
+    !preview.complete && make("p", { class: "warn" }, "Not all runs could be read, so these numbers may be wrong."),
+    preview.complete && !preview.runs && make("p", { class: "warn" }, "No run of these days matches the query."),
+    total > 0 && make("p", { class: "soft" }, kinds.map((problem) => `${PROBLEMS[problem].label}: ${preview.incidents[problem].toLocaleString("en")}`).join(" · ")),
+    examples.length > 0 && [make("h3", null, "Examples"), make("ul", null, examples.map((/** @type {Row} */ example) => make("li", null, timeElement(example.at), " · ",
+      PROBLEMS[example.problem].label.toLowerCase(), example.script_name && make("small", null, nameOf(example.script_name), example.host_name ? [" on ", nameOf(example.host_name)] : null))))],
+  ].flat();
+}

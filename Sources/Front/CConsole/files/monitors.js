@@ -1,0 +1,153 @@
+// Open incidents, the monitors with what can be done to them, and closed incidents.
+
+import { ask } from "./api.js";
+import { find, make, plural, say } from "./dom.js";
+import { field, formDialog } from "./forms.js";
+import { incidentTable } from "./incidents.js";
+import { agreed } from "./lists.js";
+import { ALL_SCRIPTS, createMonitor, editMonitor, monitorPath, readTargets } from "./monitor-form.js";
+import { deliveryWarnings, ruleText, targetText } from "./monitor-text.js";
+import { timeElement } from "./problems.js";
+import { address } from "./query.js";
+import { keepFresh, newestOnly, replaceKeepingFocus } from "./refresh.js";
+import { explainOlderRelease, notice } from "./script-data.js";
+import { may } from "./session.js";
+import { currentZone, fromField, moment, toField } from "./time.js";
+
+/**
+ * @typedef {import("./api.js").Row} Row
+ * @typedef {{ open: number, closed: number, monitors: number }} Lengths how many rows of each list are wanted
+ * @typedef {(permission: string, text: string, act: () => Promise<unknown>, monitor?: Row) => HTMLElement | false} ButtonMaker
+ */
+
+const INCIDENTS_AT_ONCE = 25;
+const MONITORS_AT_ONCE = 100;
+const HOUR = 3600000;
+
+/** @param {URLSearchParams} _ @param {AbortSignal} signal */
+export async function showMonitors(_, signal) {
+  document.title = "Monitors – Daybook";
+  const lengths = { open: INCIDENTS_AT_ONCE, closed: INCIDENTS_AT_ONCE, monitors: MONITORS_AT_ONCE };
+  const read = newestOnly((own) => readPage(lengths, own), signal);
+  const [head, body] = [make("div", { class: "page-head" }), make("div")];
+  const reload = async () => { const page = await read(); if (page) draw(page); };
+  /** @type {ButtonMaker} */
+  const button = (permission, text, act, monitor) => may(permission) && make("button", {
+    "aria-label": monitor && `${text} ${monitor.name}`, "data-key": `${text} ${monitor?.name}`, onclick: async () => { if (await act()) await reload(); },
+  }, text);
+  const more = (/** @type {keyof Lengths} */ list, /** @type {number} */ step) => make("p", { class: "actions" },
+    make("button", { "data-key": `more ${list}`, onclick: () => { lengths[list] += step; return reload(); } }, "Show more"));
+  const draw = (/** @type {Row} */ { monitors, evaluated, available, open, closed }) => {
+    const hasAll = monitors.some((/** @type {Row} */ monitor) => monitor.name === ALL_SCRIPTS.name);
+    replaceKeepingFocus(head, make("h1", null, "Monitors"), make("p", { class: "soft", id: "checked" }, `${plural(monitors.length, "monitor")}, ${plural(open.total, "open incident")}`),
+      make("p", { class: "actions" }, button("monitors/create", "New monitor", () => createMonitor({ per: "all" })),
+        !hasAll && primary(button("monitors/create", "Monitor all scripts", () => createMonitor(ALL_SCRIPTS)))));
+    replaceKeepingFocus(body,
+      monitors.length > 0 && !evaluated && notice("No gateway is evaluating monitors right now. Until one does, no incident opens or closes."),
+      (monitors.length > 0 || open.total > 0) && [title("Open incidents"), open.incidents.length ? incidentTable("open-incidents", "Open incidents", open.incidents) : make("p", { class: "empty" }, "No incident is open."),
+        open.hasMore && more("open", INCIDENTS_AT_ONCE), title("Monitors")],
+      monitors.length ? monitorTable(monitors.slice(0, lengths.monitors), available, button) : introduction(), monitors.length > lengths.monitors && more("monitors", MONITORS_AT_ONCE),
+      closed.incidents.length > 0 && [title("Closed incidents"), incidentTable("closed-incidents", "Closed incidents", closed.incidents), closed.hasMore && more("closed", INCIDENTS_AT_ONCE)]);
+  };
+  const first = await read().catch((error) => explainOlderRelease(error, "Monitors"));
+  if (!first) return;
+  draw(first);
+  find("main").replaceChildren(head, keepFresh(reload, signal), body);
+}
+
+/** @param {Lengths} lengths @param {AbortSignal} signal @returns {Promise<Row>} */
+async function readPage(lengths, signal) {
+  const [list, available, open, closed] = await Promise.all([
+    ask("/v1/monitors", { signal }), readTargets(signal), readIncidents("open", lengths.open, signal), readIncidents("closed", lengths.closed, signal)]);
+  return { ...list, available, open, closed };
+}
+
+/** @param {string} state @param {number} wanted @param {AbortSignal} signal */
+async function readIncidents(state, wanted, signal) {
+  /** @type {Row[]} */
+  const incidents = [];
+  for (let before = ""; ;) {
+    const page = await ask(`/v1/incidents?state=${state}&limit=${Math.min(wanted - incidents.length, 100)}${before}`, { signal });
+    incidents.push(...page.incidents);
+    if (!page.next || incidents.length >= wanted) return { incidents, total: page.open, hasMore: Boolean(page.next) };
+    before = `&before=${page.next}`;
+  }
+}
+
+/** @param {string} text */
+function title(text) { return make("div", { class: "title" }, make("h2", null, text)); }
+
+/** @param {HTMLElement | false} button */
+function primary(button) {
+  if (button) button.classList.add("main");
+  return button;
+}
+
+function introduction() {
+  return make("div", { class: "empty" }, make("p", null, "There are no monitors, so none sends a message about a script's problems."),
+    make("p", null, "A monitor sends one message when a script fails, does not run, hangs or gets slower, and one when it recovers."));
+}
+
+/** @param {Row[]} monitors @param {Row | null} available @param {ButtonMaker} button */
+function monitorTable(monitors, available, button) {
+  return make("table", { id: "monitors", class: "dense" },
+    make("thead", null, make("tr", null, [["who", "Monitor"], ["what", "Rule"], ["targets", "Targets"]].map(([kind, text]) => make("th", { class: kind }, text)), make("td", { class: "act" }))),
+    make("tbody", null, monitors.map((monitor) => monitorRow(monitor, available, button))));
+}
+
+/** @param {Row} monitor @param {Row | null} available @param {ButtonMaker} button */
+function monitorRow(monitor, available, button) {
+  const isMuted = Date.parse(monitor.muted_until) > Date.now();
+  const runs = address({ text: monitor.query ?? "", filters: monitor.application ? [`application:${monitor.application}`] : [] });
+  return make("tr", null,
+    make("td", { class: "who" }, make("b", null, monitor.name),
+      make("small", { class: monitor.open_incidents ? "bad" : null }, monitor.open_incidents ? plural(monitor.open_incidents, "open incident") : "no open incident"),
+      isMuted && make("small", { class: "warn" }, "muted until ", timeElement(monitor.muted_until))),
+    make("td", { class: "what" }, ruleText(monitor),
+      make("small", null, make("a", { href: runs, class: monitor.query ? "mono" : null }, monitor.query || "All runs"), monitor.application && ` of ${monitor.application}`),
+      monitor.next_due?.length > 0 && make("small", null, "Next due ", timeElement(monitor.next_due[0])),
+      monitor.error && make("p", { class: "bad" }, `It may not be evaluated: ${monitor.error}.`)),
+    make("td", { class: "targets" }, monitor.targets.map((/** @type {string} */ target) => make("div", null, targetText(target))),
+      deliveryWarnings(monitor.targets, available).map((text) => make("small", { class: "warn" }, text))),
+    make("td", { class: "act" }, button("monitors/update", "Edit", () => editMonitor(monitor), monitor),
+      isMuted ? button("monitors/mute", "Unmute", () => unmute(monitor), monitor) : button("monitors/mute", "Mute", () => mute(monitor), monitor),
+      monitor.targets.length > 0 && button("monitors/update", "Test", () => test(monitor), monitor), button("monitors/delete", "Delete", () => remove(monitor), monitor)));
+}
+
+/** @param {Row} monitor @returns {Promise<boolean>} */
+function mute(monitor) {
+  const after = (/** @type {number} */ hours) => toField(new Date(Date.now() + hours * HOUR).toISOString()).slice(0, 16);
+  const until = field("until", `Until (${currentZone()})`, after(24), { type: "datetime-local", required: true, min: after(0) });
+  const preset = (/** @type {string} */ text, /** @type {number} */ hours) => make("button", {
+    type: "button", onclick: () => { /** @type {HTMLInputElement} */ (until.lastElementChild).value = after(hours); },
+  }, text);
+  const presets = make("div", { class: "actions presets" }, preset("1 hour", 1), preset("1 day", 24), preset("1 week", 168));
+  return formDialog(`Mute ${monitor.name}`, "Mute", [until, presets], () => "Until then, incidents open and close without messages.", async (given) => {
+    const end = fromField(String(given.get("until")));
+    await ask(`${monitorPath(monitor)}/mute`, { body: { until: end } });
+    say(`${monitor.name} is muted until ${moment(end)}`);
+  });
+}
+
+/** @param {Row} monitor */
+async function unmute(monitor) {
+  await ask(`${monitorPath(monitor)}/unmute`, { body: {} });
+  say(`${monitor.name} is no longer muted`);
+  return true;
+}
+
+/** @param {Row} monitor */
+async function test(monitor) {
+  const { queued } = await ask(`${monitorPath(monitor)}/test`, { body: {} });
+  say(`A test message was queued for ${plural(queued.length, "target")}. Failed deliveries appear under Notifications.`);
+  return false;
+}
+
+/** @param {Row} monitor */
+async function remove(monitor) {
+  const closing = monitor.open_incidents ? ` This closes its ${plural(monitor.open_incidents, "open incident")}.` : "";
+  if (!await agreed(`Delete the monitor ${monitor.name}?${closing}`, "Delete")) return false;
+  await ask(monitorPath(monitor), { method: "DELETE" });
+  say(`${monitor.name} was deleted`);
+  return true;
+}

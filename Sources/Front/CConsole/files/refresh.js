@@ -1,0 +1,71 @@
+// Pages that keep themselves up to date, without taking the reader's focus or selection away.
+
+import { make } from "./dom.js";
+import { errorText } from "./forms.js";
+import { moment } from "./time.js";
+
+/** @typedef {import("./dom.js").Child} Child */
+
+const REFRESH_MILLISECONDS = 30000;
+
+/**
+ * Replaces the children of an element. The focus moves to the new element with the same `data-key`.
+ * @param {HTMLElement} parent @param {(Child | Child[])[]} children
+ */
+export function replaceKeepingFocus(parent, ...children) {
+  const key = parent.contains(document.activeElement) && document.activeElement?.getAttribute("data-key");
+  parent.replaceChildren(...make("div", null, ...children).childNodes);
+  if (key) /** @type {HTMLElement | null} */ (parent.querySelector(`[data-key="${CSS.escape(key)}"]`))?.focus({ preventScroll: true });
+}
+
+/**
+ * Calls `load` regularly while the page is visible, until it is left.
+ * @param {() => Promise<void>} load @param {AbortSignal} signal
+ * @returns {HTMLElement} a warning that appears while `load` fails
+ */
+export function keepFresh(load, signal) {
+  const warning = make("p", { class: "banner notice", role: "status", hidden: true });
+  let isLoading = false;
+  const refresh = async () => {
+    if (isLoading || document.hidden || document.querySelector("dialog[open]") || getSelection()?.toString()) return;
+    isLoading = true;
+    try {
+      await load();
+      warning.hidden = true;
+    } catch (error) {
+      warning.textContent = `This page may be out of date. It could not be refreshed at ${moment(new Date())}: ${errorText(error)}`;
+      warning.hidden = false;
+    } finally {
+      isLoading = false;
+    }
+  };
+  if (signal.aborted) return warning;
+  const timer = setInterval(refresh, REFRESH_MILLISECONDS);
+  document.addEventListener("visibilitychange", refresh, { signal });
+  signal.addEventListener("abort", () => clearInterval(timer));
+  return warning;
+}
+
+/**
+ * Wraps a request so that each call cancels the one before. A cancelled call gives undefined.
+ * @template T
+ * @param {(signal: AbortSignal) => Promise<T>} request @param {AbortSignal} signal cancels all
+ * @returns {() => Promise<T | undefined>}
+ */
+export function newestOnly(request, signal) {
+  let current = new AbortController();
+  signal.addEventListener("abort", () => current.abort());
+  return async () => {
+    if (signal.aborted) return undefined;
+    current.abort();
+    current = new AbortController();
+    const own = current.signal;
+    try {
+      const result = await request(own);
+      return own.aborted ? undefined : result;
+    } catch (error) {
+      if (own.aborted) return undefined;
+      throw error;
+    }
+  };
+}

@@ -1,0 +1,86 @@
+// What the pages about scripts share: requests, names, rows, and notices about gaps in the data.
+
+import { Refusal, ask } from "./api.js";
+import { find, make } from "./dom.js";
+import { currentZone, whole } from "./time.js";
+
+/** @typedef {import("./api.js").Row} Row */
+
+/**
+ * Reads a report whose days are those of the header's zone, or of the server's choice if it lacks that zone.
+ * @param {string} path @param {Record<string, string>} parameters @param {AbortSignal} signal
+ * @returns {Promise<Row>} with `unknown_zone` in the second case
+ */
+export async function readReport(path, parameters, signal) {
+  const zone = currentZone();
+  try {
+    return await ask(`${path}?${queryString({ ...parameters, time_zone: zone })}`, { signal });
+  } catch (error) {
+    if (!(error instanceof Refusal) || error.status !== 400 || !error.message.includes("time_zone")) throw error;
+    return { ...await ask(`${path}?${queryString(parameters)}`, { signal }), unknown_zone: zone };
+  }
+}
+
+/** @param {Record<string, string>} parameters */
+function queryString(parameters) {
+  return Object.entries(parameters).map(([name, value]) => `${name}=${encodeURIComponent(value)}`).join("&");
+}
+
+/**
+ * Shows that a page needs an upgrade, if that is what the error means, and rethrows it otherwise.
+ * @param {unknown} error @param {string} title
+ */
+export function explainOlderRelease(error, title) {
+  if (!(error instanceof Refusal)) throw error;
+  const isUnfinished = error.status === 503 && error.message.includes("upgrade finish");
+  if (!isUnfinished && !error.isFromOlderRelease && error.status !== 404) throw error;
+  find("main").replaceChildren(make("div", { class: "empty" }, make("h1", null, `${title} cannot be shown yet`),
+    make("p", null, isUnfinished ? ["This page works once the upgrade is finished with ", make("code", null, "daybook upgrade finish"), "."]
+      : "A server runs an older release. This page works once all nodes and gateways are upgraded."),
+    make("p", { class: "actions" }, make("a", { class: "button", href: "#/events" }, "Show the events"))));
+}
+
+/** @param {string} text */
+export function notice(text) { return make("p", { class: "banner notice" }, text); }
+
+/**
+ * What a report lacks.
+ * @param {Row} report
+ */
+export function gapNotices(report) {
+  return [
+    !report.complete && notice("Not all runs could be read. Numbers may be too low, and problems may be missing or mistaken."),
+    report.unknown_zone && notice(`The server does not know the time zone ${report.unknown_zone}. Days are counted in ${report.time_zone}.`),
+    report.expired && make("p", { class: "soft expired" }, `Events recorded through ${whole(report.expired.recorded_through)} may have expired, and are then not counted.`),
+  ];
+}
+
+/**
+ * A name from an event. Its writing direction does not affect the text around it.
+ * @param {string | undefined} name
+ */
+export function nameOf(name) { return name?.trim() ? make("bdi", null, name) : make("i", null, name ? "(blank)" : "(none)"); }
+
+/**
+ * An observed schedule in words, with its zone if the header shows another.
+ * @param {Row | undefined} schedule
+ */
+export function scheduleText(schedule) {
+  if (!schedule) return make("span", { class: "soft" }, "no schedule seen");
+  const needsZone = /\d:\d\d/.test(schedule.summary) && schedule.time_zone !== currentZone();
+  return make("span", null, schedule.summary, needsZone && make("span", { class: "soft" }, ` (${schedule.time_zone})`));
+}
+
+/**
+ * A row that j and k select, and that Enter or a click beside its links opens.
+ * @param {string} key @param {string} target @param {import("./dom.js").Child[]} cells
+ */
+export function linkedRow(key, target, ...cells) {
+  const row = make("tr", { tabindex: -1, "data-key": key }, cells);
+  row.onkeydown = (event) => { if (event.key === "Enter" && event.target === row) location.hash = target; };
+  row.onclick = (event) => {
+    const isPlain = !(event.ctrlKey || event.metaKey || event.shiftKey || getSelection()?.toString());
+    if (isPlain && !(/** @type {Element} */ (event.target).closest("a, button"))) location.hash = target;
+  };
+  return row;
+}

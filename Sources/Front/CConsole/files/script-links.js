@@ -1,0 +1,28 @@
+// What identifies a script, and the addresses of its page and of its runs.
+
+import { address } from "./query.js";
+
+/** @typedef {import("./api.js").Row} Row */
+
+/** @param {Row} script */
+export function identity({ application = "", file_name = "", script_name = "" }) { return { application, file_name, script_name }; }
+
+/** @param {Row} script */
+export function scriptKey(script) { return JSON.stringify(identity(script)); }
+
+/**
+ * The search for exactly the runs of a script. Filters, unlike terms of a query, compare with case.
+ * @param {Row} script @param {string[]} more filters
+ */
+export function runsAddress(script, ...more) {
+  return address({ text: "", filters: [...Object.entries(identity(script)).map(([name, value]) => `${name}:${value}`), ...more] });
+}
+
+/** @param {Row} script @param {{ start: string, end: string }} day */
+export function dayAddress(script, { start, end }) { return runsAddress(script, `since:${start}`, `until:${end}`); }
+
+/** @param {Row} script or one of its runs */
+export function scriptAddress(script) {
+  const { application, file_name, script_name } = identity(script);
+  return `#/script?${new URLSearchParams({ application, file: file_name, script: script_name })}`;
+}

@@ -1,0 +1,412 @@
+#!/usr/bin/env python3
+"""The console's pages of scripts and monitors in Chromium, on seeded histories with planted problems.
+
+Tests/cluster/console_scripts.py [--pictures DIR]
+"""
+
+from __future__ import annotations
+
+import argparse
+import re
+import shutil
+import statistics
+import sys
+from datetime import UTC, date, datetime, timedelta
+from pathlib import Path
+from typing import Any
+from urllib.parse import parse_qs
+from zoneinfo import ZoneInfo
+
+from playwright.sync_api import Locator, Page, Route, expect, sync_playwright
+from support.chat_services import Hook
+from support.console_histories import (
+    DEAD,
+    FAILING,
+    HUNG,
+    LOCKED,
+    MANUAL,
+    MARKUP,
+    ODD,
+    SLOWED,
+    TWINS,
+    ZONES,
+    Run,
+    Script,
+    by_day,
+    histories,
+)
+from support.console_site import DESKTOP, PHONE, REPORT, Site, webhook
+from support.harness import Suite, until
+from support.single_server import serving
+from support.wire import equal, holds
+
+PLANTED = {"failing": FAILING, "overdue": DEAD, "hung": HUNG, "slower": SLOWED}
+TITLES = "bars => bars.map(bar => bar.title)"
+
+
+def day_label(day: date) -> str:
+    return f"{day:%a} {day.day} {day:%b}"
+
+
+def runs_title(day: date, runs: list[Run]) -> str:
+    failed = sum(1 for run in runs if run.error)
+    return f"{day_label(day)}: {len(runs)} run{'s' * (len(runs) != 1)}" + (
+        f", {failed} failed" if failed else ""
+    )
+
+
+def titles(bars: Locator) -> list[str]:
+    """British English shortens September to four letters."""
+    return [title.replace("Sept", "Sep") for title in bars.evaluate_all(TITLES)]
+
+
+def script_of(address: str) -> Script:
+    names = parse_qs(address.split("?", 1)[1], keep_blank_values=True)
+    return Script(names["script"][0], names["file"][0], names.get("application", [""])[0])
+
+
+def empty_store(suite: Suite, site: Site) -> None:
+    with suite.check("without events, the start page leads to the first steps"), site.page() as page:
+        page.goto(f"{site.url}#/scripts")
+        expect(page.get_by_role("link", name="Record the first run")).to_have_attribute("href", "#/welcome")
+        site.review(page, "scripts-empty")
+        page.goto(site.url)
+        expect(page).to_have_url(f"{site.url}#/welcome")
+
+
+def first_screen(suite: Suite, site: Site) -> None:
+    with site.page() as page:
+        with suite.check("the first screen answers the four questions, also on a phone"):
+            site.open(page, "#/scripts")
+            for size in (PHONE, DESKTOP):
+                page.set_viewport_size(size)
+                for problem, script in PLANTED.items():
+                    expect(page.locator(f"#count-{problem} b")).to_have_text("1")
+                    expect(page.locator(f"#count-{problem} small")).to_have_text(script.name)
+                    expect(page.locator(f"#count-{problem}")).to_be_in_viewport(ratio=1)
+            rows = page.locator("#problems tr")
+            expect(rows.locator(".who a")).to_have_text([script.name for script in PLANTED.values()])
+            expect(rows.last).to_be_in_viewport(ratio=1)
+            expect(rows.nth(1)).to_contain_text("on fms-02")
+            hung = next(run for run in site.runs if run.seconds is None)
+            link = rows.nth(2).get_by_role("link", name="Open the run")
+            expect(link).to_have_attribute("href", f"#/event/{hung.unique_id}")
+            expect(rows.nth(2).locator("time")).to_have_count(1)
+            site.review(page, "scripts")
+        with suite.check("counts, the search and the application filter the scripts"):
+            names = page.locator("#scripts .who a")
+            page.locator("#count-overdue").click()
+            expect(names).to_have_text([DEAD.name])
+            page.locator("#count-overdue").click()
+            expect(names).to_have_count(len({run.script for run in site.runs}))
+            page.get_by_label("Search scripts").fill("shop.fmp")
+            expect(names).to_have_count(2)
+            expect(page.locator("#count-failing b")).to_have_text("0")
+            page.get_by_label("Search scripts").fill("")
+            page.get_by_label("Application").select_option("planoorder")
+            expect(names).to_have_text([MANUAL.name])
+            page.reload()
+            expect(page.locator("#no-problems")).to_contain_text("only where a schedule was seen")
+            expect(page.locator("#scripts td.schedule")).to_have_text(["no schedule seen"])
+        with suite.check("a problem is dismissed and brought back, and keys open a script"):
+            site.open(page, "#/scripts")
+            page.get_by_role("button", name=f"Dismiss: {DEAD.name}").click()
+            expect(page.locator("#count-overdue b")).to_have_text("0")
+            page.get_by_text("1 dismissed problem").click()
+            site.review(page, "scripts-dismissed")
+            page.get_by_role("button", name="Undo", exact=True).click()
+            expect(page.locator("#count-overdue b")).to_have_text("1")
+            page.locator("main").focus()
+            for key in ("j", "j", "j", "k", "Enter"):
+                page.keyboard.press(key)
+            expect(page.get_by_role("heading", level=1)).to_have_text(DEAD.name)
+
+
+def compare_overview(site: Site, page: Page, zone: str) -> None:
+    now = site.open(page, "#/scripts")
+    rows = page.locator("#scripts tbody tr").evaluate_all(
+        """rows => rows.map(row => [row.querySelector('.who a').hash,
+            [...row.querySelectorAll('.day-bars a')].map(bar => bar.title.replace('Sept', 'Sep')),
+            ['td.total', 'td.failed'].map(cell => Number(row.querySelector(cell).textContent))])"""
+    )
+    equal({script_of(row[0]) for row in rows}, {run.script for run in site.runs}, "the scripts")
+    for address, shown, sums in rows:
+        days = by_day(site.runs, script_of(address), zone, now, 14)
+        equal(shown, [runs_title(*day) for day in days.items()], f"the days of {address}")
+        runs = [run for day in days.values() for run in day]
+        equal(sums, [len(runs), sum(1 for run in runs if run.error)], f"the sums of {address}")
+    dead = page.locator("#scripts tr", has_text=DEAD.name)
+    expect(dead.locator("td.median, td.p95")).to_have_text([re.compile(r"^9 min")] * 2)
+    last = max(run.start for run in site.runs if run.script == DEAD).astimezone(ZoneInfo(zone))
+    expect(dead.locator(".last time")).to_contain_text(f"{last:%H:%M}")
+
+
+def compare_script(site: Site, page: Page, zone: str) -> None:
+    days = by_day(site.runs, MANUAL, zone, site.open(page, MANUAL.address), 70)
+    equal(titles(page.locator("#runs-chart a")), [runs_title(*day) for day in days.items()], "the days")
+    for title, runs in zip(titles(page.locator("#duration-chart a")), days.values(), strict=True):
+        lengths = [run.seconds or 0 for run in runs]
+        shown = [float(number) for number in re.findall(r"(?:median|p95) ([\d.]+) s", title)]
+        equal(len(shown), 2 if runs else 0, f"the figures in {title}")
+        if runs:
+            low, high = statistics.median_low(lengths), statistics.median_high(lengths)
+            holds(low - 0.15 <= shown[0] <= high + 0.15, f"{title}: the median of {lengths}")
+            holds(abs(shown[1] - max(lengths)) <= 0.15, f"{title}: the p95 of {lengths}")
+    for host in ("mac-anna", "mac-ben"):
+        runs = [run for run in site.runs if run.script == MANUAL and run.host == host]
+        cells = page.locator("#hosts tr", has_text=host).locator("td").all_text_contents()
+        equal(cells[1:3], [str(len(runs)), str(sum(1 for run in runs if run.error))], f"the runs on {host}")
+
+
+def click_bar(site: Site, page: Page, zone: str, script: Script, day: date) -> None:
+    days = by_day(site.runs, script, zone, site.open(page, script.address), 70)
+    holds(days[day], f"{script} has no run on {day}")
+    page.locator("#runs-chart a").nth(list(days).index(day)).click()
+    rows = page.locator("tbody:not(.old) tr[data-id]")
+    expect(rows.first).to_be_visible()
+    found = rows.evaluate_all("rows => rows.map(row => row.dataset.id)")
+    equal(sorted(found), sorted(run.unique_id for run in days[day]), f"the events of {script} on {day}")
+
+
+def numbers(suite: Suite, site: Site, now: datetime) -> None:
+    for zone in ZONES:
+        with site.page(zone) as page:
+            with suite.check(f"{zone}: every number equals an independent count"):
+                compare_overview(site, page, zone)
+                compare_script(site, page, zone)
+            with suite.check(f"{zone}: bars on both sides of a midnight open exactly their events"):
+                for ago in (4, 5):
+                    click_bar(site, page, zone, MANUAL, now.date() - timedelta(days=ago))
+    with (
+        suite.check("odd, empty and similar names stay text, and select only their runs"),
+        site.page() as page,
+    ):
+        for script in (*TWINS, *ODD):
+            last = max(run.start for run in site.runs if run.script == script)
+            click_bar(site, page, "Europe/Vienna", script, last.astimezone(ZoneInfo("Europe/Vienna")).date())
+        site.open(page, ODD[0].address)
+        expect(page.get_by_role("heading", level=1)).to_have_text(MARKUP)
+        expect(page.locator("main img")).to_have_count(0)
+        site.open(page, ODD[2].address)
+        site.review(page, "script-odd")
+
+
+def one_script(suite: Suite, site: Site) -> None:
+    with site.page() as page:
+        with suite.check("a tenfold slowdown fills the chart of durations"):
+            site.open(page, SLOWED.address)
+            heights = page.locator("#duration-chart .day-bars .median").evaluate_all(
+                "bars => bars.map(bar => bar.offsetHeight / bar.parentNode.offsetHeight)"
+            )
+            holds(min(heights[-8:]) > 0.6 and max(heights[:-8]) < 0.12, f"the heights {heights}")
+            expect(page.locator("#duration-chart .axis span")).to_have_text(
+                ["0", "1 min", "2 min", "3 min", "4 min"]
+            )
+            site.review(page, "script-slower")
+        with suite.check("failures are grouped by message"):
+            site.open(page, FAILING.address)
+            cells = page.locator("#failures tbody td:nth-child(-n+2)")
+            expect(cells).to_have_text([LOCKED, "3", MARKUP, "2"])
+            site.review(page, "script-failing")
+        with suite.check("a script that does not exist says so"):
+            page.goto(site.url + Script("No such thing").address)
+            expect(page.get_by_role("heading", level=1)).to_have_text("This script was not found")
+
+
+def gaps(suite: Suite, site: Site) -> None:
+    """Responses that a sound server does not give are changed on the way."""
+
+    def replace(page: Page, **members: Any) -> None:
+        page.unroute(REPORT)
+        page.route(REPORT, lambda route: route.fulfill(json=route.fetch().json() | members))
+
+    def without_zone(route: Route) -> None:
+        route.fulfill(response=route.fetch(url=route.request.url.replace("Vienna", "Atlantis")))
+
+    with suite.check("incomplete data, a broken chart and an unknown zone are stated"), site.page() as page:
+        replace(page, complete=False, expired={"recorded_through": "2020-01-01T12:00:00Z"})
+        site.open(page, "#/scripts?application=planoorder")
+        expect(page.locator("main")).to_contain_text("Not all runs could be read")
+        expect(page.locator("main")).to_contain_text("1 Jan 2020, 13:00:00 may have expired")
+        expect(page.locator("#no-problems")).to_have_count(0)
+        site.review(page, "scripts-incomplete")
+        replace(page, days=[{"date": "?", "runs": 1, "failures": 0}])
+        site.open(page, FAILING.address)
+        expect(page.locator("main")).to_contain_text("This chart could not be drawn")
+        expect(page.locator("#failures")).to_contain_text(LOCKED)
+        page.unroute(REPORT)
+        page.route(REPORT, without_zone)
+        page.goto(f"{site.url}#/scripts")
+        expect(page.locator("main")).to_contain_text("does not know the time zone Europe/Vienna")
+        expect(page.locator("#problems tr")).to_have_count(4)
+        page.route(
+            REPORT, lambda route: route.fulfill(status=503, json={"detail": "A node runs an older release."})
+        )
+        page.reload()
+        expect(page.get_by_role("heading", level=1)).to_have_text("Scripts cannot be shown yet")
+
+
+def create_monitor(site: Site, page: Page) -> None:
+    site.open(page, SLOWED.address)
+    page.get_by_role("button", name="Monitor this script").click()
+    dialog = page.get_by_role("dialog")
+    hour = max(run.start for run in site.runs if run.script == SLOWED).hour
+    expect(dialog.get_by_role("textbox", name="Cron expression")).to_have_value(f"0 {hour} * * *")
+    expect(dialog.locator("#preview-due li")).to_have_count(5)
+    expect(dialog.locator("#preview-count")).to_contain_text("of 1 script")
+    expect(dialog).to_contain_text("nobody is told")
+    dialog.get_by_label("Chat target pager").select_option("json")
+    site.review(page, "monitor-form")
+    dialog.get_by_role("textbox", name="Cron expression").fill("0 25 * * *")
+    expect(dialog.locator("#monitor-cause")).to_contain_text("hour")
+    dialog.get_by_role("button", name="Create").click()
+    expect(dialog.get_by_role("alert")).to_contain_text("hour")
+    site.review(page, "monitor-refused")
+    dialog.get_by_role("textbox", name="Cron expression").fill(f"0 {hour} * * *")
+    dialog.get_by_label("Report when runs get much slower").uncheck()
+    dialog.get_by_role("button", name="Create").click()
+    expect(page.locator("#monitors tbody tr")).to_contain_text("Webhook (JSON): pager")
+
+
+def monitors(suite: Suite, site: Site, hook: Hook) -> None:
+    name = "rebuild-search-index"
+
+    def record(unique_id: str, error: str, state: str) -> None:
+        site.server.append([Run(SLOWED, datetime.now(UTC), 0, unique_id, error=error).event()])
+        path = f"/v1/incidents?monitor={name}&state={state}"
+        until(lambda: site.server.call("GET", path)["incidents"], 60, f"an incident is {state}", 0.2)
+
+    with site.page() as page:
+        row = page.locator("#monitors tr", has_text=name)
+        with suite.check("a monitor is made from a script's schedule; a bad schedule shows its cause"):
+            page.goto(f"{site.url}#/monitors")
+            expect(page.locator("main")).to_contain_text("There are no monitors")
+            site.review(page, "monitors-empty")
+            create_monitor(site, page)
+        with suite.check("a monitor is tested, and its incident opens and closes"):
+            row.get_by_role("button", name="Test").click()
+            until(lambda: hook.taken, 60, "the test message arrives")
+            record("broken", LOCKED, "open")
+            page.reload()
+            expect(page.locator("#open-incidents tr")).to_contain_text([SLOWED.name])
+            expect(page.get_by_role("link", name="Open the run")).to_have_attribute("href", "#/event/broken")
+            record("mended", "", "closed")
+            page.reload()
+            expect(page.locator("#closed-incidents tr")).to_contain_text(["Recovered"])
+            expect(page.locator("#open-incidents")).to_have_count(0)
+        with suite.check("a monitor is edited, muted and unmuted"):
+            before = site.server.call("GET", f"/v1/monitors/{name}")
+            row.get_by_role("button", name="Edit").click()
+            page.get_by_label("Failures in a row").fill("3")
+            page.get_by_role("button", name="Save").click()
+            expect(row).to_contain_text("3 failures in a row")
+            after = site.server.call("GET", f"/v1/monitors/{name}")
+            equal(
+                {key for key in before | after if before.get(key) != after.get(key)},
+                {"failures", "changed_at"},
+                "changes",
+            )
+            row.get_by_role("button", name="Mute").click()
+            page.get_by_role("button", name="1 week").click()
+            site.review(page, "monitor-mute")
+            page.get_by_role("dialog").get_by_role("button", name="Mute").click()
+            expect(row).to_contain_text("muted until")
+            end = datetime.fromisoformat(site.server.call("GET", f"/v1/monitors/{name}")["muted_until"])
+            holds(abs(end - datetime.now(UTC) - timedelta(days=7)) < timedelta(hours=2), f"muted until {end}")
+            row.get_by_role("button", name="Unmute").click()
+            expect(row).not_to_contain_text("muted until")
+        with suite.check("all scripts are monitored in one step, and a monitor is deleted"):
+            page.get_by_role("button", name="Monitor all scripts").click()
+            expect(page.locator("#preview-count")).to_be_visible()
+            page.get_by_label("Mail to").fill("ops@example.com")
+            expect(page.get_by_role("dialog")).to_contain_text("Mail is not set up")
+            site.review(page, "monitor-all")
+            page.get_by_label("Mail to").fill("")
+            page.get_by_role("button", name="Create").click()
+            expect(page.locator("#monitors tr", has_text="all-scripts")).to_contain_text("nobody is told")
+            site.server.append([Run(FAILING, datetime.now(UTC), 0, "again", error=LOCKED).event()])
+            until(lambda: site.server.call("GET", "/v1/incidents")["open"], 60, "an incident opens", 0.2)
+            page.reload()
+            expect(page.locator("#open-incidents")).to_be_visible()
+            site.review(page, "monitors")
+            row.get_by_role("button", name="Delete").click()
+            page.get_by_role("dialog").get_by_role("button", name="Delete").click()
+            expect(page.locator("#monitors .who b")).to_have_text(["all-scripts"])
+        with suite.check("the page says when nothing evaluates monitors"):
+            page.route(
+                "**/v1/monitors",
+                lambda route: route.fulfill(json=route.fetch().json() | {"evaluated": False}),
+            )
+            page.reload()
+            expect(page.locator("main")).to_contain_text("No gateway is evaluating monitors")
+
+
+def reader(suite: Suite, site: Site) -> None:
+    with suite.check("a reader sees one application, and no button that would be refused"):
+        rights = {"application": "planox2", "permissions": ["audit_events_fmp/index", "monitors/index"]}
+        made = site.server.call("POST", "/api/v1/tokens/create", {"kind": "app", "name": "reader", **rights})
+        with site.page(token=made["data"]["token"]) as page:
+            site.open(page, "#/scripts")
+            own = {run.script for run in site.runs if run.script.application == "planox2"}
+            expect(page.locator("#scripts tbody tr")).to_have_count(len(own))
+            expect(page.locator("main button")).to_have_count(0)
+            site.open(page, FAILING.address)
+            expect(page.locator("main button")).to_have_count(0)
+            page.goto(f"{site.url}#/monitors")
+            expect(page.locator("#monitors")).to_be_visible()
+            expect(page.locator("main button")).to_have_count(0)
+
+
+def growth(suite: Suite, site: Site) -> None:
+    with suite.check("an open page refreshes, keeps its selected row, and pages"), site.page() as page:
+        page.clock.install()
+        now = site.open(page, "#/scripts")
+        page.keyboard.press("j")
+        site.server.append(
+            [Run(Script(f"Task {number}"), now, 0, f"task-{number}").event() for number in range(100)]
+        )
+        total = len({run.script for run in site.runs}) + 100
+        page.clock.fast_forward(31_000)
+        expect(page.locator("#checked")).to_contain_text(f"{total} scripts")
+        expect(page.locator("#problems tr").first).to_be_focused()
+        page.get_by_role("link", name="Next", exact=True).click()
+        expect(page.locator(".pager")).to_contain_text(f"101 to {total} of {total}")
+        expect(page.locator("#scripts tbody tr")).to_have_count(total - 100)
+        page.route(REPORT, lambda route: route.abort())
+        page.clock.fast_forward(31_000)
+        expect(page.locator("main")).to_contain_text("This page may be out of date")
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--pictures", type=Path, help="where pictures of the pages go")
+    options = parser.parse_args()
+    suite = Suite()
+    expect.set_options(timeout=60_000)
+    program = next((path for name in ("chromium", "google-chrome") if (path := shutil.which(name))), None)
+    if program is None:
+        suite.skip("the pages of scripts in a browser", "chromium is not installed")
+        return int(suite.finish())
+    with webhook() as (hook, flags), serving(*flags) as server, sync_playwright() as playwright:
+        browser = playwright.chromium.launch(executable_path=program, args=["--no-sandbox"])
+        site = Site(server, browser, options.pictures)
+        empty_store(suite, site)
+        now = datetime.now(UTC)
+        site.runs = histories(now, suite.random)
+        for start in range(0, len(site.runs), 200):
+            server.append([run.event() for run in site.runs[start : start + 200]])
+        first_screen(suite, site)
+        numbers(suite, site, now)
+        one_script(suite, site)
+        gaps(suite, site)
+        monitors(suite, site, hook)
+        reader(suite, site)
+        growth(suite, site)
+        with suite.check("no page had an error"):
+            equal(site.errors, [], "errors")
+        browser.close()
+    return int(suite.finish())
+
+
+if __name__ == "__main__":
+    sys.exit(main())
