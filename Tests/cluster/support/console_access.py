@@ -24,10 +24,10 @@ REACHES = {
 def check_tokens(page: Page, console: Console, server: Restorable) -> None:
     for label, (sentence, readable) in REACHES.items():
         page.get_by_role("button", name="Make a token").click()
+        page.get_by_role("radio", name="Read and search").check()
         expect(page.get_by_label("Reaches").locator("option")).to_have_text(list(REACHES))
         page.get_by_label("Name, to know it by").fill(f"reads {len(readable)}")
         page.get_by_label("For the application").select_option("planoorder")
-        page.get_by_label("events/replay", exact=True).check()
         page.get_by_label("Reaches").select_option(label=label)
         expect(page.get_by_role("dialog").get_by_role("status")).to_contain_text(sentence)
         console.take(page, f"token-{label.replace(' ', '-')}")

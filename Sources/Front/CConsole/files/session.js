@@ -1,15 +1,31 @@
 // Who uses the console. The token lives as long as the tab, or with "Remember me" as long as its session.
 
-import { Refusal, ask, session } from "./api.js";
+import { Refusal, ask, call, session, settings, shareLogout, storageKey } from "./api.js";
 import { find, make } from "./dom.js";
+import { errorText, field, formDialog, newPassword, newPasswordFields, openDialog } from "./forms.js";
+import { askForLogin, changePassword, createSession, validateToken } from "./login.js";
+
+const [TOKEN, SELF] = [storageKey("token"), storageKey("self")];
 
 /** @type {Record<string, any>} */
 let self = {};
-/** @type {Promise<void> | null} */
-let open = null;
+/**
+ * The login under way. Requests that get a 401 wait for it.
+ * @type {Promise<void> | null}
+ */
+let pendingLogin = null;
+/** What the next login dialog has to say. */
+let notice = "";
+let linkedToken = takeLinkedToken();
 
-session.token = sessionStorage.getItem("token") ?? localStorage.getItem("token") ?? "";
-session.login = () => (open ??= login().finally(() => { open = null; }));
+session.token = sessionStorage.getItem(TOKEN) ?? localStorage.getItem(TOKEN) ?? "";
+session.login = () => (pendingLogin ??= logIn().finally(() => { pendingLogin = null; }));
+
+// A link that is pasted into an open tab loads no page.
+addEventListener("hashchange", async () => {
+  linkedToken = takeLinkedToken();
+  if (linkedToken && await useLinkedToken()) location.reload();
+});
 
 /** What the token may do, by `resource/action`. While nobody knows, everything may be tried. */
 export function may(/** @type {string} */ permission) { return self.permissions?.includes(permission) ?? !isKnown(); }
@@ -20,8 +36,9 @@ export function isKnown() { return self.id !== undefined; }
 export function who() { return self; }
 
 export async function begin() {
+  if (linkedToken) await useLinkedToken();
   if (!session.token) await session.login();
-  const known = sessionStorage.getItem("self");
+  const known = sessionStorage.getItem(SELF);
   if (known) {
     // The page need not wait for what was true a moment ago.
     self = JSON.parse(known);
@@ -29,108 +46,129 @@ export async function begin() {
   } else {
     await learn().catch((error) => { if (!(error instanceof Refusal) || error.status !== 503) throw error; });
   }
-  const user = find("user");
-  user.textContent = self.name || self.email || "Token";
-  user.hidden = false;
-  user.onclick = end;
+  showName();
+  if (location.hash.length <= 2 && await isFirstVisit()) history.replaceState(null, "", "#/welcome");
+}
+
+/** Removes `#/login?token=…` from the address and from the tab's history, and returns the token. */
+function takeLinkedToken() {
+  const link = /^#\/login(?:\?(.*))?$/.exec(location.hash);
+  if (link) history.replaceState(null, "", location.pathname + location.search);
+  return new URLSearchParams(link?.[1]).get("token") ?? "";
+}
+
+/** Only a demo takes a token from a link: addresses get into bookmarks and chats. */
+async function useLinkedToken() {
+  const token = linkedToken;
+  linkedToken = "";
+  try {
+    if ((await settings()).demo !== "true") throw new Error("Only a demo server takes a token from a link.");
+    keep(await validateToken(token), false);
+    return true;
+  } catch (error) {
+    if (!session.token) notice = `The link did not log you in. ${errorText(error)}`;
+    return false;
+  }
+}
+
+/** Where the browser notes the first steps that were skipped or done in this cluster. */
+export async function firstStepsKey() { return storageKey(`first-steps-${(await settings()).cluster}`); }
+
+/** Whether an administrator has come to a cluster without users, and has not declined to create one. */
+async function isFirstVisit() {
+  if (!isKnown() || self.kind === "session" || !may("users/create") || !may("users/index")) return false;
+  if ((await settings()).demo === "true" || localStorage.getItem(await firstStepsKey())?.includes("user")) return false;
+  return call("users/index", { "page.size": 1 }).then((page) => page.results.length === 0, () => false);
 }
 
 async function learn() {
   self = await ask("/v1/self");
-  sessionStorage.setItem("self", JSON.stringify(self));
+  sessionStorage.setItem(SELF, JSON.stringify(self));
+  showName();
 }
 
-async function end() {
-  const dialog = /** @type {HTMLDialogElement} */ (make("dialog", { "aria-labelledby": "leave" },
-    make("h1", { id: "leave" }, `You are ${self.name || self.email || "known by a token"}`),
-    make("p", { class: "soft" }, self.application ? `For the application ${self.application}.` : "For the whole cluster."),
-    make("form", { method: "dialog", class: "actions" },
-      make("button", { value: "out", class: "main" }, "Log out"), make("button", { value: "" }, "Stay"))));
-  document.body.append(dialog);
-  dialog.showModal();
-  dialog.addEventListener("close", async () => {
-    dialog.remove();
-    if (dialog.returnValue !== "out") return;
-    if (self.kind === "session") await ask("/api/v1/sessions/delete", { body: { token: session.token } }).catch(() => {});
-    keep("", false);
-    location.reload();
-  });
+function showName() {
+  const button = find("user");
+  button.textContent = self.name || self.email || "Token";
+  button.hidden = false;
+  button.onclick = showMenu;
 }
 
 /** @param {string} token @param {boolean} remembers */
 function keep(token, remembers) {
   session.token = token;
-  sessionStorage.removeItem("self");
-  sessionStorage.setItem("token", token);
-  if (remembers) localStorage.setItem("token", token); else localStorage.removeItem("token");
+  sessionStorage.removeItem(SELF);
+  sessionStorage.setItem(TOKEN, token);
+  if (remembers) localStorage.setItem(TOKEN, token); else localStorage.removeItem(TOKEN);
 }
 
-/** Asks in a dialog over the page, so that nothing there is lost, until somebody is let in. */
-async function login() {
-  const settings = await fetch("/console/settings.json").then((answer) => answer.json()).catch(() => ({}));
-  const isOver = session.token !== "";
-  /** @param {string} name @param {string} type @param {string} label @param {string} [value] */
-  const field = (name, type, label, value = "") => make("div", null,
-    make("label", { for: `login-${name}` }, label),
-    make("input", { id: `login-${name}`, name, type, value, autocomplete: name === "email" ? "username" : "current-password" }));
-  const fault = make("p", { class: "bad", role: "alert" });
-  const people = make("div", null, field("email", "email", "E-mail address"), field("password", "password", "Password"),
-    !settings.application && field("application", "text", "Application"),
-    make("label", null, make("input", { type: "checkbox", name: "remember" }), " Remember me"));
-  const programs = make("div", { hidden: true }, field("token", "password", "Token"));
-  const other = make("button", { type: "button", class: "link" }, "Use a token");
-  other.onclick = () => {
-    [people.hidden, programs.hidden] = [programs.hidden, people.hidden];
-    // The browser would refuse to submit an invalid address, and say nothing because the field is hidden.
-    form.noValidate = Boolean(people.hidden);
-    other.textContent = people.hidden ? "Use an e-mail address" : "Use a token";
-    /** @type {HTMLInputElement | null} */ (form.querySelector("div:not([hidden]) > div input"))?.focus();
-  };
-  const form = /** @type {HTMLFormElement} */ (make("form", null, people, programs, fault,
-    make("div", { class: "actions" }, make("button", { class: "main" }, "Log in"), other)));
-  const dialog = /** @type {HTMLDialogElement} */ (make("dialog", { "aria-labelledby": "login" },
-    make("h1", { id: "login" }, isOver ? "Your session is over" : "Log in to Daybook"),
-    isOver && make("p", { class: "soft" }, "The page goes on where it was."), form));
-  dialog.addEventListener("cancel", (event) => event.preventDefault());
-  document.body.append(dialog);
-  dialog.showModal();
-  await new Promise((done) => {
-    form.onsubmit = async (event) => {
-      event.preventDefault();
-      const given = Object.fromEntries(new FormData(form));
-      fault.textContent = "";
-      try {
-        const token = people.hidden
-          ? await check(String(given.token).trim())
-          : await enter({ application: settings.application, ...given, remember_me: given.remember === "on" });
-        keep(token, given.remember === "on");
-        done(undefined);
-      } catch (error) {
-        fault.textContent = error instanceof Error ? error.message : String(error);
-      }
-    };
-  });
-  dialog.remove();
+async function logIn() {
+  const { token, remembers } = await askForLogin(session.token !== "", notice);
+  notice = "";
+  keep(token, remembers);
+  // It may be somebody else now.
+  if (isKnown()) learn().catch(() => {});
 }
 
-/** @param {string} token */
-async function check(token) {
-  const headers = { Authorization: `Bearer ${token}` };
-  let answer = await fetch("/v1/self", { headers });
-  // Without a majority it is this that still answers.
-  if (answer.status === 503) answer = await fetch("/v1/cluster", { headers });
-  if (!answer.ok) throw new Refusal(answer.status, "", "This is no token that is valid.");
-  return token;
+/**
+ * Continues as this user, without a dialog.
+ * @param {string} email @param {string} password @param {string} application
+ */
+export async function logInAs(email, password, application) {
+  keep(await createSession({ email, password, application, remember_me: false }), false);
+  await learn();
 }
 
-/** @param {Record<string, unknown>} given */
-async function enter(given) {
-  const { email, password, application, remember_me } = given;
-  const text = new TextEncoder().encode(JSON.stringify({ email, password, application, remember_me }));
-  const answer = await fetch("/api/v1/sessions/create", {
-    method: "POST", headers: { "Content-Type": "text/plain" }, body: btoa(String.fromCharCode(...text)),
-  });
-  const body = await answer.json();
-  if (!answer.ok) throw new Refusal(answer.status, body.status, body.message);
-  return body.data.token;
+function showMenu() {
+  const closing = (/** @type {() => unknown} */ act) => () => { dialog.close(); act(); };
+  const { dialog } = openDialog(`You are ${self.name || self.email || "known by a token"}`, [
+    make("p", { class: "soft" }, self.name && self.email && `${self.email}. `, self.application ? `Logged in for the application ${self.application}.` : "Logged in for the whole cluster."),
+    may("tokens/create") && make("p", null, make("a", { href: "#/welcome", onclick: () => dialog.close() }, "First steps")),
+    make("div", { class: "actions" }, make("button", { class: "main", onclick: closing(logOut) }, "Log out"),
+      self.kind === "session" && make("button", { onclick: closing(askForPassword) }, "Change password"),
+      make("button", { onclick: () => dialog.close() }, "Stay"))], "");
+}
+
+async function logOut() {
+  const { token } = session;
+  if (self.kind === "session") await ask("/api/v1/sessions/delete", { body: { token } }).catch(() => {});
+  shareLogout(token);
+  keep("", false);
+  location.reload();
+}
+
+async function askForPassword() {
+  let isLoggedIn = false;
+  const fields = [make("input", { autocomplete: "username", value: self.email, hidden: true }),
+    field("password", "Current password", "", { type: "password", autocomplete: "current-password", required: true }), newPasswordFields("New password")];
+  const isChanged = await formDialog("Change your password", "Change", fields,
+    () => "All your sessions end: in other tabs, on other devices, and in programs where you logged in. Tokens keep working.",
+    async (given) => {
+      const work = replacePassword(String(given.get("password")), newPassword(given));
+      // Other requests must not ask for a login between the old session and the new one.
+      pendingLogin = work.then(() => {}, () => {}).finally(() => { pendingLogin = null; });
+      isLoggedIn = await work;
+    });
+  if (!isChanged) return;
+  if (!isLoggedIn) {
+    await session.login();
+    return;
+  }
+  await learn();
+  const { dialog } = openDialog("Your password is changed", [
+    make("p", null, "All your sessions have ended. This tab has logged in again with the new password; everywhere else you have to log in yourself."),
+    make("div", { class: "actions" }, make("button", { class: "main", onclick: () => dialog.close() }, "Close"))], "");
+}
+
+/** @param {string} current @param {string} password @returns {Promise<boolean>} whether a new session has begun */
+async function replacePassword(current, password) {
+  const remembers = localStorage.getItem(TOKEN) === session.token;
+  await changePassword(session.token, current, password);
+  try {
+    keep(await createSession({ email: self.email, password, application: self.application, remember_me: remembers }), remembers);
+    return true;
+  } catch {
+    notice = "Your password is changed, and all your sessions have ended. Log in with the new one.";
+    return false;
+  }
 }

@@ -1,0 +1,196 @@
+// The retention setting, and a single compaction.
+
+import { ask } from "./api.js";
+import { estimate, previewWarnings, runningWarning } from "./compaction-preview.js";
+import { readApplications } from "./directory.js";
+import { make, plural, say } from "./dom.js";
+import { checkbox, field, formDialog, notes, radios, select, showFields } from "./forms.js";
+import { previewDialog } from "./preview.js";
+import { followCluster, uncheckedNodes } from "./settling.js";
+
+/** @typedef {import("./api.js").Row} Row @typedef {import("./preview.js").Report} Report */
+
+const POLICIES = [
+  { value: "expire", title: "Expire old events", hint: "They are removed entirely. Only this keeps the store from growing." },
+  { value: "newer-than", title: "Reduce old events to stubs", hint: "Their content goes. The unique_id stays, so a repeated post is still recognized." },
+  { value: "latest", title: "Keep only the newest revisions", hint: "Earlier revisions become stubs. No event is removed for its age." },
+];
+const DAYS = { type: "number", min: 1, max: 36500 };
+const INTERVALS = [3600, 21_600, 86_400, 604_800];
+
+/** @param {number} seconds */
+function intervalText(seconds) {
+  const [unit, length] = /** @type {[string, number][]} */ ([["day", 86_400], ["hour", 3600], ["minute", 60]]).find(([, other]) => seconds % other === 0) ?? ["second", 1];
+  return seconds === length ? unit : plural(seconds / length, unit);
+}
+
+/** @param {string} policy */
+function policyText(policy) {
+  const [kind, days] = policy.split(":");
+  if (kind === "latest") return "earlier revisions become stubs, and no event is removed for its age";
+  return `revisions recorded more than ${plural(Number(days), "day")} ago ${kind === "expire" ? "expire" : "become stubs"}`;
+}
+
+/** @param {Row} schedule */
+export function scheduleText({ policy, every_seconds: seconds, periods = [] }) {
+  if (!policy || !seconds) return "There is no schedule: all events are kept.";
+  const shorter = periods.map((/** @type {string} */ period) => period.split(":")).map((/** @type {string[]} */ [slug, days]) => ` Those of ${slug} go after ${plural(Number(days), "day")}.`);
+  return `Every ${intervalText(seconds)}, ${policyText(policy)} (${policy}).${shorter.join("")}`;
+}
+
+/** @param {string} policy to begin with @param {HTMLElement} [forExpiry] shown only for `expire` */
+function policyFields(policy, forExpiry) {
+  const [kind, count = "365"] = policy.split(":");
+  const choice = radios("policy", "Policy", POLICIES, kind);
+  const days = field("days", "Days to keep, counted from the recording", count, { ...DAYS, required: true });
+  const choose = (/** @type {string} */ value) => {
+    showFields(days, value !== "latest");
+    if (forExpiry) showFields(forExpiry, value === "expire");
+  };
+  choice.onchange = (event) => choose(/** @type {HTMLInputElement} */ (event.target).value);
+  choose(kind);
+  return [choice, days];
+}
+
+/** @param {FormData} given */
+const readPolicy = (given) => (given.get("policy") === "latest" ? "latest" : `${given.get("policy")}:${Number(given.get("days"))}`);
+
+/**
+ * The server's dry run in words.
+ * @param {string} path @param {Row} body @param {Report} report @param {AbortSignal} signal
+ */
+async function dryRun(path, body, report, signal) {
+  const total = await estimate(path, body, (segments) => report(`Reading the log: ${plural(segments, "segment")} so far…`), signal);
+  const removed = total.expired + total.compacted;
+  const freed = total.before - total.after;
+  return { removed, parts: [
+    make("p", { id: "preview" }, make("b", null, `${plural(removed, "revision")} would be removed now`), `: ${removalText(total.expired, total.compacted)}. `,
+      `${total.kept.toLocaleString("en")} would stay, administrative events included. `, freed > 0 && `That frees ${freed.toLocaleString("en")} of ${plural(total.before, "byte")} in the leader's segments.`),
+    notes(await previewWarnings(body.policy, signal), "warn"),
+    notes(["Held events stay.", body.policy.startsWith("expire") && "Old logins, recorded reads and exports expire too, and are counted here.",
+      total.erased > 0 && `The bytes of ${plural(total.erased, "erased revision")} leave the files anyway, and are not counted.`,
+      `The run can remove more than this: ${body.policy === "latest" ? "revisions that are replaced" : "events that pass the age"} before it begins, and events whose hold is released.`], "soft")] };
+}
+
+/** @param {number} expired @param {number} compacted */
+const removalText = (expired, compacted) => `${expired.toLocaleString("en")} expired, ${compacted.toLocaleString("en")} reduced to stubs`;
+
+/** @param {AbortSignal} pageSignal */
+export function compactOnce(pageSignal) {
+  return previewDialog("Compact once", policyFields("latest"), async (given, report, signal) => {
+    const policy = readPolicy(given);
+    const { removed, parts } = await dryRun("/v1/compactions", { policy, dry_run: true }, report, signal);
+    const lead = make("p", null, `Once, ${policyText(policy)} (${policy}). Applications' shorter periods do not apply.`);
+    if (!removed) return { parts: [lead, ...parts] };
+    return { parts: [lead, ...parts], action: {
+      label: `Remove ${plural(removed, "revision")}`,
+      fields: [checkbox("agrees", "I understand that they cannot be brought back", false, { required: true })],
+      run: async () => {
+        const { run } = await ask("/v1/compactions", { body: { policy } });
+        return (next, open) => followRun(run, next, open);
+      } } };
+  }, pageSignal);
+}
+
+/** @param {number} id @param {Report} report @param {AbortSignal} signal */
+function followRun(id, report, signal) {
+  let last = "";
+  /** @param {string} style @param {string} text @param {(string | false)[]} details */
+  const update = (style, text, details) => {
+    if (last !== text + details) report(make("p", { id: "result", class: style }, text), notes(details, "warn"));
+    last = text + details;
+  };
+  update("", `Run ${id} has begun.`, []);
+  return followCluster((cluster, files) => {
+    const run = cluster.compaction?.run;
+    const unchecked = uncheckedNodes(files, "its old files");
+    if (run?.id > id) {
+      update("", `Run ${id} is over. Another has followed it, so its figures are no longer known. The page Changes lists removals.`, unchecked);
+      return true;
+    }
+    if (run?.id !== id || run.state === "under-way" || !files.isSettled) {
+      const progress = run?.id === id ? `has done ${run.done_segments} of ${plural(run.segments, "segment")}` : "has begun";
+      update("", `Run ${id} ${progress}. It goes on if you close this.`, [...files.waiting, ...unchecked]);
+      return false;
+    }
+    const { text, causes } = runResult(run, cluster.nodes);
+    update(run.state !== "completed" ? "bad" : unchecked.length ? "" : "good", text, [...causes, ...unchecked]);
+    return true;
+  }, (message) => update("", `Run ${id} has begun, and its progress is not known.`, [message]), signal);
+}
+
+/**
+ * The figures are those of the node that has seen most of the run.
+ * @param {Row} run @param {Row[]} nodes
+ */
+function runResult(run, nodes) {
+  const took = nodes.filter((node) => node.compaction?.run === run.id);
+  const [figures] = took.map((node) => node.compaction).sort((a, b) => b.bytes_before - a.bytes_before);
+  const clocks = took.filter((node) => node.compaction.clock_ahead_ms !== undefined).map(({ id, compaction: { clock_ahead_ms: ahead } }) => (
+    `Node ${id} took no part: its clock was ${Math.round(Math.abs(ahead) / 1000)} s ${ahead < 0 ? "behind" : "ahead of"} the log's time.`));
+  const ending = run.state === "completed" ? "is complete" : `did not complete (${run.state})`;
+  return { text: `Run ${run.id} ${ending}${figures ? `: ${removalText(figures.events_expired ?? 0, figures.events_compacted)}` : ""}.`,
+    causes: [...clocks, run.state === "no-majority" && !clocks.length && "Too few nodes could make the new files. Their logs name the cause, such as a full disk or a damaged segment."] };
+}
+
+/**
+ * A confirmation is for the setting that the user saw.
+ * @param {Row} seen
+ */
+async function requireUnchanged(seen) {
+  if ((await ask("/v1/retention")).set_at !== seen.set_at) throw new Error("Somebody has changed the setting meanwhile. Nothing was stored: cancel, and look at it again.");
+}
+
+/** @param {AbortSignal} pageSignal */
+export async function changeSetting(pageSignal) {
+  const [current, applications] = await Promise.all([ask("/v1/retention", { signal: pageSignal }), readApplications(pageSignal)]);
+  // Nothing is taken over from a node's flags.
+  const stored = current.source === "setting" ? current : { policy: "expire:365", every_seconds: 86_400, periods: [] };
+  const periods = new Map(stored.periods.map((/** @type {string} */ period) => period.split(":")));
+  const slugs = [...new Set([...applications.options.map(([slug]) => slug), ...periods.keys()])];
+  const shorter = make("details", { open: periods.size > 0 }, make("summary", null, "Fewer days for some applications"),
+    make("div", { class: "side-by-side" }, slugs.map((slug) => field(`period:${slug}`, slug, periods.get(slug), { ...DAYS, placeholder: "as above" }))));
+  const intervals = [...new Set([...INTERVALS, stored.every_seconds])].sort((a, b) => a - b);
+  const [choice, days] = policyFields(stored.policy, shorter);
+  const every = select("every", "Runs", intervals.map((seconds) => [String(seconds), `Every ${intervalText(seconds)}`]), String(stored.every_seconds));
+  return previewDialog("Set the retention", [choice, make("div", { class: "side-by-side" }, days, every), shorter], async (given, report, signal) => {
+    const setting = { policy: readPolicy(given), every_seconds: Number(given.get("every")),
+      periods: slugs.filter((slug) => given.get(`period:${slug}`)).map((slug) => `${slug}:${Number(given.get(`period:${slug}`))}`) };
+    const { removed, parts } = await dryRun("/v1/retention", setting, report, signal);
+    const change = make("dl", null, make("dt", null, "Now"), make("dd", null, scheduleText(current)), make("dt", null, "New"), make("dd", null, scheduleText(setting)));
+    return { parts: [change, ...parts], action: {
+      label: "Store the setting",
+      fields: [checkbox("agrees", `I understand that the first run begins at once and removes ${plural(removed, "revision")} for good, and that later runs remove more`, false, { required: true })],
+      run: async () => {
+        await requireUnchanged(current);
+        await ask("/v1/retention", { body: { ...setting, confirm: true } });
+        return async (next) => next(make("p", { id: "result" }, make("b", null, "The setting is stored. "), scheduleText(setting)), make("p", null, "The page shows the progress of its runs."));
+      } } };
+  }, pageSignal);
+}
+
+/**
+ * For each node whose flags have a schedule, or may have one, which it is.
+ * @param {Row[]} nodes
+ */
+function flagsAfterClearing(nodes) {
+  return nodes.map(({ id, reachable, retention }) => {
+    if (!reachable || !retention) return `Node ${id}: its flags are not known.`;
+    const flags = retention.ignored_flags ?? (retention.source === "flags" && retention);
+    return flags && `Node ${id}: ${scheduleText(flags)}`;
+  }).filter(Boolean);
+}
+
+/** @param {Row} current @param {AbortSignal} signal */
+export async function clearSetting(current, signal) {
+  const cluster = await ask("/v1/cluster", { signal });
+  const flags = flagsAfterClearing(cluster.nodes);
+  return formDialog("Remove the retention setting", "Remove", [make("p", null, scheduleText(current)), notes([...flags, runningWarning(cluster)], "warn"),
+    flags.length > 0 && checkbox("agrees", "I have previewed these policies with Compact once", false, { required: true })],
+  () => (flags.length ? "Without the setting, the flags of the node that leads apply, and may remove events at once." : "Without the setting no scheduled run begins, and all events are kept."),
+  async () => {
+    await requireUnchanged(current);
+    await ask("/v1/retention", { method: "DELETE" });
+    say("The setting is removed");
+  });
+}

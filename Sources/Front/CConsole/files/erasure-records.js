@@ -1,0 +1,93 @@
+// The cluster's own records that quote an erased text: which can be erased, and what keeps the text.
+
+import { Refusal, ask } from "./api.js";
+import { plural } from "./dom.js";
+
+/**
+ * @typedef {import("./api.js").Row} Row
+ * @typedef {object} Quotes
+ * @property {Row[]} records the erasable ones
+ * @property {number} erased how many of them were erased
+ * @property {number} notifications
+ * @property {Row[]} remaining
+ * @property {boolean} canErase
+ * @property {string} unchecked why the records were not searched
+ * @property {number} logIndex
+ */
+
+/** Records of one action that are named by their sequence. */
+const NAMED_LIMIT = 5;
+
+/**
+ * Searches the records, and with a reason erases those that can be erased.
+ * @param {string} query @param {string} [reason] @param {AbortSignal} [signal] @returns {Promise<Quotes>}
+ */
+export async function searchRecords(query, reason, signal) {
+  /** @type {Quotes} */
+  const quotes = { records: [], erased: 0, notifications: 0, remaining: [], canErase: true, unchecked: "", logIndex: 0 };
+  for (let from = 0; typeof from === "number";) {
+    let page;
+    try {
+      page = await ask("/v1/erasures/records", { body: { q: query, reason, dry_run: !reason, from }, signal });
+    } catch (error) {
+      if (!(error instanceof Refusal) || ![400, 403, 404].includes(error.status)) throw error;
+      return { ...quotes, unchecked: error.message };
+    }
+    if (page.next !== null && page.next <= from) throw new Error("The search of the administrative records makes no progress.");
+    quotes.records.push(...page.records);
+    quotes.remaining.push(...page.remaining);
+    quotes.erased += page.erased ?? 0;
+    quotes.notifications += page.notifications ?? 0;
+    quotes.canErase = page.can_erase;
+    quotes.logIndex = Math.max(quotes.logIndex, page.log_index ?? 0);
+    from = page.next;
+  }
+  return quotes;
+}
+
+/**
+ * Such as "2 administrative records and 1 notification"; empty for none.
+ * @param {number} records @param {number} notifications
+ */
+export function recordsText(records, notifications) {
+  return [records && plural(records, "administrative record"), notifications && plural(notifications, "notification")].filter(Boolean).join(" and ");
+}
+
+/** @param {Row} holder */
+function holderText({ kind, name, application }) {
+  /** @type {Record<string, string>} */
+  const texts = {
+    sink: `the sink ${name}: delete or update it with \`daybook sink\`, then erase again`,
+    subscription: `the subscription ${name}${application ? ` of ${application}` : ""}: delete it with \`daybook subscription delete\`, then erase again`,
+    "alert-rules": "the alert rules: change them, then erase again",
+    role: `the name of the role ${application}/${name}, which cannot be erased`,
+    user: `the user ${name}: delete the user on the page People, then erase again`,
+  };
+  return texts[kind] ?? `the ${kind} ${name}`;
+}
+
+/**
+ * A sentence for everything that keeps the text.
+ * @param {Quotes} quotes
+ */
+export function remainingTexts({ remaining, canErase, unchecked }) {
+  /**
+   * The sequences of records, by their action and why they stay.
+   * @type {Map<string, Set<number>>}
+   */
+  const groups = new Map();
+  for (const record of remaining.filter(({ kind }) => kind === "record")) {
+    const cause = record.awaits_upgrade ? "which can be erased after `daybook upgrade finish`"
+      : record.spared ? "with only a part of the query: `daybook erase --search` with that part erases them" : "which cannot be erased";
+    const key = `${record.name}\n${cause}`;
+    groups.set(key, (groups.get(key) ?? new Set()).add(record.sequence));
+  }
+  const records = [...groups].map(([key, sequences]) => {
+    const [action, cause] = key.split("\n");
+    return `${plural(sequences.size, "record")} of ${action} (sequence ${[...sequences].slice(0, NAMED_LIMIT).join(", ")}${sequences.size > NAMED_LIMIT ? ", …" : ""}), ${cause}`;
+  });
+  const holders = new Set(remaining.filter(({ kind }) => kind !== "record").map(holderText));
+  return [...[...holders, ...records].map((text) => `The text stays in ${text}.`),
+    ...canErase ? [] : ["Until `daybook upgrade finish`, the text stays in any administrative record, deleted subscription or sink, and earlier alert rule that has it."],
+    ...unchecked ? [`The text may stay in the cluster's own records, which could not be searched. ${unchecked}`] : []];
+}

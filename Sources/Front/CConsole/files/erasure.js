@@ -1,0 +1,231 @@
+// Erasure by unique_ids or by a query. Only the ids and records that the preview showed are erased.
+
+import { ask } from "./api.js";
+import { readAuthority } from "./directory.js";
+import { make, offer, plural, say } from "./dom.js";
+import { recordsText, remainingTexts, searchRecords } from "./erasure-records.js";
+import { LIMITS, findByIDs, findByQuery, parseIDs } from "./erasure-search.js";
+import { errorText, field, isUncertain, notes, radios, reasonField, showFields } from "./forms.js";
+import { listHolds } from "./holds.js";
+import { previewDialog } from "./preview.js";
+import { may, who } from "./session.js";
+import { followCluster, hasErased, leaderOf, uncheckedNodes } from "./settling.js";
+import { whole } from "./time.js";
+
+/**
+ * @typedef {import("./api.js").Row} Row
+ * @typedef {import("./preview.js").Report} Report
+ * @typedef {import("./erasure-records.js").Quotes} Quotes
+ * @typedef {object} Plan what the preview showed
+ * @property {string[]} ids to be erased
+ * @property {string[]} held found, and left alone
+ * @property {string} query empty for a list of ids
+ * @property {Quotes | null} quotes null if the records were not to be searched
+ * @property {boolean} usesBatches
+ * @typedef {object} Result
+ * @property {number} erased
+ * @property {number} revisions
+ * @property {string} records those that were erased, in words
+ * @property {number} logIndex
+ * @property {string[]} refused a sentence for each id
+ * @property {string[]} warnings what keeps the text
+ * @property {string} failure why it stopped early
+ */
+
+/** Even if JSON escapes every byte, the body of a batch stays under 1 MiB. */
+const BATCH_IDS = 500;
+/** Lines of one list in the dialog. The rest is in the download. */
+const SHOWN_LINES = 100;
+
+const OTHER_COPIES = "Exports, what sinks have delivered, and other copies outside the cluster are not reached. A backup follows with the next `daybook backup` into its directory.";
+
+/** @param {{ ids?: string, query?: string }} linked @param {AbortSignal} signal */
+export function erase(linked, signal) {
+  const ids = make("label", null, `unique_ids, one a line, up to ${LIMITS.listed.toLocaleString("en")}`, make("textarea", { name: "ids", rows: 4, required: true, spellcheck: "false", class: "mono" }, linked.ids));
+  const query = make("div", null, field("query", "Query", linked.query, { required: true, autocomplete: "off", placeholder: 'ada@example.com OR "Ada Lovelace"' }),
+    notes(["Each term may match a different revision, so this can find more than a search does.",
+      "A word matches only a whole unique_id. For a part of one, add `OR id:*text*`.",
+      "Text that is percent-encoded, in base64 or escaped twice is not found. Repeat the erasure with each spelling."], "soft"));
+  const mode = radios("mode", "Which events", [{ value: "ids", title: "By unique_id", hint: "One event, or a list." },
+    { value: "query", title: "By query", hint: "All events with a text, and the records of exports and reads that quote it." }], linked.query ? "query" : "ids");
+  const choose = (/** @type {boolean} */ byQuery) => { showFields(ids, !byQuery); showFields(query, byQuery); };
+  mode.onchange = (event) => choose(/** @type {HTMLInputElement} */ (event.target).value === "query");
+  choose(Boolean(linked.query));
+  return previewDialog("Erase events", [mode, ids, query], preview, signal, Boolean(linked.ids || linked.query));
+}
+
+/** @param {FormData} given @param {Report} report @param {AbortSignal} signal @returns {Promise<import("./preview.js").Preview>} */
+async function preview(given, report, signal) {
+  const query = String(given.get("query") ?? "");
+  const listed = given.has("ids") ? parseIDs(String(given.get("ids"))) : [];
+  report("Searching the log…");
+  const { events, texts } = given.has("query") ? await findByQuery(query, signal)
+    : { events: await findByIDs(listed, (done) => report(`Looking up ${done + 1} of ${plural(listed.length, "id")}…`), signal), texts: [] };
+  const [quotes, holds, cluster, authority] = await Promise.all([texts.length ? searchRecords(query, undefined, signal) : null,
+    may("holds/index") ? listHolds(signal) : [], ask("/v1/cluster", { signal }), readAuthority(signal)]);
+  const heldIDs = new Set(holds.map((hold) => hold.unique_id));
+  /** @type {Plan} */
+  const plan = { query, quotes, ids: [...events.keys()].filter((id) => !heldIDs.has(id)), held: [...events.keys()].filter((id) => heldIDs.has(id)), usesBatches: !(cluster.upgrade?.rules < 4) };
+  const revisions = plan.ids.reduce((sum, id) => sum + (events.get(id)?.size ?? 0), 0);
+  const records = plan.held.length ? "" : erasableText(quotes);
+  const missing = listed.filter((id) => !events.has(id));
+  const parts = [
+    make("p", { id: "preview" }, make("b", null, plan.ids.length ? `${plural(plan.ids.length, "event")} would be erased` : "No event would be erased"),
+      !plan.ids.length ? "." : query ? `, with all revisions (${revisions.toLocaleString("en")} matching).` : `, with ${plural(revisions, "revision")}.`, records && ` The text is also erased from ${records}.`),
+    idList("Events that would be erased", plan.ids, true), idList("Under a legal hold, and not erased", plan.held, true), idList("Not found, or erased already", missing, false),
+    records && lineList("Administrative records that would be erased", quotes?.records.map((row) => `${whole(row.recorded_at)}: ${row.action} by ${row.written_by} (sequence ${row.sequence})`) ?? []),
+    notes([...previewWarnings(plan, cluster, authority), ...keptRecords(plan, plan.held.length > 0), ...quotes ? remainingTexts(quotes) : []], "warn"),
+  ];
+  // Earlier alert rules are erased too, and no dry run lists them.
+  if (!plan.ids.length && !records) return { parts: [...parts, query && notes(["If earlier alert rules had the text, remove it from them with `daybook erase --query`."], "soft")] };
+  return { action: confirmation(plan, texts), parts: [...parts, notes([
+    "It cannot be undone, and nothing more can be recorded under these unique_ids.",
+    query ? "Events that begin to match after this preview are not erased." : "Only the events go. If an id is personal data, erase it from the cluster's own records with `daybook erase --search`.",
+    OTHER_COPIES], "soft")] };
+}
+
+/** @param {Quotes | null} quotes */
+const erasableText = (quotes) => (quotes?.canErase ? recordsText(quotes.records.length, quotes.notifications) : "");
+
+/**
+ * Who looked for an event that has to stay is part of its history.
+ * @param {Plan} plan @param {boolean} hasKeptEvents
+ */
+const keptRecords = ({ quotes }, hasKeptEvents) => (hasKeptEvents && erasableText(quotes) ? [`The text stays in ${erasableText(quotes)}, as long as a matching event stays.`] : []);
+
+/**
+ * What the preview cannot know.
+ * @param {Plan} plan @param {Row} cluster @param {import("./directory.js").Authority} authority
+ */
+function previewWarnings(plan, { compaction }, authority) {
+  const mayBeHeld = plan.ids.length > 0;
+  const refusal = "The server refuses to erase those, and the result names them.";
+  return [!authority.reachesAll("events/replay") && `Only the events of ${who().application} were searched.`,
+    mayBeHeld && authority.reachesAll("events/replay") && !authority.reachesAll("audit_events_fmp/erase") && `This list may have events of other applications than ${who().application}. ${refusal}`,
+    mayBeHeld && !may("holds/index") && compaction?.holds !== 0 && `You may not list legal holds, so this preview cannot tell which events are held. ${refusal}`,
+    mayBeHeld && compaction?.case_holds > 0 && `The cluster has ${plural(compaction.case_holds, "case hold")}, and this preview cannot tell which events that covers. ${refusal}`];
+}
+
+/** @param {string} title @param {string[]} all @param {(line: string) => import("./dom.js").Child} [render] */
+function lineList(title, all, render = (line) => line) {
+  return all.length > 0 && make("details", { open: all.length <= 5, class: "listed" }, make("summary", null, `${title} (${all.length.toLocaleString("en")})`),
+    make("ul", { tabindex: "0" }, all.slice(0, SHOWN_LINES).map((line) => make("li", null, render(line)))),
+    all.length > SHOWN_LINES && make("p", { class: "soft" }, `These are the first ${SHOWN_LINES}. `,
+      make("button", { type: "button", class: "link", onclick: () => offer("erasure.txt", [`${all.join("\n")}\n`]) }, "Download all")));
+}
+
+/** @param {string} title @param {string[]} ids @param {boolean} exist */
+const idList = (title, ids, exist) => lineList(title, ids, (id) => (exist ? make("a", { href: `#/event/${encodeURIComponent(id)}`, target: "_blank" }, id) : `"${id}"`));
+
+/** @param {Plan} plan @param {string[]} texts that the query quotes @returns {import("./preview.js").Action} */
+function confirmation(plan, texts) {
+  const count = plan.ids.length;
+  return {
+    label: count ? `Erase ${plural(count, "event")}` : "Erase the records",
+    fields: [reasonField(), field("count", `To confirm, type the number of events: ${count}`, "", { required: true, inputmode: "numeric", autocomplete: "off" })],
+    run: async (given, report) => {
+      const reason = String(given.get("reason"));
+      if (String(given.get("count")).replace(/[\s,]/g, "") !== String(count)) throw new Error(`That is not ${count}. Nothing was erased.`);
+      const quoted = texts.find((text) => text.length > 2 && reason.toLowerCase().includes(text.toLowerCase()));
+      if (quoted) throw new Error(`The reason contains "${quoted}", which would stay in the log for good. Nothing was erased.`);
+      const result = await eraseEvents(plan, reason, report);
+      if (!result.failure) await eraseRecords(plan, reason, result);
+      // The dialog may be gone by now.
+      say(`${plural(result.erased, "event")} erased${result.failure || result.refused.length ? `, of ${count}` : ""}`);
+      return (next, signal) => follow(plan, result, next, signal);
+    },
+  };
+}
+
+/** @param {Plan} plan @param {string} reason @param {Report} report @returns {Promise<Result>} */
+async function eraseEvents({ ids, usesBatches }, reason, report) {
+  /** @type {Result} */
+  const result = { erased: 0, revisions: 0, records: "", logIndex: 0, refused: [], warnings: [], failure: "" };
+  for (let start = 0, size = usesBatches ? BATCH_IDS : 1; start < ids.length && !result.failure; start += size) {
+    const batch = ids.slice(start, start + size);
+    report(`Erased ${result.erased} of ${plural(ids.length, "event")}. Keep this tab open.`);
+    try {
+      const response = await (usesBatches ? ask("/v1/erasures/batch", { body: { unique_ids: batch, reason } }) : eraseOne(batch[0], reason));
+      for (const row of response.results) {
+        if (row.outcome === "erased") result.erased += 1; else result.refused.push(`${row.unique_id}: ${row.detail}`);
+        result.revisions += row.events ?? 0;
+      }
+      result.logIndex = Math.max(result.logIndex, response.log_index ?? 0);
+    } catch (error) {
+      if (!start && !isUncertain(error)) throw error;
+      result.failure = `The erasure stopped. ${errorText(error)} ${isUncertain(error) ? `Up to ${batch.length} more may be erased. ` : ""}Preview it again to continue.`;
+    }
+  }
+  return result;
+}
+
+/**
+ * Before the upgrade is finished there are no batches. This responds like one.
+ * @param {string} id @param {string} reason @returns {Promise<Row>}
+ */
+async function eraseOne(id, reason) {
+  try {
+    const response = await ask("/v1/erasures", { body: { unique_id: id, reason } });
+    return { ...response, results: [{ outcome: "erased", events: response.events }] };
+  } catch (error) {
+    if (![403, 404, 409].includes(/** @type {Row} */ (error).status)) throw error;
+    return { results: [{ unique_id: id, detail: errorText(error) }] };
+  }
+}
+
+/** @param {Plan} plan @param {string} reason @param {Result} result */
+async function eraseRecords(plan, reason, result) {
+  const { quotes, query } = plan;
+  if (!quotes) return;
+  try {
+    // The server erases whatever quotes the text by now, which may be more than was shown.
+    const shown = new Set(quotes.records.map((row) => row.sequence));
+    const now = await searchRecords(query);
+    const hasKeptEvents = plan.held.length + result.refused.length > 0;
+    const hasMore = now.records.some((row) => !shown.has(row.sequence)) || now.notifications > quotes.notifications;
+    if (hasKeptEvents || hasMore || now.unchecked) {
+      result.warnings = [...keptRecords({ ...plan, quotes: now }, hasKeptEvents), ...remainingTexts(now)];
+      if (hasMore && !hasKeptEvents) result.warnings.unshift(`The text stays in ${erasableText(now)}, because that is more than the preview showed. Preview the erasure again.`);
+      return;
+    }
+    const done = await searchRecords(query, reason);
+    const held = done.canErase ? done.records.length - done.erased : 0;
+    result.records = recordsText(done.erased, done.notifications);
+    result.logIndex = Math.max(result.logIndex, done.logIndex);
+    result.warnings = [...held ? [`The text stays in ${plural(held, "record")} about events under a legal hold.`] : [], ...remainingTexts(done)];
+  } catch (error) {
+    result.warnings = [`The text may stay in the cluster's own records. ${errorText(error)} Preview the erasure again.`];
+  }
+}
+
+/**
+ * Hidden is not yet gone: this reports until the bytes have left the files.
+ * @param {Plan} plan @param {Result} result @param {Report} report @param {AbortSignal} signal
+ */
+async function follow(plan, result, report, signal) {
+  const files = make("div", { id: "files" });
+  const hasRemoved = result.erased > 0 || result.records !== "";
+  report(make("p", { id: "result" }, make("b", null, `${result.erased.toLocaleString("en")} of ${plural(plan.ids.length, "event")} erased`),
+    result.erased ? `: ${plural(result.revisions, "revision")} ${result.revisions === 1 ? "is" : "are"} hidden from all readers.` : ".", result.records && ` Also erased: ${result.records}.`),
+  result.failure && make("p", { class: "bad" }, result.failure), files,
+  lineList("Refused, and not erased", result.refused), idList("Under a legal hold, and not erased", plan.held, true), notes(result.warnings, "warn"),
+  hasRemoved && notes([OTHER_COPIES, "For a signed proof, run `daybook erase UNIQUE_ID --reason TEXT --receipt FILE`. Repeating an erasure is safe."], "soft"));
+  if (!hasRemoved) return;
+  /** @param {string} style @param {string} text @param {string[]} details */
+  const update = (style, text, details) => {
+    const next = make("div", null, make("p", { class: style }, text), notes(details, "warn"));
+    if (files.textContent !== next.textContent) files.replaceChildren(next);
+  };
+  const pending = "The bytes are still being taken out of the nodes' files. That goes on if you close this.";
+  update("", pending, []);
+  /** @type {number | undefined} */
+  let index = result.logIndex || undefined;
+  await followCluster((cluster, state) => {
+    if (cluster.serves) index ??= leaderOf(cluster)?.applied;
+    const isDone = index !== undefined && hasErased(cluster, state, index);
+    const unchecked = uncheckedNodes(state, "the bytes");
+    const gone = `What was erased is gone from the files of ${unchecked.length ? "the nodes that answer" : "every node"}${result.warnings.length ? ", but the text may remain elsewhere" : ""}.`;
+    update(isDone && !unchecked.length ? "good" : "", isDone ? gone : pending, [...isDone ? [] : state.waiting, ...unchecked]);
+    return isDone;
+  }, (message) => update("", "It is not known whether the bytes have left the files.", [message]), signal);
+}

@@ -1,0 +1,135 @@
+// Legal holds on single events and for cases.
+
+import { ask } from "./api.js";
+import { readApplications } from "./directory.js";
+import { make, plural, say } from "./dom.js";
+import { findByIDs } from "./erasure-search.js";
+import { errorText, field, formDialog, reasonField, sectionHead, select } from "./forms.js";
+import { agreed, table } from "./lists.js";
+import { may } from "./session.js";
+import { fromField, moment, whole, zoneName } from "./time.js";
+
+/**
+ * @typedef {import("./api.js").Row} Row
+ * @typedef {(permission: string, text: string, act: () => Promise<unknown>) => import("./dom.js").Child} Button a button that shows the page again after `act`
+ */
+
+/** Holds that are listed until the user asks for all. */
+const SHOWN_HOLDS = 50;
+
+/** The case hold that was added last in this tab. */
+let newCase = "";
+
+/** @param {AbortSignal} signal @returns {Promise<Row[]>} */
+export async function listHolds(signal) {
+  /** @type {Row[]} */
+  const holds = [];
+  for (let hasMore = true; hasMore;) {
+    const page = await ask(`/v1/holds${holds.length ? `?after=${encodeURIComponent(holds[holds.length - 1].unique_id)}` : ""}`, { signal });
+    holds.push(...page.holds);
+    hasMore = page.more && page.holds.length > 0;
+  }
+  return holds;
+}
+
+/** @param {Button} button @param {AbortSignal} signal */
+export async function holdsSection(button, signal) {
+  const [holds, { case_holds: cases }] = await Promise.all([listHolds(signal), ask("/v1/case-holds", { signal })]);
+  const list = make("div", { id: "holds" });
+  const fill = (/** @type {number} */ most) => list.replaceChildren(table(["Event", "Reason", "Since", ""], holds.slice(0, most).map((hold) => [
+    make("a", { href: `#/event/${encodeURIComponent(hold.unique_id)}` }, hold.unique_id), hold.reason, moment(hold.since),
+    button("holds/delete", "Release", () => release("holds", hold.unique_id, `Release the hold on ${hold.unique_id}?`, "the event"))]), "No single event is held."),
+  holds.length > most ? make("p", { class: "actions" }, make("button", { onclick: () => fill(holds.length) }, `Show all ${plural(holds.length, "hold")}`)) : "");
+  fill(SHOWN_HOLDS);
+  return [sectionHead("Holds on events", button("holds/create", "Hold an event", () => holdEvent(""))), list,
+    sectionHead("Holds for cases", button("holds/create", "Hold for a case", () => holdCase(signal))),
+    make("div", { id: "cases" }, table(["Case", "Covers", "Stored revisions", "Reason", "Since", ""], cases.map((/** @type {Row} */ hold) => [
+      hold.name, scopeText(hold), countCell(hold, signal), hold.reason, moment(hold.since),
+      button("holds/delete", "Release", () => release("case-holds", hold.name, `Release the hold for case ${hold.name}?`, "its events"))]), "There is no hold for a case."))];
+}
+
+/** @param {Row} hold */
+function scopeText({ application, script_name: script, recorded_since: since, recorded_until: until }) {
+  const period = [since && `from ${whole(since)}`, until && `before ${whole(until)}`].filter(Boolean).join(" and ");
+  return ["all events", application && `of ${application}`, script && `with the script "${script}"`, period && `recorded ${period}`].filter(Boolean).join(" ");
+}
+
+/**
+ * Browsers resolve these names in a path, however they are encoded.
+ * @param {string} collection @param {string} name
+ */
+function holdPath(collection, name) {
+  if (name === "." || name === "..") throw new Error(`A browser cannot address the name "${name}". Use daybook hold.`);
+  return `/v1/${collection}/${encodeURIComponent(name)}`;
+}
+
+/** @param {string} name @param {AbortSignal} signal */
+async function countCovered(name, signal) {
+  let count = 0;
+  for (let from = 0; typeof from === "number";) {
+    const page = await ask(`${holdPath("case-holds", name)}?from=${from}`, { signal });
+    if (page.next !== null && page.next <= from) throw new Error("The count makes no progress.");
+    count += page.events;
+    from = page.next;
+  }
+  return count;
+}
+
+/**
+ * A count reads segments, so it runs only for a new hold and on request.
+ * @param {Row} hold @param {AbortSignal} signal
+ */
+function countCell({ name }, signal) {
+  const cell = make("span", { role: "status" });
+  const count = async () => {
+    cell.replaceChildren("counting…");
+    try {
+      const covered = await countCovered(name, signal);
+      cell.replaceChildren(covered ? covered.toLocaleString("en") : make("span", { class: "warn" }, "none: check the conditions, which must match exactly"));
+    } catch (error) {
+      cell.replaceChildren(make("span", { class: "warn" }, `The hold is in force, but the count failed. ${errorText(error)} `), again);
+    }
+  };
+  const again = make("button", { onclick: count }, "Count");
+  if (name === newCase) count(); else cell.append(again);
+  return cell;
+}
+
+/** @param {string} id */
+export function holdEvent(id) {
+  return formDialog("Hold an event", "Hold", [field("unique_id", "unique_id", id, { required: true, autocomplete: "off" }), reasonField()],
+    () => "Until the hold is released, no revision of the event is removed or erased. It brings back nothing that is already gone.",
+    async (given) => {
+      const held = String(given.get("unique_id"));
+      await ask("/v1/holds", { body: { unique_id: held, reason: given.get("reason") } });
+      // The server also takes a hold for an id that it does not know.
+      const found = may("events/replay") && await findByIDs([held], () => {}).catch(() => null);
+      say(found && !found.size ? `${held} is held, but no event was found with this unique_id. Check its spelling.` : `${held} is held`);
+    });
+}
+
+/** @param {AbortSignal} signal */
+async function holdCase(signal) {
+  const applications = await readApplications(signal);
+  const time = (/** @type {unknown} */ value) => (/^[12]\d{3}-/.test(String(value)) ? fromField(String(value)) : undefined);
+  const read = (/** @type {FormData} */ given) => ({ application: given.get("application") || undefined, script_name: given.get("script_name") || undefined,
+    recorded_since: time(given.get("since")), recorded_until: time(given.get("until")) });
+  const range = { type: "datetime-local", min: "1970-01-02T00:00", max: "2999-12-31T00:00" };
+  return formDialog("Hold for a case", "Hold", [field("name", "Name of the case", "", { required: true, autocomplete: "off" }), reasonField(),
+    make("div", { class: "side-by-side" }, select("application", "Application", [["", "Any"], ...applications.options]), field("script_name", "Script, exactly as named", "", { placeholder: "Any" }),
+      field("since", `Recorded from (${zoneName()})`, "", range), field("until", "Recorded before", "", range))],
+  (given) => `The hold covers ${scopeText(read(given))}, also those that arrive later. None of their revisions is removed or erased. Its conditions cannot be changed afterwards.`,
+  async (given) => {
+    await ask("/v1/case-holds", { body: { name: given.get("name"), reason: given.get("reason"), ...read(given) } });
+    newCase = String(given.get("name"));
+    say(`Held for case ${newCase}`);
+  });
+}
+
+/** @param {string} collection @param {string} name @param {string} question @param {string} what */
+async function release(collection, name, question, what) {
+  const path = holdPath(collection, name);
+  if (!await agreed(`${question} Unless another hold applies, ${what} can then be erased, or removed by the next compaction.`, "Release")) return;
+  await ask(path, { method: "DELETE" });
+  say("Released");
+}

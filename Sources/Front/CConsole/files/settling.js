@@ -1,0 +1,70 @@
+// Follows `GET /v1/cluster` until the nodes have replaced their files, as `--wait` does.
+
+import { ask } from "./api.js";
+import { errorText, pause } from "./forms.js";
+
+/**
+ * @typedef {import("./api.js").Row} Row
+ * @typedef {object} Files
+ * @property {boolean} isSettled every node that answers has the files of the last compaction, and no old one
+ * @property {string[]} waiting a sentence for each that has not
+ * @property {number[]} silent nodes that do not answer
+ * @property {number[]} removed nodes that left the cluster meanwhile
+ */
+
+const POLL_MILLISECONDS = 500;
+/** While only nodes that do not answer are awaited. */
+const SLOW_POLL_MILLISECONDS = 3000;
+
+/** @param {Row} cluster @returns {Row | undefined} */
+export const leaderOf = (cluster) => cluster.nodes.find((/** @type {Row} */ node) => node.id === cluster.leader);
+
+/** @param {Row} cluster @param {Set<number>} seen the members of earlier responses @returns {Files} */
+function readFiles(cluster, seen) {
+  /** @type {Row[]} */
+  const nodes = cluster.nodes;
+  const done = cluster.compaction?.done_through;
+  const cause = (/** @type {Row} */ node) => (node.answers_leader === false ? ": it does not answer the leader" : node.takeover ? ": it is catching up" : node.disk_low ? ": its disk is full" : "");
+  const waiting = nodes.filter((node) => node.reachable && !(node.compaction?.swapped_through >= done && node.compaction.settled))
+    .map((node) => `Node ${node.id} still has its old files${cause(node)}.`);
+  for (const node of nodes) seen.add(node.id);
+  return { isSettled: Boolean(leaderOf(cluster)) && done !== undefined && !waiting.length, waiting,
+    silent: nodes.filter((node) => !node.reachable).map((node) => node.id), removed: [...seen].filter((id) => !nodes.some((node) => node.id === id)) };
+}
+
+/**
+ * A sentence for each node that could not be checked.
+ * @param {Files} files @param {string} what
+ */
+export function uncheckedNodes({ silent, removed }, what) {
+  return [...silent.map((id) => `Node ${id} does not answer and may still have ${what}, until it has caught up.`),
+    ...removed.map((id) => `Node ${id} was removed meanwhile and may still have ${what}: delete its directory.`)];
+}
+
+/**
+ * Calls `take` with each status, until it returns true and every node answers, or the signal aborts.
+ * @param {(cluster: Row, files: Files) => boolean} take @param {(message: string) => void} fail @param {AbortSignal} signal
+ */
+export async function followCluster(take, fail, signal) {
+  const seen = new Set();
+  while (!signal.aborted) {
+    let isDone = false;
+    const cluster = await ask("/v1/cluster", { signal }).catch((error) => { if (!signal.aborted) fail(`${errorText(error)} Trying again.`); });
+    if (cluster) {
+      const files = readFiles(cluster, seen);
+      isDone = take(cluster, files);
+      if (isDone && !files.silent.length) return;
+    }
+    await pause(isDone || !cluster ? SLOW_POLL_MILLISECONDS : POLL_MILLISECONDS, signal);
+  }
+}
+
+/**
+ * Whether the erasures up to this entry are out of the files of all nodes that answer. Later ones may still wait.
+ * @param {Row} cluster @param {Files} files @param {number} index
+ */
+export function hasErased(cluster, files, index) {
+  // A status from before the erasure has no pending one either.
+  if (!cluster.serves || !files.isSettled || !(leaderOf(cluster)?.applied >= index)) return false;
+  return cluster.compaction.pending_erasures === 0 || cluster.retention?.oldest_pending_erasure > index;
+}

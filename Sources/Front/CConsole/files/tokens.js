@@ -1,0 +1,168 @@
+// Tokens: presets, expiry, and the secret with a command to try it.
+
+import { baseURL, call } from "./api.js";
+import { REACHES, permissionsText, reachText } from "./directory.js";
+import { make, say } from "./dom.js";
+import { choices, copyBlock, field, formDialog, openDialog, radios, select, showFields } from "./forms.js";
+import { agreed } from "./lists.js";
+import { may } from "./session.js";
+import { day, fromField, today, whole } from "./time.js";
+
+/** @typedef {import("./api.js").Row} Row */
+
+const DAY_MILLISECONDS = 86_400_000;
+/** A token is marked as expiring for so long before it does. */
+const WARNING_DAYS = 14;
+
+export const POST = "audit_events_fmp/create";
+const READ = ["audit_events_fmp/read", "audit_events_fmp/history", "audit_events_fmp/index", "events/replay"];
+/** An application's token can use no others: it never administers or erases. */
+const FOR_APPLICATIONS = [POST, "audit_events_fmp/revise", ...READ, "events/export", "events/subscribe"];
+
+const PRESETS = [
+  { value: "post", title: "Post events", hint: "For a FileMaker server or another sender. It reads nothing.", permissions: [POST] },
+  { value: "read", title: "Read and search", hint: "For reports and dashboards. It records nothing.", permissions: READ },
+  { value: "both", title: "Post and read", hint: "For a sender that also looks events up.", permissions: [POST, ...READ] },
+  { value: "admin", title: "Administer", hint: "Everything in the whole cluster, like the founding token.", permissions: ["*"] },
+  { value: "custom", title: "Custom", hint: "Choose single permissions.", permissions: [] },
+];
+
+/** @type {[string, string][]} */
+const LIFETIMES = [["", "Never"], ["1", "In 1 day"], ["7", "In 7 days"], ["30", "In 30 days"], ["90", "In 90 days"], ["365", "In 365 days"], ["date", "On a date"]];
+
+/** @param {Row} token */
+export const isExpired = (token) => Boolean(token.expires_at) && Date.parse(token.expires_at) <= Date.now();
+
+/**
+ * The name of its preset, or else its permissions.
+ * @param {Row} token
+ */
+export function tokenPurpose({ kind, permissions }) {
+  const preset = PRESETS.find((other) => (other.value === "admin") === (kind === "admin") && String([...other.permissions].sort()) === String([...permissions].sort()));
+  return preset ? make("span", { title: permissions.join(", ") }, preset.title) : permissions.join(", ");
+}
+
+/** @param {Row} token */
+export function tokenExpiry(token) {
+  if (!token.expires_at) return make("span", { class: "soft" }, "never");
+  if (isExpired(token)) return make("b", { class: "bad" }, `expired ${whole(token.expires_at)}`);
+  const isSoon = Date.parse(token.expires_at) - Date.now() < WARNING_DAYS * DAY_MILLISECONDS;
+  return isSoon ? make("b", { class: "warn" }, `soon: ${whole(token.expires_at)}`) : day(token.expires_at);
+}
+
+/** @param {FormData} given */
+function expiry(given) {
+  if (given.get("lifetime") !== "date") return given.get("lifetime") ? new Date(Date.now() + Number(given.get("lifetime")) * DAY_MILLISECONDS).toISOString() : undefined;
+  // While a year is typed, the field has years such as 0002.
+  return /^[2-8]\d{3}-/.test(String(given.get("date"))) ? fromField(`${given.get("date")}T23:59:59`) : undefined;
+}
+
+/**
+ * The parameters of `tokens/create`.
+ * @param {FormData} given @returns {Row}
+ */
+function readToken(given) {
+  const preset = given.get("preset");
+  const common = { name: given.get("name"), expires_at: expiry(given),
+    permissions: preset === "custom" ? given.getAll("permissions") : PRESETS.find(({ value }) => value === preset)?.permissions };
+  return preset === "admin" ? { ...common, kind: "admin" } : { ...common, kind: "app", application: given.get("application"), reach: given.get("reach") ?? "own" };
+}
+
+/** @param {FormData} given */
+function describe(given) {
+  const { application, reach, permissions, expires_at: end } = readToken(given);
+  /** @type {Record<string, string>} */
+  const abilities = {
+    post: `can post events for ${application} and revise that application's events, but read none`,
+    read: `can read and search ${reachText(reach, application)}`,
+    both: `can post events for ${application}, and read and search ${reachText(reach, application)}`,
+    admin: "can do everything in every application: read and erase events, and change users, tokens and the cluster",
+    custom: `${permissionsText(permissions)}. It reaches ${reachText(reach, application)}`,
+  };
+  const until = end ? whole(end) : given.get("lifetime") ? "the end of the day that you choose" : "somebody revokes it";
+  return `Whoever has the token ${abilities[String(given.get("preset"))]}. It works until ${until}.`;
+}
+
+/** @param {import("./directory.js").Applications} applications @param {import("./directory.js").Authority} authority */
+export async function makeToken(applications, authority) {
+  const presets = PRESETS.filter(({ value, permissions }) => (value === "admin" ? authority.administersCluster : permissions.every(may)));
+  const grantable = FOR_APPLICATIONS.filter((name) => may(name === "audit_events_fmp/revise" ? POST : name));
+  const application = select("application", "For the application", applications.options, applications.usual);
+  const permissions = choices("permissions", "Permissions", grantable, [POST]);
+  const reach = select("reach", "Reaches", Object.entries(REACHES).filter(([value]) => value === "own" || grantable.some(authority.reachesAll)));
+  const date = field("date", "Last day", "", { type: "date", required: true, min: today(), max: "8999-12-31" });
+  /** @type {Row} */
+  const made = {};
+  await formDialog("Make a token", "Make", [
+    field("name", "Name, to know it by", "", { required: true, autocomplete: "off" }), radios("preset", "What it is for", presets, presets[0].value), permissions,
+    make("div", { class: "side-by-side" }, application, reach, select("lifetime", "Expires", LIFETIMES), date),
+  ], (given) => {
+    const preset = given.get("preset");
+    showFields(application, preset !== "admin");
+    showFields(permissions, preset === "custom");
+    showFields(reach, preset !== "admin" && preset !== "post");
+    showFields(date, given.get("lifetime") === "date");
+    // `given` lacks the fields that have just appeared.
+    const form = application.closest("form");
+    return describe(form ? new FormData(form) : given);
+  }, async (given) => {
+    const wanted = readToken(given);
+    if (!wanted.permissions.length) throw new Error("Choose at least one permission.");
+    Object.assign(made, wanted, await call("tokens/create", wanted));
+  });
+  if (made.token) await showSecret(made);
+  return Boolean(made.token);
+}
+
+/**
+ * An older gateway ignores `expires_at`, so the stored token is read back.
+ * @param {Row} made
+ */
+async function expiryNote({ id, expires_at: end }) {
+  if (!end) return null;
+  const stored = await call("tokens/index", { filters: [`id:${id}`] }).then((page) => page.results[0], () => undefined);
+  if (stored?.expires_at) return make("p", null, `It expires on ${whole(stored.expires_at)}.`);
+  return make("p", { class: "bad" }, stored ? "This token does not expire: the gateway runs an older release. Revoke it when it is no longer needed."
+    : "The token could not be read back, so it is not known whether its expiry was stored.");
+}
+
+/** @param {Row} made */
+async function showSecret(made) {
+  const posts = made.kind === "app" && made.permissions.includes(POST);
+  const reads = made.permissions.includes("events/replay");
+  const [purpose, command] = reads ? ["This command prints the newest event that it may read:", curl("/v1/events?newest=1", made.token)]
+    : posts ? ["This command records a test event, which stays in the log:", postCommand(made.token)] : ["This command shows what it may do:", curl("/v1/self", made.token)];
+  const { dialog, closed } = openDialog("The token", [
+    make("p", null, "Copy it now: nobody can see it again."), copyBlock(made.token, "Token", "secret"), await expiryNote(made),
+    make("p", null, "The gateway's address is ", make("code", null, baseURL()), `. ${purpose}`), copyBlock(command, "Command", "command"), posts && fileMakerHint(),
+    make("div", { class: "actions" }, make("button", { class: "main", onclick: () => dialog.close() }, "I have it"))]);
+  await closed;
+}
+
+/** @param {string} text */
+const shellQuoted = (text) => `'${text.replaceAll("'", "'\\''")}'`;
+
+/** @param {string} path @param {string} token @param {string[]} more */
+const curl = (path, token, ...more) => [`curl -sS ${shellQuoted(baseURL() + path)}`, `-H "Authorization: Bearer ${token}"`, ...more].join(" \\\n  ");
+
+/**
+ * A command that posts a finished run.
+ * @param {string} token the secret, or a shell variable
+ */
+export function postCommand(token) {
+  const time = (/** @type {number} */ secondsAgo) => new Date(Date.now() - secondsAgo * 1000).toISOString().replace(/\.\d+/, "");
+  const event = { unique_id: `test-${Date.now()}`, script_name: "Test", file_name: "Test", host_name: "curl", start_time: time(2), stop_time: time(0) };
+  return curl("/api/v1/audit_events_fmp/create", token, "-H 'Content-Type: application/json'", `-d ${shellQuoted(JSON.stringify(event))}`);
+}
+
+export const fileMakerHint = () => make("p", null, make("b", null, "In FileMaker, "), "set ", make("code", null, "$$DaybookURL"), " to ", make("code", null, `${baseURL()}/api/v1/`),
+  " and ", make("code", null, "$$DaybookToken"), " to the token. The scripts are in the manual, in ", make("code", null, "docs/guides/filemaker.md"), ".");
+
+/** @param {Row} token */
+export async function revokeToken(token) {
+  const effect = isExpired(token) ? "It has expired already, and leaves this list." : "Programs that use it are refused from now on. It cannot be undone.";
+  if (!await agreed(`Revoke ${token.name || token.id}? ${effect}`, "Revoke")) return false;
+  await call("tokens/revoke", { id: token.id });
+  say("Revoked");
+  return true;
+}

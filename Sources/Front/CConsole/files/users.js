@@ -1,0 +1,80 @@
+// Adding, changing and deleting users.
+
+import { call } from "./api.js";
+import { make, plural, say } from "./dom.js";
+import { checkbox, choices, field, formDialog } from "./forms.js";
+import { agreed } from "./lists.js";
+
+/** @typedef {import("./api.js").Row} Row */
+
+const RECORDS = ["client", "employee", "liaison"];
+
+/** @param {Row} user what the user will be */
+function describe(user) {
+  const name = user.first_name || user.email || "The user";
+  const lacks = [!user.records?.length && "a record", !user.has_password && "a password"].filter(Boolean);
+  if (lacks.length) return `${name} cannot log in without ${lacks.join(" and ")}.`;
+  const rights = user.cluster_administrator ? "may do everything in the whole cluster" : `has ${plural(user.roles.length, "role")}`;
+  return `${name} can log in as ${user.records.join(" and ")}, and ${rights}.`;
+}
+
+/**
+ * @param {Row | null} user @param {Row[]} roles @param {import("./directory.js").Authority} authority
+ */
+export function editUser(user, roles, authority) {
+  const names = roles.map((role) => `${role.application}/${role.slug}`);
+  const changesAll = !user || authority.reachesAll("users/update");
+  /**
+   * The members that the form has.
+   * @param {FormData} given @returns {Row}
+   */
+  const read = (given) => ({
+    roles: given.getAll("roles"),
+    ...changesAll && { email: given.get("email"), first_name: given.get("first_name"), last_name: given.get("last_name"), password: given.get("password") || undefined, records: given.getAll("records") },
+    ...authority.administersCluster && { cluster_administrator: given.has("cluster_administrator") },
+  });
+  return formDialog(user ? `Change ${user.email}` : "Add a user", user ? "Change" : "Add", [
+    changesAll ? [
+      field("email", "E-mail address", user?.email, { type: "email", required: true }),
+      field("first_name", "First name", user?.first_name), field("last_name", "Last name", user?.last_name),
+      field("password", user ? "New password, if it is to change" : "First password, 8 characters or more", "", { type: "password", autocomplete: "new-password", minlength: 8 }),
+      choices("records", "Records: each gives the role of its name in every application", RECORDS, user?.records),
+    ] : make("p", { class: "soft" }, "Only an administrator of the cluster can change the address, the password and the records."),
+    choices("roles", "Roles", names, user?.roles),
+    authority.administersCluster && checkbox("cluster_administrator", "Administers the whole cluster", user?.cluster_administrator),
+  ], (given) => {
+    const members = read(given);
+    return describe({ ...user, ...members, has_password: user?.has_password || members.password }) + (user && members.password ? " All open sessions end." : "");
+  }, (given) => (user ? update(user, read(given), names) : create(read(given))));
+}
+
+/** @param {Row} members */
+async function create(members) {
+  await call("users/create", { ...members, cluster_administrator: members.cluster_administrator || undefined });
+  say(`${members.email} was added`);
+}
+
+/**
+ * Sends only what differs, because the audit trail names every member that is sent.
+ * @param {Row} user @param {Row} members @param {string[]} roles those that the form showed
+ */
+async function update(user, members, roles) {
+  /** @type {Row} */
+  const before = { cluster_administrator: false, ...user, roles: user.roles?.filter((/** @type {string} */ name) => roles.includes(name)) };
+  const text = (/** @type {unknown} */ value) => [value ?? []].flat().sort().join("\n");
+  const changes = Object.fromEntries(Object.entries(members).filter(([name, value]) => text(value) !== text(before[name])));
+  // The gateway takes an empty text for one that was not sent.
+  if (Object.values(changes).includes("")) throw new Error("A name can be changed, but not removed.");
+  if (!Object.keys(changes).length) return say("Nothing was changed");
+  await call("users/update", { id: user.id, ...changes });
+  return say("Changed");
+}
+
+/** @param {Row} user */
+export async function deleteUser(user) {
+  const question = `Delete ${user.email}? All open sessions end at once. Name, address and telephone leave the files soon after; events stay.`;
+  if (!await agreed(question, "Delete")) return false;
+  await call("users/delete", { id: user.id });
+  say(`${user.email} was deleted`);
+  return true;
+}

@@ -1,0 +1,304 @@
+"""Holds, erasure and retention in the console: what is previewed is what happens, and only once it is confirmed."""
+
+from __future__ import annotations
+
+import json
+import re
+import time
+
+from playwright.sync_api import Page, Route, expect
+
+from support.console_visit import Visit, press, row_with
+from support.wire import equal, event, holds
+
+STOP = "2030-01-01T00:00:00Z"
+GONE = "gone from the files of every node"
+
+
+def post(visit: Visit, *ids: str, **members: object) -> None:
+    visit.server.append([event(name, **{"application": "planox2", **members}) for name in ids])
+
+
+def stored(visit: Visit, *ids: str) -> list[str]:
+    """Those of the ids that a replay still shows."""
+    shown = {row.get("unique_id") for row in visit.server.ask("GET", "/v1/events").lines}
+    return [name for name in ids if name in shown]
+
+
+def is_on_disk(visit: Visit, text: str) -> bool:
+    return any(text.encode() in path.read_bytes() for path in visit.server.directory.glob("data/**/*") if path.is_file())
+
+
+def preview(page: Page, ids: str = "", query: str = "") -> None:
+    press(page, "Erase events")
+    if query:
+        page.get_by_role("radio", name="By query").check()
+    page.get_by_role("textbox", name="Query" if query else "unique_ids").fill(query or ids)
+    press(page, "Preview")
+
+
+def confirm(page: Page, count: int, reason: str = "request 12") -> None:
+    page.get_by_label("Reason").fill(reason)
+    page.get_by_label("To confirm").fill(str(count))
+    page.locator("button.danger").click()
+
+
+def event_holds(visit: Visit) -> None:
+    name = "a/b <i>ü</i>?#"
+    post(visit, name)
+    with visit.page(visit.server.token, "#/retention?hold=a%2Fb%20%3Ci%3E%C3%BC%3C%2Fi%3E%3F%23") as page:
+        expect(page.get_by_label("unique_id")).to_have_value(name)
+        page.get_by_label("Reason").fill("audit")
+        visit.look(page, "hold")
+        press(page, "Hold")
+        expect(row_with(page, name)).to_contain_text("audit")
+        equal([hold["unique_id"] for hold in visit.server.call("GET", "/v1/holds")["holds"]], [name], "the holds")
+        press(row_with(page, name), "Release")
+        press(page.get_by_role("dialog"), "Release")
+        expect(page.locator("#holds")).to_contain_text("No single event is held")
+        equal(visit.server.call("GET", "/v1/holds")["holds"], [], "the holds")
+        press(page, "Hold an event")
+        page.get_by_label("unique_id").fill("mistyped")
+        page.get_by_label("Reason").fill("audit")
+        press(page, "Hold")
+        expect(page.locator("#said")).to_contain_text("no event was found")
+
+
+def case_holds(visit: Visit) -> None:
+    post(visit, "pay-1", "pay-2", script_name="Payroll")
+    with visit.page(visit.server.token, "#/retention") as page:
+        for name, script, count in (("4712", "payroll", "none"), ("4711", "Payroll", "2")):
+            press(page, "Hold for a case")
+            page.get_by_label("Name of the case").fill(name)
+            page.get_by_label("Reason").fill("tax audit")
+            page.get_by_label("Script").fill(script)
+            page.get_by_label("Recorded from").fill("2020-03-01T00:00")
+            if name == "4711":
+                visit.look(page, "case")
+            press(page, "Hold")
+            expect(row_with(page, name).get_by_role("status")).to_have_text(re.compile(rf"^{count}\b"))
+        visit.look(page, "retention")
+        press(row_with(page, "4712"), "Release")
+        press(page.get_by_role("dialog"), "Release")
+        expect(row_with(page, "4712")).to_have_count(0)
+        cases = visit.server.call("GET", "/v1/case-holds")["case_holds"]
+        equal([(c["name"], c["recorded_since"]) for c in cases], [("4711", "2020-02-29T23:00:00.000000Z")], "cases")
+
+        preview(page, ids="pay-1")
+        expect(page.get_by_role("dialog")).to_contain_text("cannot tell which events that covers")
+        confirm(page, 1)
+        expect(page.locator("#result")).to_have_text("0 of 1 event erased.")
+        expect(page.get_by_role("dialog")).to_contain_text("legal hold for case 4711")
+    equal(stored(visit, "pay-1"), ["pay-1"], "the held event")
+    visit.server.call("DELETE", "/v1/case-holds/4711")
+
+
+def one_event(visit: Visit) -> None:
+    post(visit, "single", notes=["first-secret-note"])
+    post(visit, "single", notes=["first-secret-note"], stop_time=STOP)
+    with visit.page(visit.server.token, "#/retention?erase=single") as page:
+        expect(page.locator("#preview")).to_have_text("1 event would be erased, with 2 revisions.")
+        expect(page).to_have_url(visit.address("#/retention"))
+        page.keyboard.press("Enter")
+        confirm(page, 2)
+        expect(page.get_by_role("alert")).to_contain_text("Nothing was erased")
+        press(page, "Cancel")
+        holds(stored(visit, "single") and is_on_disk(visit, "first-secret-note"), "erased without a confirmation")
+        preview(page, ids="single")
+        confirm(page, 1)
+        expect(page.locator("#result")).to_contain_text("1 of 1 event erased: 2 revisions are hidden")
+        expect(page.locator("#files")).to_contain_text(GONE)
+        holds(not is_on_disk(visit, "first-secret-note"), "a file still has the bytes")
+        visit.look(page, "erased")
+        press(page, "Close")
+        preview(page, ids="single")
+        expect(page.locator("#preview")).to_have_text("No event would be erased.")
+
+
+def listed_events(visit: Visit) -> None:
+    ids = ("list-1", "list 2+&", "list-held", "list-other")
+    post(visit, *ids)
+    visit.server.call("POST", "/v1/holds", {"unique_id": "list-held", "reason": "audit"})
+    with visit.page(visit.server.token, "#/retention") as page:
+        preview(page, ids="list-1\n\nlist 2+&\nlist-1\nlist-held\nunknown\n")
+        expect(page.locator("#preview")).to_contain_text("2 events would be erased")
+        expect(page.locator(".listed", has_text="Under a legal hold")).to_contain_text("list-held")
+        expect(page.locator(".listed", has_text="Not found")).to_contain_text("unknown")
+        visit.look(page, "erase-list")
+        visit.server.call("DELETE", "/v1/holds/list-held")
+        confirm(page, 2)
+        expect(page.locator("#result")).to_contain_text("2 of 2 events erased")
+    equal(stored(visit, *ids), ["list-held", "list-other"], "what is left")
+
+
+def quoting_records(visit: Visit) -> int:
+    body = {"search.term": "erika@example.com", "dry_run": True}
+    return len(visit.server.call("POST", "/v1/erasures/records", body)["records"])
+
+
+def by_query(visit: Visit) -> None:
+    server, query = visit.server, "erika@example.com host:fm1"
+    many = [f"query-{number}" for number in range(520)]
+    post(visit, *many, "split", notes=["to erika@example.com"], host_name="fm1")
+    post(visit, "split", "host-only", notes=["nothing"], host_name="fm1", stop_time=STOP)
+    post(visit, "text-only", notes=["to erika@example.com"], host_name="fm2")
+    equal(server.ask("GET", "/v1/export?search.term=erika@example.com&host_name=fm1").status, 200, "an export")
+    dry = json.loads(server.run("erase", "--query", query, "--dry-run", "--json", "--to", server.url).stdout)
+    equal((len(dry["unique_ids"]), len(dry["records"])), (521, 1), "the command's dry run")
+    with visit.page(server.token, "#/retention") as page:
+        preview(page, query=query)
+        expect(page.locator("#preview")).to_contain_text(f"521 events would be erased, with all revisions ({dry['revisions']} ")
+        expect(page.locator("#preview")).to_contain_text("1 administrative record.")
+        confirm(page, 521, reason="for Erika@example.com")
+        expect(page.get_by_role("alert")).to_contain_text("would stay in the log")
+        visit.look(page, "erase-query")
+        post(visit, "later", notes=["to erika@example.com"], host_name="fm1")
+        confirm(page, 521)
+        expect(page.locator("#result")).to_contain_text("521 of 521 events erased: 522 revisions")
+        expect(page.locator("#result")).to_contain_text("Also erased: 1 administrative record")
+        equal(stored(visit, *many, "split", "host-only", "text-only", "later"), ["host-only", "text-only", "later"], "left")
+        equal(quoting_records(visit), 0, "records with the text")
+        press(page, "Close")
+
+        visit.add_user("erika@example.com")
+        preview(page, query="erika@example.com")
+        expect(page.get_by_role("dialog")).to_contain_text("The text stays in the user")
+        server.ask("GET", "/v1/export?search.term=erika@example.com")
+        confirm(page, 2)
+        expect(page.get_by_role("dialog")).to_contain_text("more than the preview showed")
+        expect(page.locator("#files")).to_contain_text("but the text may remain elsewhere")
+        visit.look(page, "erased-partly")
+        equal(quoting_records(visit), 1, "the record that no preview showed")
+
+
+def failures(visit: Visit) -> None:
+    post(visit, "fragile")
+    with visit.page(visit.server.token, "#/retention") as page:
+        preview(page, query="hots:fm1")
+        expect(page.get_by_role("alert")).to_contain_text("unknown field")
+        visit.look(page, "erase-form")
+        press(page, "Cancel")
+        page.route("**/erasures/matches*", lambda route: route.fulfill(body='{"unique_id":"fragile","sequence":1}\n{"uni'))
+        preview(page, query="fragile")
+        expect(page.get_by_role("alert")).to_contain_text("The preview is incomplete")
+        expect(page.locator("button.danger")).to_have_count(0)
+        press(page, "Cancel")
+
+        page.route("**/erasures/batch", lambda route: route.abort(), times=1)
+        preview(page, ids="fragile")
+        confirm(page, 1)
+        expect(page.get_by_role("dialog")).to_contain_text("Up to 1 more may be erased")
+        press(page, "Close")
+
+        def add_silent_node(route: Route) -> None:
+            status = visit.server.call("GET", "/v1/cluster")
+            status["nodes"].append({"id": 2, "reachable": False, "role": "down"})
+            route.fulfill(json=status)
+
+        page.route("**/v1/cluster", add_silent_node)
+        preview(page, ids="fragile")
+        confirm(page, 1)
+        expect(page.locator("#files")).to_contain_text("files of the nodes that answer")
+        expect(page.locator("#files")).to_contain_text("Node 2 does not answer and may still have the bytes")
+        page.unroute_all(behavior="ignoreErrors")
+
+
+def application_administrator(visit: Visit) -> None:
+    post(visit, "ours", notes=["shared-word"])
+    post(visit, "theirs", notes=["shared-word"], application="planoorder")
+    visit.add_user("eve@example.com", roles=["planox2/administrator"])
+    with visit.page(visit.log_in("eve@example.com"), "#/retention") as page:
+        expect(page.get_by_role("main").get_by_role("button")).to_have_text(["Erase events"])
+        preview(page, query="shared-word")
+        for warning in ("Only the events of planox2", "may not list legal holds", "could not be searched"):
+            expect(page.get_by_role("dialog")).to_contain_text(warning)
+        confirm(page, 1)
+        expect(page.locator("#result")).to_contain_text("1 of 1 event erased")
+        expect(page.locator("#files")).to_contain_text("but the text may remain elsewhere")
+    equal(stored(visit, "ours", "theirs"), ["theirs"], "what is left")
+
+
+def compaction(visit: Visit) -> None:
+    server, ids = visit.server, ("run-1", "run-2", "run-3")
+    server.call("POST", "/v1/subscriptions", {"name": "warehouse"})
+    post(visit, *ids)
+    post(visit, *ids, stop_time=STOP)
+    server.call("POST", "/v1/holds", {"unique_id": "run-3", "reason": "audit"})
+
+    def revisions() -> int:
+        return sum(row.get("unique_id") in ids for row in server.ask("GET", "/v1/events").lines)
+
+    with visit.page(server.token, "#/retention") as page:
+        press(page, "Compact once")
+        press(page, "Preview")
+        expect(page.locator("#preview")).to_contain_text("2 revisions would be removed now")
+        expect(page.get_by_role("dialog")).to_contain_text("The subscription warehouse")
+        visit.look(page, "compact")
+        press(page, "Remove 2 revisions")
+        expect(page.locator("input:invalid")).to_have_count(1)
+        equal(revisions(), 6, "revisions before the confirmation")
+        page.get_by_label("I understand").check()
+        press(page, "Remove 2 revisions")
+        expect(page.locator("#result")).to_contain_text("is complete: 0 expired, 2 reduced to stubs")
+        visit.look(page, "compacted")
+        equal(revisions(), 4, "revisions afterwards")
+        press(page, "Close")
+        preview(page, ids="run-1")
+        expect(page.locator("#preview")).to_contain_text("with 2 revisions")
+        page.clock.set_fixed_time(time.time() + 660)
+        confirm(page, 1)
+        expect(page.get_by_role("alert")).to_contain_text("preview again")
+    equal(revisions(), 4, "revisions after an old preview")
+
+
+def setting(visit: Visit) -> None:
+    server = visit.server
+
+    def current() -> tuple[object, ...]:
+        body = server.call("GET", "/v1/retention")
+        return (body["policy"], body["every_seconds"], body["periods"])
+
+    with visit.page(server.token, "#/retention") as page:
+        expect(page.locator("#schedule")).to_contain_text("all events are kept")
+        press(page, "Set the retention")
+        page.get_by_label("Days to keep").fill("400")
+        page.get_by_text("Fewer days for some applications").click()
+        page.get_by_label("planoorder").fill("30")
+        visit.look(page, "setting")
+        press(page, "Preview")
+        expect(page.locator("#preview")).to_contain_text("0 revisions would be removed now")
+        visit.look(page, "setting-preview")
+        equal(current(), (None, None, []), "the setting after a preview")
+        page.get_by_label("I understand").check()
+        press(page, "Store the setting")
+        press(page, "Close")
+        expect(page.locator("#schedule")).to_contain_text("Those of planoorder go after 30 days")
+        equal(current(), ("expire:400", 86400, ["planoorder:30"]), "the setting")
+
+        press(page, "Set the retention")
+        expect(page.get_by_label("planoorder")).to_have_value("30")
+        press(page, "Preview")
+        page.get_by_label("I understand").check()
+        server.call("POST", "/v1/retention", {"policy": "expire:500", "every_seconds": 3600, "confirm": True})
+        press(page, "Store the setting")
+        expect(page.get_by_role("alert")).to_contain_text("changed the setting meanwhile")
+        equal(current(), ("expire:500", 3600, []), "the other administrator's setting")
+        press(page, "Cancel")
+        expect(page.locator("#schedule")).to_contain_text("Every hour")
+        press(page, "Remove the setting")
+        press(page, "Remove")
+        expect(page.locator("#schedule")).to_contain_text("all events are kept")
+        equal(current(), (None, None, []), "the setting after its removal")
+
+
+CHECKS = {
+    "an event is held and released, and a mistyped id is pointed out": event_holds,
+    "a case hold is counted, and refuses an erasure by its name": case_holds,
+    "an event is erased only after its confirmation, and is called gone when no file has it": one_event,
+    "a list erases what its preview showed, also if a hold is released meanwhile": listed_events,
+    "a query previews what the command does, and erases no later event or record": by_query,
+    "an incomplete preview, a lost response and a silent node are named": failures,
+    "an application's administrator erases there, and is told what was not searched": application_administrator,
+    "a compaction removes what it previewed, and names a reader that lags": compaction,
+    "the retention setting is previewed, stored and removed, and overwrites no newer one": setting,
+}
