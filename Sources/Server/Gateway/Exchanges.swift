@@ -226,6 +226,8 @@ extension GatewayServer {
             cluster.fetch(item, from: node, exchange: connection.exchangeID, now: now)
         case .clusterStatus(let showsAddresses, let tellsAccess, let warnings):
             respond(clusterAnswer(showsAddresses, tellsAccess, warnings), on: connection, now: now)
+        case .targets:
+            respond(targetsResponse(requestID: connection.requestID), on: connection, now: now)
         case .live: respond(health(200, "live", []), on: connection, now: now)
         case .ready(let verbose): respond(readiness(verbose), on: connection, now: now)
         case .metrics: respond(metricsAnswer(), on: connection, now: now)

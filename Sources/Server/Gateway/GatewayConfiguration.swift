@@ -24,10 +24,14 @@ package struct GatewayConfiguration: Sendable {
     package var mail: MailDelivery?
     /// How it reaches the receivers of sinks; nil where it leaves them to others.
     package var sinks: SinkDelivery?
+    /// Needs `sinks`; nil for no heartbeat.
+    package var heartbeat: HeartbeatSettings?
     /// Who is asked to sign the log's checkpoints.
     package var witnesses: [Witness] = []
     /// Where each answered request leaves a line; nil for nowhere.
     package var accessLog: AccessLog?
+    /// Whether the events are generated samples. The console then says so.
+    package var isDemo: Bool = false
     /// Event loops, each on a thread of its own.
     package var loopCount = 1
     /// Of each loop.

@@ -16,6 +16,7 @@ extension GatewayServer {
             case .hashed(let result): resume(result, now: now)
             case .mailed(let result): note(result)
             case .alerted(let result): note(result, now: now)
+            case .heartbeat(let failure): noteHeartbeat(failure: failure)
             case .delivered(let attempt, let outcome): note(attempt, outcome, now: now)
             case .witnessed(let place, let outcome): take(outcome, ofWitness: place, now: now)
             case .tested(let exchange, let outcome, let kind):

@@ -15,6 +15,7 @@ package final class GatewayServer {
         case hashed(PasswordThreads.Result)
         case mailed(MailThreads.Result)
         case alerted(ChatWorkers.Result)
+        case heartbeat(failure: String?)
         case delivered(SinkScheduler.Attempt, SinkOutcome?)
         case tested(ExchangeID, SinkOutcome, Sink.Kind?)
         case stop
@@ -63,6 +64,9 @@ package final class GatewayServer {
     var mail: MailWorkers
     var chat: ChatWorkers
     var sinks: SinkWorkers
+    var monitors: MonitorWorker
+    var notices: NoticeReader = NoticeReader()
+    var heartbeat: Heartbeat?
     var witnesses: WitnessPost
     var core: GatewayCore
     var cluster: ClusterClient
@@ -147,6 +151,8 @@ package final class GatewayServer {
             inbox.put(.mailed($0))
         }
         chat = ChatWorkers(gateway: gateway)
+        monitors = MonitorWorker(gateway: gateway)
+        heartbeat = Heartbeat(configuration, gateway: gateway, place: place)
         sinks = SinkWorkers(
             configuration.sinks, gateway: gateway, cluster: name, version: configuration.version
         ) { inbox.put(.delivered($0, $1)) }
@@ -171,6 +177,7 @@ package final class GatewayServer {
             settings: [
                 "application": configuration.settings.consoleApplication ?? "",
                 "version": configuration.version, "cluster": "\(name)",
+                "demo": configuration.isDemo ? "true" : "",
             ])
         cluster = ClusterClient(
             nodes: configuration.members.map(\.id),
@@ -248,6 +255,8 @@ package final class GatewayServer {
             resumeAwaitingDirectory(now: now)
             deliverAll(now: now)
             advanceTails(now: now)
+            advanceMonitors(now: now)
+            advanceNotices(now: now)
             advanceMail(now: now)
             advanceChat(now: now)
             advanceSinks(now: now)
@@ -264,7 +273,9 @@ package final class GatewayServer {
             }
             if hasServedOthers { Thread.rest() }
             if let stopsBy, !isDelivering || now >= stopsBy { return stop(now: now) }
-            if now >= nextSweep { sweep(now: now) }
+            guard now >= nextSweep else { continue }
+            sweep(now: now)
+            advanceHeartbeat(now: now)
         }
     }
 
@@ -305,6 +316,7 @@ package final class GatewayServer {
 
     private func stop(now: Instant) {
         leaveChat()
+        leaveMonitors()
         cluster.report(mail.desk.leave(at: now))
         cluster.report(mail.desk.leaseRequests)
         cluster.report(sinks.desk.leave())
@@ -325,6 +337,7 @@ package final class GatewayServer {
         if let waiting = mail.desk.deadline { deadline = min(deadline, waiting) }
         if let waiting = chat.scheduler.deadline { deadline = min(deadline, waiting) }
         if let waiting = sinks.deadline { deadline = min(deadline, waiting) }
+        if let waiting = monitors.deadline { deadline = min(deadline, waiting) }
         if let stopsBy { deadline = min(deadline, stopsBy) }
         for link in links {
             if case .waiting(let until) = link.state { deadline = min(deadline, until) }

@@ -18,6 +18,7 @@ extension GatewayServer {
             cluster.nodes, addresses: showsAddresses ? addresses : nil,
             clusterID: configuration.clusterID,
             version: configuration.version, mail: core.state.directory?.mail,
+            monitors: core.state.directory?.monitors,
             access: tellsAccess ? core.state.directory : nil, warnings: warnings,
             certificates: certificates, sendsMail: configuration.mail != nil,
             libraryProblem: showsAddresses ? libraryProblem : nil,
@@ -80,6 +81,8 @@ extension GatewayServer {
             core.state.directory?.mail, isDelivering: counters.isDeliveringMail, to: &body)
         counters.sinks.append(
             core.state.directory?.sinks ?? [], logEnd: core.state.logEnd, to: &body)
+        counters.monitors.append(
+            core.state.directory?.monitors, logEnd: core.state.logEnd, to: &body)
         certificates.appendMetric(to: &body)
         return Response(metrics: body)
     }

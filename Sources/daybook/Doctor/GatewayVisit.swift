@@ -106,17 +106,21 @@ struct GatewayVisit {
 
     // MARK: Warnings
 
-    /// Mail rules without a gateway to send their mail. Gateways that were not named are unknown.
+    /// Mail rules or monitors without a gateway to send their mail. Gateways that were not named are
+    /// unknown.
     private func mailWarnings(_ examination: ClusterExamination) -> [String] {
         let status = examination.answer
-        guard let mail = status.member("mail", examination.root),
-            examination.number("alerts", mail) > 0 || status.isTrue("welcome", mail),
+        guard let mail = status.member("mail", examination.root) else { return [] }
+        // Older gateways do not say whether they need a mail server.
+        let hasRules: Bool =
+            examination.number("alerts", mail) > 0 || status.isTrue("welcome", mail)
+        guard hasRules || status.isTrue("needs_mail_server", mail),
             status.text("needs_mail_server", mail) != "false",
             gateways.endpoints.allSatisfy(lacksMailServer)
         else { return [] }
         return [
-            "Mail rules are set, but none of the checked gateways has a mail server. Unless "
-                + "another gateway has one, no alert is sent: set --smtp-server "
+            "Mail rules or monitors send mail, but none of the checked gateways has a mail server. "
+                + "Unless another gateway has one, no alert is sent: set --smtp-server "
                 + "(docs/guides/alerts.md)."
         ]
     }

@@ -11,7 +11,7 @@ enum ServerCommandTable {
                 segmentBytes, scrubPeriod, uncompressedSegments, columns, fetchRate,
                 checkpointPeriod,
             ] + AbuseFlags.all + TLSFlags.web + MailFlags.all + SinkFlags.all + WitnessFlags.all
-                + OutboundFlags.all,
+                + OutboundFlags.all + HeartbeatFlags.all,
             examples: [
                 "daybook serve --data ./daybook-data",
                 "daybook serve --data /var/lib/daybook --listen 0.0.0.0:7400 \\\n"
@@ -57,7 +57,7 @@ enum ServerCommandTable {
                 .value(
                     "loops", "N", "threads that serve clients (default: half the cores, at most 8)"),
             ] + AbuseFlags.all + TLSFlags.web + TLSFlags.peers + MailFlags.all
-                + SinkFlags.all + WitnessFlags.all + OutboundFlags.all,
+                + SinkFlags.all + WitnessFlags.all + OutboundFlags.all + HeartbeatFlags.all,
             examples: [
                 "daybook gateway --genesis genesis --listen 127.0.0.1:7400",
                 "daybook gateway --genesis genesis --nodes a:7401,b:7401,c:7401",

@@ -260,6 +260,7 @@ enum ServerCommands {
         }
         configuration.mail = try MailFlags.delivery(arguments)
         configuration.sinks = try SinkFlags.delivery(arguments)
+        configuration.heartbeat = try HeartbeatFlags.settings(arguments, sinks: configuration.sinks)
         configuration.witnesses = try WitnessFlags.witnesses(arguments)
         configuration.accessLog = try arguments.value("access-log").map { try AccessLog($0) }
         return configuration
@@ -287,6 +288,20 @@ enum ServerCommands {
 
     /// One process: a one-node cluster and its gateway, joined by a socket pair.
     static func serve(_ arguments: Arguments) throws {
+        try runEmbedded(arguments, isDemo: false) { (url: String, tokenPath: String, _) in
+            StandardStream.error.write(
+                "daybook serves \(url), with a console at /console/; "
+                    + "administrator's token: \(tokenPath)\n")
+        }
+    }
+
+    /// Runs what `serve` runs, until a signal or `stop` ends it. `ready` is called once the gateway
+    /// listens, and no request is served before it returns.
+    static func runEmbedded(
+        _ arguments: Arguments, isDemo: Bool,
+        ready: (_ url: String, _ tokenPath: String, _ stop: @escaping @Sendable () -> Void) throws
+            -> Void
+    ) throws {
         let signals = try Signals.Watch()
         let directory = try required(arguments, "data")
         let genesisPath = directory + "/genesis"
@@ -310,6 +325,7 @@ enum ServerCommands {
             arguments, clusterID: genesis.clusterID, members: genesis.members)
         gatewayConfiguration.share(descriptors: try Process.raiseDescriptorLimit())
         gatewayConfiguration.fitToHost(loops: 1)
+        gatewayConfiguration.isDemo = isDemo
         var nodeConfiguration = NodeConfiguration(directory: data)
         nodeConfiguration.inProcess = true
         nodeConfiguration.settings = try replicaSettings(arguments)
@@ -321,9 +337,7 @@ enum ServerCommands {
             if let log = gatewayConfiguration.accessLog { signals.onHangUp { log.reopen() } }
             Supervisor.present.ready("listens on \(listenAddress(arguments))")
             let host = reachableHost(of: listenAddress(arguments))
-            StandardStream.error.write(
-                "daybook serves \(files == nil ? "http" : "https")://\(host):\(port), "
-                    + "with a console at /console/; administrator's token: \(tokenPath)\n")
+            try ready("\(files == nil ? "http" : "https")://\(host):\(port)", tokenPath, stopper)
         }
     }
 

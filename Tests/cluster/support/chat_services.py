@@ -42,7 +42,8 @@ def slack(message: Any, console: str) -> list[str]:
             members(block, {"type", "elements"})
             (element,) = block["elements"]
             members(element, {"type", "text", "verbatim"})
-            link = rf"<{re.escape(console)}#/event/[\w.~%-]+\|Open in Daybook>"
+            page = r"event/[\w.~%-]+\|Open (in Daybook|the run|the last run)|monitors\|Open the monitors"
+            link = rf"<{re.escape(console)}#/({page})>"
             assert element["type"] == "mrkdwn" and re.fullmatch(link, element["text"], re.ASCII), element
         else:
             members(block, {"type", "text"})
@@ -85,7 +86,7 @@ def teams(message: Any, console: str) -> list[str]:
 
 @dataclass
 class Hook:
-    """One webhook: `slack`, `teams` or `json`."""
+    """One webhook: `slack`, `teams`, `json` or `heartbeat`."""
 
     kind: str
     # Entries of chat messages as people see them, or JSON bodies; only those that were accepted.
@@ -158,7 +159,7 @@ class ChatServices:
             self.faults.append(f"{hook.kind}: {hook.earliest - now:.2f} s too early")
             return 429, "rate_limited", 1
         response = hook.script.pop(0) if hook.script else hook.standing
-        pace = {"slack": SLACK_SECONDS, "teams": TEAMS_SECONDS, "json": 0.0}[hook.kind]
+        pace = {"slack": SLACK_SECONDS, "teams": TEAMS_SECONDS}.get(hook.kind, 0.0)
         hook.earliest = now + max(pace, response[2] if response else 0)
         try:
             assert len(headers) == len(lines), f"a header twice: {lines}"
@@ -169,9 +170,12 @@ class ChatServices:
         if response:
             return response
         hook.taken += entries
-        return {"slack": (200, "ok", 0), "teams": (202, "", 0), "json": (200, "{}", 0)}[hook.kind]
+        return {"slack": (200, "ok", 0), "teams": (202, "", 0)}.get(hook.kind, (200, "{}", 0))
 
     def read(self, kind: str, headers: dict[str, str], body: bytes) -> list[Any]:
+        if kind == "heartbeat":
+            assert body == b"", body
+            return [headers]
         assert headers["content-type"] == "application/json", headers
         message = json.loads(body.decode())
         if kind == "json":

@@ -18,24 +18,40 @@ extension Sink.Kind {
 package enum ChatEncoder {
     private static let contentType: String = "Content-Type: application/json"
 
-    /// How many alerts go into one request.
-    static func alertLimit(_ kind: Sink.Kind) -> Int { kind == .json ? 1 : ChatEntry.limit }
+    /// The first of `alerts` that fit into one request: at least one. A summary of incidents goes alone.
+    static func batch(_ alerts: [OwedMail], kind: Sink.Kind) -> [OwedMail] {
+        let singles: ArraySlice<OwedMail> = alerts.prefix(kind == .json ? 1 : ChatEntry.limit)
+            .prefix { ($0.notice?.items.count ?? 1) == 1 }
+        return Array(singles.isEmpty ? alerts.prefix(1) : singles)
+    }
 
-    /// The request for alerts to one target, `alertLimit` at most. `console`: where the web console
-    /// is. `time`: of this attempt.
+    /// The request for a `batch` to one target. `console`: where the web console is. `time`: of this
+    /// attempt.
     package static func request(
         _ alerts: [OwedMail], kind: Sink.Kind, _ secret: SinkSecret, cluster: Identifier,
-        console: String?, at time: Timestamp
+        console: String?, context: NoticeContext, at time: Timestamp
     ) -> SinkRequest {
-        let events: [AlertedEvent] = alerts.compactMap {
-            if case .alert(let event) = $0.order.subject { event } else { nil }
+        var entries: [ChatEntry] = []
+        for mail in alerts {
+            switch mail.order.subject {
+            case .alert(let event) where kind == .json:
+                let id: String = "alert_\(cluster)_\(mail.id)"
+                let body: [UInt8] = object(event, id: id, cluster: cluster, console: console)
+                return WebhookEncoder.request(
+                    body, id: id, contentType: contentType, secret, at: time)
+            case .incidents(let notice) where kind == .json:
+                let id: String = "incidents_\(cluster)_\(mail.id)"
+                let body: [UInt8] = NoticeJSON.object(
+                    NoticeText(notice, context, console: console), id: id, cluster: cluster)
+                return WebhookEncoder.request(
+                    body, id: id, contentType: contentType, secret, at: time)
+            case .alert(let event): entries.append(ChatEntry(event, console: console))
+            case .incidents(let notice):
+                entries += NoticeText(notice, context, console: console).chatEntries
+            case .welcome: break
+            }
         }
-        guard kind == .json, let mail = alerts.first, let event = events.first else {
-            return message(events.map { ChatEntry($0, console: console) }, kind: kind, secret)
-        }
-        let id: String = "alert_\(cluster)_\(mail.id)"
-        let body: [UInt8] = object(event, id: id, cluster: cluster, console: console)
-        return WebhookEncoder.request(body, id: id, contentType: contentType, secret, at: time)
+        return message(entries, kind: kind, secret)
     }
 
     /// The request of a Slack or Teams sink.

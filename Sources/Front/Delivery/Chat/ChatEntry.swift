@@ -1,7 +1,7 @@
 import Bytes
 import Records
 
-/// One event or alert in a chat message. Clients wrote its title and values.
+/// One event, alert or incident in a chat message. Clients wrote its title and values.
 struct ChatEntry: Equatable, Sendable {
     /// Entries in one message. More wait for the next.
     static let limit: Int = 10
@@ -15,15 +15,30 @@ struct ChatEntry: Equatable, Sendable {
         let value: String
     }
 
+    /// A page of the web console. The operator wrote its URL, except for a percent-encoded unique_id.
+    struct Link: Equatable, Sendable {
+        let label: String
+        let url: String
+    }
+
     let title: String
+    /// At most nine.
     let fields: [Field]
-    /// The event in the web console.
-    let link: String?
+    /// At most two.
+    let links: [Link]
+    /// Whether it sums up the entries after it.
+    var isHeading: Bool = false
+
+    init(title: String, fields: [Field], links: [Link?]) {
+        self.title = title
+        self.fields = fields
+        self.links = links.compactMap { $0 }.filter { $0.url.utf8.count <= Self.linkBytes }
+    }
 
     /// `console`: where the web console is.
     init(_ event: AlertedEvent, console: String?) {
-        title = "\(event.scriptName.cut(toBytes: 120)) on \(event.hostName)"
-        fields = [
+        let title: String = "\(event.scriptName.cut(toBytes: 120)) on \(event.hostName)"
+        let fields: [Field] = [
             Field(name: "rule", value: event.rule),
             Field(name: "start_time", value: event.startTime),
             Field(name: "stop_time", value: event.stopTime.isEmpty ? "none yet" : event.stopTime),
@@ -32,8 +47,10 @@ struct ChatEntry: Equatable, Sendable {
             Field(name: "revision", value: "\(event.revision)"),
             Field(name: "sequence", value: "\(event.sequence)"),
         ]
-        let url: String? = console.map { MailText.link(to: event, console: $0) }
-        link = url.flatMap { $0.utf8.count <= Self.linkBytes ? $0 : nil }
+        let link: Link? = console.map {
+            Link(label: "Open in Daybook", url: MailText.link(to: event, console: $0))
+        }
+        self.init(title: title, fields: fields, links: [link])
     }
 
     /// The entry of the row that `facts` has read.
@@ -53,7 +70,7 @@ struct ChatEntry: Equatable, Sendable {
             fields.append(Field(name: "\(name)", value: String(decoding: start, as: UTF8.self)))
         }
         self.fields = fields
-        link = nil
+        links = []
     }
 }
 

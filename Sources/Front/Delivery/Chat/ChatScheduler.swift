@@ -127,12 +127,20 @@ package struct ChatScheduler: Sendable {
         return wall < until && until <= wall.advanced(byMicroseconds: 2 * AlertLimits.longestPause)
     }
 
-    /// Those that were tried least often come first.
+    /// Those that were tried least often come first, but no notice before one that it has to follow.
     private func dueAlerts(among owed: [OwedMail], at moment: Moment) -> [OwedMail] {
         let tried: Set<UInt64> = Set(outcomes.compactMap(Self.attemptedAlert))
-        return owed.filter {
-            !tried.contains($0.id) && retries.dueTime(of: $0, at: moment) <= moment.now
-        }.sorted { ($0.attempts, $0.id) < ($1.attempts, $1.id) }
+        let notDue: UInt32 = .max
+        var order: NoticeOrder = NoticeOrder()
+        var due: [(rank: UInt32, mail: OwedMail)] = []
+        for mail in owed {
+            let isDue: Bool =
+                !tried.contains(mail.id) && retries.dueTime(of: mail, at: moment) <= moment.now
+            let own: UInt32 = isDue ? min(mail.attempts, notDue - 1) : notDue
+            let rank: UInt32 = max(own, order.add(mail, rank: own) ?? 0)
+            if rank != notDue { due.append((rank, mail)) }
+        }
+        return due.sorted { ($0.rank, $0.mail.id) < ($1.rank, $1.mail.id) }.map(\.mail)
     }
 
     private static func attemptedAlert(_ report: MailReport) -> UInt64? {
@@ -168,16 +176,22 @@ package struct ChatScheduler: Sendable {
         else { return }
         let alerts: [OwedMail] = due.filter { $0.order.target == target }
         let attempt: Attempt = Attempt(
-            target: target, alerts: Array(alerts.prefix(ChatEncoder.alertLimit(target.kind))))
+            target: target, alerts: ChatEncoder.batch(alerts, kind: target.kind))
         state.attempt = attempt
         attempts.append(attempt)
+    }
+
+    /// Whether enough of the lease is left to send an attempt that had to wait.
+    package func mayStart(_ attempt: Attempt, at now: Instant) -> Bool {
+        targets[attempt.target.name]?.lease.isValid(forNanoseconds: Self.sendNanoseconds, now: now)
+            ?? false
     }
 
     private mutating func wake(at time: Instant) { deadline = min(deadline ?? time, time) }
 
     // MARK: Results
 
-    /// An attempt is over. `outcome` is nil if nothing was sent because it was `outdated`.
+    /// An attempt is over. `outcome` is nil if nothing was sent, as when it was `outdated`.
     package mutating func finished(_ attempt: Attempt, _ outcome: SinkOutcome?, at moment: Moment) {
         let name: String = attempt.target.name
         targets[name]?.attempt = nil

@@ -16,12 +16,13 @@ enum SlackEncoder {
         "team_disabled", "user_not_found",
     ]
 
-    /// A section has at most 9 lines of `ChatEntry.valueBytes`; Slack allows 3,000 characters.
+    /// A section has at most 10 lines of `ChatEntry.valueBytes`; Slack allows 3,000 characters.
     static func body(_ entries: [ChatEntry]) -> [UInt8] {
         var body: [UInt8] = []
         var message: JSONObjectWriter = JSONObjectWriter(to: &body)
         let first: String = ChatText.words(entries.first?.title ?? "").cut(toBytes: 150)
-        let others: String = entries.count > 1 ? ", and \(entries.count - 1) more" : ""
+        let hasOthers: Bool = entries.count > 1 && !entries[0].isHeading
+        let others: String = hasOthers ? ", and \(entries.count - 1) more" : ""
         message.member("text", "Daybook: \(first)\(others)", to: &body)
         message.member("mrkdwn", false, to: &body)
         message.member("unfurl_links", false, to: &body)
@@ -35,9 +36,10 @@ enum SlackEncoder {
             }
             blocks.element(to: &body)
             appendSection(entry, to: &body)
-            guard let link = entry.link else { continue }
-            blocks.element(to: &body)
-            appendLink(link, to: &body)
+            for link in entry.links {
+                blocks.element(to: &body)
+                appendLink(link, to: &body)
+            }
         }
         blocks.close(to: &body)
         message.close(to: &body)
@@ -56,11 +58,10 @@ enum SlackEncoder {
         JSONWriter.appendRaw("}}", to: &body)
     }
 
-    /// The operator wrote the link, except for the percent-encoded unique_id.
-    private static func appendLink(_ link: String, to body: inout [UInt8]) {
+    private static func appendLink(_ link: ChatEntry.Link, to body: inout [UInt8]) {
         JSONWriter.appendRaw(
             #"{"type":"context","elements":[{"type":"mrkdwn","verbatim":true,"text":"#, to: &body)
-        JSONWriter.append("<\(link)|Open in Daybook>", to: &body)
+        JSONWriter.append("<\(link.url)|\(link.label)>", to: &body)
         JSONWriter.appendRaw("}]}", to: &body)
     }
 

@@ -33,9 +33,10 @@ enum TeamsEncoder {
                 let value: String = ChatText.inert(field.value, limit: valueBytes)
                 appendLine("\(field.name): \(value)", link: nil, to: &body)
             }
-            guard let link = entry.link else { continue }
-            blocks.element(to: &body)
-            appendLine("Open in Daybook", link: link, to: &body)
+            for link in entry.links {
+                blocks.element(to: &body)
+                appendLine(link.label, link: link.url, to: &body)
+            }
         }
         blocks.close(to: &body)
         JSONWriter.appendRaw("}}]}", to: &body)

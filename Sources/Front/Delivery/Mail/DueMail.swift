@@ -16,6 +16,8 @@ struct DueMail: Sendable {
     /// Shares its storage with the directory's list, so that comparing them is free until a change.
     private var owed: [OwedMail] = []
     private var busy: Set<UInt64> = []
+    /// Notices that wait for an earlier one.
+    private var held: Set<UInt64> = []
     private var retries: MailRetryTimes = MailRetryTimes()
 
     /// `busy`: mail whose attempt is under way, or whose outcome is not in the directory yet.
@@ -29,6 +31,11 @@ struct DueMail: Sendable {
         if hasChanged {
             visitCount += owed.count
             retries.observe(book, now: moment.now)
+            var order: NoticeOrder = NoticeOrder()
+            held = []
+            for mail in owed where mail.order.target == nil {
+                if order.add(mail) != nil { held.insert(mail.id) }
+            }
         }
         select(at: moment)
     }
@@ -37,7 +44,7 @@ struct DueMail: Sendable {
         (nextTime, nextWallTime) = (nil, nil)
         let rows: [MailRetryTimes.Row] = retries.rows
         var best: [Int] = []
-        for (offset, row) in rows.enumerated() where !row.isChat {
+        for (offset, row) in rows.enumerated() where !row.isChat && !held.contains(row.id) {
             let time: Instant = row.dueTime(at: moment)
             guard time <= moment.now else {
                 let (soonest, soonestWall): (Instant, Timestamp) = (

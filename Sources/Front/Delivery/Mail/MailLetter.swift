@@ -13,14 +13,20 @@ package struct MailLetter: Sendable {
     let text: MailText
 
     /// Throws if an address cannot be written. The sender's can still be corrected in the rules.
+    /// `from`: a monitor's own sender, written as in the rules; empty for theirs.
     package init(
-        name: String, recipient: String, text: MailText, rules: MailRules
+        name: String, recipient: String, text: MailText, rules standard: MailRules,
+        from: String = ""
     ) throws(MailFailure) {
         guard let recipient = MailAddress.encoded(recipient) else {
             throw MailFailure(.lasting, "the address has characters that mail does not allow")
         }
-        guard let sender = MailAddress.encoded(rules.sender) else {
-            throw MailFailure(.passing, "the rules have no valid address in `from`")
+        guard let rules = from.isEmpty ? standard : (try? MailRules("from = \(from)")),
+            let sender = MailAddress.encoded(rules.sender)
+        else {
+            throw from.isEmpty
+                ? MailFailure(.passing, "the rules have no valid address in `from`")
+                : MailFailure(.lasting, "the monitor had no valid address in `from`")
         }
         self.name = name
         self.sender = sender

@@ -36,6 +36,8 @@ package struct MailScheduler: Sendable {
     package static let attemptNanoseconds: UInt64 = 300_000_000_000
     /// How long an attempt may take before whoever waits for it is told that the mail is late.
     static let slowNanoseconds: UInt64 = 2_000_000_000
+    /// The same for mail about incidents, which no client waits for.
+    static let slowNoticeNanoseconds: UInt64 = 30_000_000_000
     /// How long a gateway that ends waits for its attempts.
     package static let endingNanoseconds: UInt64 = 5_000_000_000
     /// How much of the lease is left when an attempt begins: time to renew it.
@@ -65,6 +67,7 @@ package struct MailScheduler: Sendable {
     private var lastReport: Instant?
     private var lease: Lease
     private(set) var dueMail: DueMail = DueMail()
+    private var unclaimed: UnclaimedNotices = UnclaimedNotices()
 
     /// For the leader, in this turn: first the reports, then the requests.
     package var reports: [MailReport] = []
@@ -119,6 +122,14 @@ package struct MailScheduler: Sendable {
         lastReport = nil
     }
 
+    /// Nothing was sent: the mail stays due.
+    package mutating func withdraw(_ attempt: Attempt) { inFlight.removeAll { $0 == attempt } }
+
+    /// Whether enough of the lease is left to begin sending.
+    package func mayStart(at now: Instant) -> Bool {
+        lease.isValid(forNanoseconds: Self.renewalNanoseconds, now: now)
+    }
+
     /// Whether this gateway is the one that delivers.
     package func isDelivering(at now: Instant) -> Bool { lease.isValid(now: now) }
 
@@ -146,6 +157,7 @@ package struct MailScheduler: Sendable {
         lease.observe(book.leaseRecord, now: now)
         settle(book, now: now)
         noteSlow(book, now: now)
+        noteUnclaimed(book, at: Moment(now: now, wall: wall))
         outcomes.removeAll { !book.isNews($0, at: wall) }
         if !outcomes.isEmpty {
             if isDue(lastReport, now) {
@@ -166,7 +178,7 @@ package struct MailScheduler: Sendable {
         guard !due.isEmpty || !inFlight.isEmpty else { return }
         if let request = lease.request(rules: rules, at: moment) { leaseRequests.append(request) }
         wake(at: lease.nextRequest(now: now))
-        guard lease.isValid(forNanoseconds: Self.renewalNanoseconds, now: now) else { return }
+        guard mayStart(at: now) else { return }
         for mail in due.prefix(max(Self.attemptLimit - inFlight.count, 0)) {
             let attempt = Attempt(mail: mail, startedAt: now)
             inFlight.append(attempt)
@@ -177,7 +189,9 @@ package struct MailScheduler: Sendable {
     /// Tells of attempts that take long, for answers may wait for them anywhere.
     private mutating func noteSlow(_ book: MailBook, now: Instant) {
         for attempt in inFlight where book.owed(attempt.mail.id)?.isReported == false {
-            let end = attempt.startedAt.advanced(byNanoseconds: Self.slowNanoseconds)
+            let limit: UInt64 =
+                attempt.mail.notice == nil ? Self.slowNanoseconds : Self.slowNoticeNanoseconds
+            let end = attempt.startedAt.advanced(byNanoseconds: limit)
             guard end <= now else {
                 wake(at: end)
                 continue
@@ -186,6 +200,16 @@ package struct MailScheduler: Sendable {
             outcomes.append(.slow(attempt.mail.id))
             lastReport = nil
         }
+    }
+
+    /// Every gateway does this, because the point is that none has a mail server.
+    private mutating func noteUnclaimed(_ book: MailBook, at moment: Moment) {
+        let late: [UInt64] = unclaimed.find(in: book, at: moment)
+        if let time = unclaimed.deadline { wake(at: time) }
+        guard !late.isEmpty else { return }
+        var reported: Set<UInt64> = []
+        for case .overdue(let id) in outcomes { reported.insert(id) }
+        for id in late where !reported.contains(id) { outcomes.append(.overdue(id)) }
     }
 
     // MARK: Answers
@@ -237,7 +261,7 @@ extension MailReport {
             .refused(let mail, _, _):
             mail
         case .witnessConflict: nil
-        case .upgradeAlerts, .countRuns, .targetBusy: nil
+        case .upgradeAlerts, .countRuns, .targetBusy, .monitors: nil
         case .claim, .overdue, .release, .slow, .doubt, .sink, .compactionPassed: nil
         }
     }

@@ -14,7 +14,10 @@ package struct MailText: Equatable, Sendable {
     package let tag: String
 
     /// The text of a mail that is owed; `user` is whom a welcome is for, `console` where the web console is.
-    package init(_ order: MailOrder, user: UserRow?, console: String? = nil) {
+    package init(
+        _ order: MailOrder, user: UserRow?, console: String? = nil,
+        context: NoticeContext = NoticeContext()
+    ) {
         switch order.subject {
         case .welcome:
             let names: [String] = [user?.firstName ?? "", user?.lastName ?? ""]
@@ -25,6 +28,12 @@ package struct MailText: Equatable, Sendable {
             body =
                 (name.isEmpty ? "Hello,\n\n" : "Hello \(name),\n\n")
                 + "you are registered as a client now, and can log in with this e-mail address.\n"
+        case .incidents(let notice):
+            let text: NoticeText = NoticeText(notice, context, console: console)
+            recipientName = ""
+            tag = "daybook-incident"
+            subject = MailText.oneLine(text.subject)
+            body = text.mailBody
         case .alert(let event):
             recipientName = ""
             tag = "daybook-alert"
@@ -46,12 +55,16 @@ package struct MailText: Equatable, Sendable {
 
     /// The event's page in the web console at `console`.
     static func link(to event: AlertedEvent, console: String) -> String {
-        "\(console)#/event/\(encoded(event.uniqueID))"
+        link(toEvent: Array(event.uniqueID.utf8), console: console)
+    }
+
+    static func link(toEvent uniqueID: [UInt8], console: String) -> String {
+        "\(console)#/event/\(encoded(uniqueID))"
     }
 
     /// A unique_id within a link.
-    private static func encoded(_ id: String) -> String {
-        id.utf8.map { byte in
+    private static func encoded(_ id: [UInt8]) -> String {
+        id.map { byte in
             let isPlain =
                 (0x61...0x7A).contains(byte | 0x20) || (0x30...0x39).contains(byte)
                 || "-._~".utf8.contains(byte)

@@ -38,6 +38,8 @@ package enum RequestPlan: Sendable {
     case fetch(FetchItem, NodeID?)
     /// `tellsAccess`: the response says who reaches what.
     case clusterStatus(showsAddresses: Bool, tellsAccess: Bool, warnings: [ReportedWarning])
+    /// Respond with where this gateway can send messages.
+    case targets
     case live
     case ready(verbose: Bool)
     case metrics

@@ -39,7 +39,7 @@ final class MailThreads: Sendable {
         do throws(MailFailure) {
             let letter: MailLetter = try MailLetter(
                 name: job.name, recipient: job.attempt.mail.order.recipient, text: job.text,
-                rules: job.rules)
+                rules: job.rules, from: job.attempt.mail.notice?.sender ?? "")
             switch delivery.way {
             case .mandrill(let key): failure = post(letter, delivery, key)
             case .smtp(let encryption, let login):

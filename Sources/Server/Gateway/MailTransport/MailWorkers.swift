@@ -30,23 +30,22 @@ struct MailWorkers {
 
     func stop() { threads?.stop() }
 
-    /// Begins the attempts that were decided on.
-    mutating func perform(_ core: GatewayCore) {
-        guard let threads, let directory = core.state.directory else { return }
-        for attempt in desk.attempts {
-            guard let thread = idle.popLast() else {
-                preconditionFailure("more than \(MailScheduler.attemptLimit) attempts at once")
-            }
-            let order = attempt.mail.order
-            var user: UserRow?
-            if case .welcome(let id) = order.subject { user = directory.user(id) }
-            let job: MailThreads.Job = MailThreads.Job(
-                attempt: attempt, name: Mandrill.name(of: attempt.mail.id, cluster: cluster),
-                text: MailText(order, user: user, console: core.state.settings.consoleURL),
-                rules: directory.mail.rules, thread: thread)
-            threads.perform(job)
+    /// Hands an attempt to a thread.
+    mutating func perform(
+        _ attempt: MailScheduler.Attempt, _ context: NoticeContext, _ state: GatewayState
+    ) {
+        guard let threads, let directory = state.directory else { return desk.withdraw(attempt) }
+        guard let thread = idle.popLast() else {
+            preconditionFailure("more than \(MailScheduler.attemptLimit) attempts at once")
         }
-        desk.attempts.removeAll()
+        let order: MailOrder = attempt.mail.order
+        var user: UserRow?
+        if case .welcome(let id) = order.subject { user = directory.user(id) }
+        let job: MailThreads.Job = MailThreads.Job(
+            attempt: attempt, name: Mandrill.name(of: attempt.mail.id, cluster: cluster),
+            text: MailText(order, user: user, console: state.settings.consoleURL, context: context),
+            rules: directory.mail.rules, thread: thread)
+        threads.perform(job)
     }
 
     mutating func finished(_ result: MailThreads.Result) {
@@ -63,7 +62,9 @@ extension GatewayServer {
         mail.desk.rules = core.state.logRules
         for grant in cluster.leaseGrants { mail.desk.receive(grant) }
         mail.desk.advance(book, now: now, wall: Self.wall)
-        mail.perform(core)
+        let attempts: [MailScheduler.Attempt] = mail.desk.attempts
+        mail.desk.attempts.removeAll()
+        for attempt in attempts { start(.mail(attempt), now: now) }
         cluster.report(mail.desk.reports)
         mail.desk.reports.removeAll()
         cluster.report(mail.desk.leaseRequests)

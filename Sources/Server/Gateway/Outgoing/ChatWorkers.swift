@@ -9,12 +9,10 @@ import Records
 struct ChatWorkers {
     /// How often the secrets directory is listed while alerts wait.
     private static let secretsNanoseconds: UInt64 = 2_000_000_000
-    /// Bytes of a response that are read. The rest is ignored.
-    private static let responseBytes: Int = 4_096
 
     struct Result: Sendable {
         let attempt: ChatScheduler.Attempt
-        /// nil: an alert was no longer owed, and nothing was sent.
+        /// nil: an erasure may have overtaken it, and nothing was sent.
         let outcome: SinkOutcome?
     }
 
@@ -23,6 +21,8 @@ struct ChatWorkers {
     /// The scheduler's `outdated`, for the threads.
     private let outdated: Locked<Set<String>> = Locked([])
     private var published: Set<String> = []
+    /// By target: the newest erasure that was known when the runs of its attempt had been read.
+    fileprivate var readAfter: [String: LogIndex] = [:]
 
     init(gateway: Identifier) { scheduler = ChatScheduler(gateway: gateway) }
 
@@ -32,19 +32,21 @@ struct ChatWorkers {
         scheduler.names = Set((try? SmallFile.names(in: delivery.secrets)) ?? [])
     }
 
-    fileprivate mutating func publishOutdated() {
-        guard scheduler.outdated != published else { return }
-        published = scheduler.outdated
-        let names: Set<String> = published
+    fileprivate mutating func publishOutdated(erasedThrough: LogIndex) {
+        var current: Set<String> = scheduler.outdated
+        for (name, index) in readAfter where index < erasedThrough { current.insert(name) }
+        guard current != published else { return }
+        published = current
+        let names: Set<String> = current
         outdated.withLock { $0 = names }
     }
 
     /// What an attempt needs besides its alerts.
     fileprivate struct Context: Sendable {
-        let delivery: SinkDelivery
+        let client: SecretURLClient
         let cluster: Identifier
-        let version: String
         let console: String?
+        let notices: NoticeContext
     }
 
     /// `report` is called on the new thread, or at once if there is none.
@@ -70,34 +72,19 @@ struct ChatWorkers {
         _ attempt: ChatScheduler.Attempt, _ context: Context, shouldSend: () -> Bool
     ) -> SinkOutcome? {
         let target: ChatTarget = attempt.target
-        let secret: SinkSecret
-        do {
-            let path: String = "\(context.delivery.secrets)/\(target.name)"
-            let text: [UInt8] = try SmallFile.read(path, limit: SinkSecret.fileBytes)
-            secret = try SinkSecret(String(decoding: text, as: UTF8.self), of: target.kind)
-        } catch {
-            return .later("\(error)")
+        let outcome: SecretURLClient.Outcome = context.client.post(
+            to: target.name, kind: target.kind, shouldSend: shouldSend
+        ) { (secret: SinkSecret) -> SinkRequest in
+            ChatEncoder.request(
+                attempt.alerts, kind: target.kind, secret, cluster: context.cluster,
+                console: context.console, context: context.notices, at: GatewayServer.wall)
         }
-        guard let url = secret.url else { return .later("its secret file has no URL") }
-        let request: SinkRequest = ChatEncoder.request(
-            attempt.alerts, kind: target.kind, secret, cluster: context.cluster,
-            console: context.console, at: Timestamp(microseconds: Clock.wallMicroseconds()))
-        let hasAgent: Bool = request.headers.contains { $0.lowercased().hasPrefix("user-agent:") }
-        let post: CurlPost = CurlPost(
-            target: url.target.isEmpty ? "/" : url.target,
-            headers: (hasAgent ? [] : ["User-Agent: daybook/\(context.version)"]) + request.headers,
-            body: request.body, responseLimit: responseBytes)
-        let timeouts: CurlTimeouts = CurlTimeouts(
-            sendNanoseconds: ChatScheduler.sendNanoseconds,
-            responseNanoseconds: ChatScheduler.responseNanoseconds)
-        do throws(CurlError) {
-            let response: OutboundClient.Response = try OutboundClient(context.delivery.outbound)
-                .post(post, to: url, timeouts: timeouts, shouldSend: shouldSend)
+        switch outcome {
+        case .response(let response):
             return ChatEncoder.outcome(
-                response.head, response.body, kind: target.kind,
-                at: Timestamp(microseconds: Clock.wallMicroseconds()))
-        } catch {
-            return error.kind == .withdrawn ? nil : .later(secret.redacted(error.description))
+                response.head, response.body, kind: target.kind, at: GatewayServer.wall)
+        case .failed(let reason): return .later(reason)
+        case .withdrawn: return nil
         }
     }
 }
@@ -111,22 +98,39 @@ extension GatewayServer {
         // A changed listing makes the scheduler look again.
         chat.listSecrets(of: configuration.sinks, now: now)
         chat.scheduler.advance(directory.mail, version: directory.version, at: moment(now))
-        chat.publishOutdated()
-        if !chat.scheduler.attempts.isEmpty, let delivery = configuration.sinks {
-            let context: ChatWorkers.Context = ChatWorkers.Context(
-                delivery: delivery, cluster: clusterName, version: configuration.version,
-                console: core.state.settings.consoleURL)
-            let inbox: Mailbox<Message> = inbox
-            for attempt in chat.scheduler.attempts {
-                chat.start(attempt, context) { inbox.put(.alerted($0)) }
-            }
-            chat.scheduler.attempts.removeAll()
-        }
+        chat.publishOutdated(erasedThrough: cluster.erasedThrough)
+        let attempts: [ChatScheduler.Attempt] = chat.scheduler.attempts
+        chat.scheduler.attempts.removeAll()
+        for attempt in attempts { start(.chat(attempt), now: now) }
         sendChatReports()
+    }
+
+    /// Hands an attempt to a thread.
+    func sendChat(_ attempt: ChatScheduler.Attempt, _ notices: NoticeContext) {
+        let inbox: Mailbox<Message> = inbox
+        guard let delivery = configuration.sinks else {
+            return inbox.put(.alerted(ChatWorkers.Result(attempt: attempt, outcome: nil)))
+        }
+        if notices.hasRuns { chat.readAfter[attempt.target.name] = cluster.erasedThrough }
+        let context: ChatWorkers.Context = ChatWorkers.Context(
+            client: SecretURLClient(delivery: delivery, version: configuration.version),
+            cluster: clusterName, console: core.state.settings.consoleURL, notices: notices)
+        chat.start(attempt, context) { inbox.put(.alerted($0)) }
+    }
+
+    /// The response to `GET /v1/targets`. The heartbeat's file is no target.
+    func targetsResponse(requestID: String) -> Response {
+        var files: [String]? = []
+        if let delivery = configuration.sinks { files = try? SmallFile.names(in: delivery.secrets) }
+        let heartbeatName: String? = configuration.heartbeat?.name
+        return TargetRoutes.response(
+            files: files?.filter { $0 != heartbeatName }, sendsMail: configuration.mail != nil,
+            requestID: requestID, core.state)
     }
 
     /// An attempt is over.
     func note(_ result: ChatWorkers.Result, now: Instant) {
+        chat.readAfter[result.attempt.target.name] = nil
         chat.scheduler.finished(result.attempt, result.outcome, at: moment(now))
         guard let reason = result.outcome?.reason else { return }
         log.write(

@@ -30,9 +30,7 @@ struct SinkClient: ~Copyable {
     ) -> SinkOutcome? {
         var known: SinkSecret?
         do {
-            let file = "\(delivery.secrets)/\(name)"
-            let text = try SmallFile.read(file, limit: SinkSecret.fileBytes)
-            let secret = try SinkSecret(String(decoding: text, as: UTF8.self), of: sink.kind)
+            let secret: SinkSecret = try delivery.secret(named: name, of: sink.kind)
             known = secret
             let address: ServiceAddress = try secret.destination(of: sink)
             if form?.of.address != sink.address || form?.of.options != sink.options {

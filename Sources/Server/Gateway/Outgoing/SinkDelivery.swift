@@ -1,5 +1,6 @@
 package import Delivery
 package import Linux
+package import Records
 
 /// How a gateway reaches the receivers of sinks.
 package struct SinkDelivery: Sendable {
@@ -22,6 +23,12 @@ package struct SinkDelivery: Sendable {
     }
 
     var names: AddressBook { outbound.names }
+
+    /// Reads the file of this name.
+    package func secret(named name: String, of kind: Sink.Kind) throws -> SinkSecret {
+        let text: [UInt8] = try SmallFile.read("\(secrets)/\(name)", limit: SinkSecret.fileBytes)
+        return try SinkSecret(String(decoding: text, as: UTF8.self), of: kind)
+    }
 
     /// The name that the certificate of `host` must have.
     func certificateName(of host: String) -> String {

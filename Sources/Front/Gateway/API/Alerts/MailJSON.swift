@@ -32,7 +32,7 @@ enum MailJSON {
     }
 
     /// Mail of the whole cluster, for `/v1/cluster`.
-    static func append(_ book: MailBook, to output: inout [UInt8]) {
+    static func append(_ book: MailBook, monitors: [MonitorRow], to output: inout [UInt8]) {
         var object: JSONObjectWriter = JSONObjectWriter(to: &output)
         object.member("owed", UInt64(book.owed.count), to: &output)
         object.name("oldest_owed_at", to: &output)
@@ -44,7 +44,10 @@ enum MailJSON {
         object.member("unread_notifications", UInt64(book.unreadCount), to: &output)
         object.member("alerts", UInt64(book.rules.alerts.count), to: &output)
         object.member("welcome", book.rules.welcomes, to: &output)
-        object.member("needs_mail_server", book.rules.sendsMail, to: &output)
+        let monitorsSendMail: Bool = monitors.contains { (row: MonitorRow) -> Bool in
+            row.definition.delivery.targets.contains { ChatTarget($0) == nil }
+        }
+        object.member("needs_mail_server", book.rules.sendsMail || monitorsSendMail, to: &output)
         object.close(to: &output)
     }
 }

@@ -53,6 +53,9 @@ extension Notification {
 
     private var isOfChat: Bool { user == nil && ChatTarget(recipient) != nil }
 
+    /// No alert rule begins with this word.
+    private var isOfMonitor: Bool { rule.hasPrefix("monitor ") }
+
     /// Before `MailReport.countRuns` the log has the same notification for the limit of watches as
     /// for a rule's older quota. The rule's text may be cut before its `no stop_time`.
     private var mayBeWatchLimit: Bool {
@@ -65,6 +68,12 @@ extension Notification {
         if mayBeWatchLimit {
             return "the limit of \(MailLimits.olderWatches) watches is reached, or \(reason)"
         }
+        if isOfMonitor, reason == "no gateway has tried it yet" {
+            return "\(reason): one needs --smtp-server or --mandrill-key-file"
+        }
+        if isOfMonitor, reason == "the rules have no valid address in `from`" {
+            return "the monitor had no `from`, and the alert rules have no valid one"
+        }
         return reason == "Mandrill has not answered yet"
             ? "the mail service has not answered yet" : reason
     }
@@ -73,6 +82,8 @@ extension Notification {
     var message: String {
         switch state {
         case .givenUp where reason == MailBook.withdrawnReason: "It is no longer to be sent."
+        case .dropped where recipient.isEmpty && reason.hasSuffix("incidents are open already"):
+            "Too many incidents are open: further problems open none until there is room."
         case .retrying where isOfChat: "An alert did not reach its webhook; it is tried again."
         case .delivered where isOfChat: "An alert reached its webhook late."
         case .givenUp where isOfChat: "An alert did not reach its webhook in 24 hours: given up."

@@ -35,7 +35,8 @@ package enum ClusterStatus {
     /// where nodes are reached.
     package static func append(
         _ nodes: [ClusterClient.Node], addresses: [NodeID: String]?, clusterID: Identifier,
-        version: String, mail: MailBook? = nil, access: Directory? = nil,
+        version: String, mail: MailBook? = nil, monitors: MonitorBook? = nil,
+        access: Directory? = nil,
         warnings: [ReportedWarning] = [],
         certificates: [CertificateRow] = [], sendsMail: Bool? = nil,
         libraryProblem: String? = nil, witnesses: [WitnessStatus] = [],
@@ -66,7 +67,7 @@ package enum ClusterStatus {
         append(leader, nodes, to: &output)
         if let mail {
             object.name("mail", to: &output)
-            MailJSON.append(mail, to: &output)
+            MailJSON.append(mail, monitors: monitors?.monitors ?? [], to: &output)
         }
         if let sendsMail { object.member("gateway_sends_mail", sendsMail, to: &output) }
         if let libraryProblem {

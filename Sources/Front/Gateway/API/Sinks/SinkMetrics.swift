@@ -2,9 +2,11 @@ package import Delivery
 import Ledger
 package import Records
 
-/// What a gateway counts of sinks, for `GET /metrics`.
+/// What a gateway counts of sinks and of its heartbeat, for `GET /metrics`.
 package struct SinkMetrics: Sendable {
     private var requests: [String: [String: UInt64]] = [:]
+    private var deliveredHeartbeats: UInt64 = 0
+    private var failedHeartbeats: UInt64 = 0
 
     package init() {}
 
@@ -20,7 +22,13 @@ package struct SinkMetrics: Sendable {
         requests[sink, default: [:]][name, default: 0] += 1
     }
 
+    package mutating func countHeartbeat(isDelivered: Bool) {
+        if isDelivered { deliveredHeartbeats += 1 } else { failedHeartbeats += 1 }
+    }
+
     mutating func add(_ other: Self) {
+        deliveredHeartbeats += other.deliveredHeartbeats
+        failedHeartbeats += other.failedHeartbeats
         for (sink, outcomes) in other.requests {
             requests[sink, default: [:]].merge(outcomes, uniquingKeysWith: +)
         }
@@ -63,6 +71,9 @@ package struct SinkMetrics: Sendable {
                 text.sample("{sink=\"\(sink)\",outcome=\"\(outcome)\"}", count)
             }
         }
+        text.metric("daybook_heartbeats_total", "counter", "Requests to --heartbeat, by outcome.")
+        text.sample("{outcome=\"delivered\"}", deliveredHeartbeats)
+        text.sample("{outcome=\"failed\"}", failedHeartbeats)
         output.append(contentsOf: text.text.utf8)
     }
 }

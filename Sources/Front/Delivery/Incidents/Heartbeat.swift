@@ -1,0 +1,81 @@
+package import Ledger
+package import Records
+
+// Invariants:
+// - a request begins only while a problem of a script would be noticed and recorded
+// - one request is under way at a time, and two begin at least a period apart
+
+/// Decides when a gateway tells an outside service that Daybook works.
+package struct Heartbeat: Sendable {
+    /// A gateway that has heard no leader for so long has none.
+    static let silenceNanoseconds: UInt64 = 3_000_000_000
+
+    /// What a gateway knows of itself and of the cluster.
+    package struct Health: Sendable {
+        package var hasLeader: Bool = false
+        package var heardAt: Instant = .zero
+        package var areDisksFull: Bool = false
+        /// Whether this gateway evaluates the monitors, and is not behind.
+        package var isEvaluating: Bool = false
+
+        package init() {}
+    }
+
+    package enum Step: Equatable, Sendable {
+        case wait
+        case send
+        /// Requests have just stopped for this reason.
+        case pause(String)
+    }
+
+    private let gateway: Identifier
+    private let periodNanoseconds: UInt64
+    private var nextAt: Instant = .zero
+    private var isSending: Bool = false
+    /// The reason that was last reported, until the next request.
+    private var reportedReason: String?
+    /// Since when a request is due and held back.
+    private var heldSince: Instant?
+
+    package init(gateway: Identifier, periodNanoseconds: UInt64) {
+        self.gateway = gateway
+        self.periodNanoseconds = periodNanoseconds
+    }
+
+    package func isDue(now: Instant) -> Bool { !isSending && now >= nextAt }
+
+    /// `monitors`: nil until the directory is known.
+    package mutating func advance(_ health: Health, monitors: MonitorBook?, now: Instant) -> Step {
+        guard isDue(now: now) else { return .wait }
+        guard let reason = obstacle(health, monitors, now: now) else {
+            nextAt = now.advanced(byNanoseconds: periodNanoseconds)
+            (isSending, reportedReason, heldSince) = (true, nil, nil)
+            return .send
+        }
+        // A start or an election holds it back too, and is not worth a warning.
+        let since: Instant = heldSince ?? now
+        heldSince = since
+        guard reason != reportedReason, now.nanoseconds(since: since) >= Self.silenceNanoseconds
+        else { return .wait }
+        reportedReason = reason
+        return .pause(reason)
+    }
+
+    private func obstacle(_ health: Health, _ monitors: MonitorBook?, now: Instant) -> String? {
+        guard let monitors, health.hasLeader,
+            now.nanoseconds(since: health.heardAt) <= Self.silenceNanoseconds
+        else { return "no leader serves this gateway" }
+        guard !health.areDisksFull else { return "the disks are full" }
+        let lease: LeaseRecord = monitors.leaseRecord
+        let isHeldElsewhere: Bool = lease.until != .absent && lease.holder != gateway
+        return monitors.monitors.isEmpty || isHeldElsewhere || health.isEvaluating
+            ? nil : "the monitors are not being evaluated"
+    }
+
+    package mutating func finished() { isSending = false }
+
+    /// A POST without a body, with the headers of the secret file.
+    package static func request(_ secret: SinkSecret) -> SinkRequest {
+        SinkRequest(headers: secret.headers(addedTo: []), body: [])
+    }
+}

@@ -1,0 +1,249 @@
+import Ledger
+import Monitoring
+import PeerWire
+import Records
+
+/// One item of a notice in words. Clients wrote the names and notes in it: every encoder escapes them.
+struct IncidentText: Sendable {
+    /// Bytes of a name in the title or in `Where`, and of notes. Longer ones are cut.
+    private static let nameBytes: Int = 70
+    private static let notesBytes: Int = 1_000
+
+    let item: IncidentNotice.Item
+    let cause: RunRecord?
+    let closing: RunRecord?
+    private let context: NoticeContext
+
+    init(_ item: IncidentNotice.Item, _ context: NoticeContext) {
+        self.item = item
+        self.context = context
+        cause = item.incident.cause.run.flatMap { context.runs[$0] }
+        closing = item.incident.closure?.run.flatMap { context.runs[$0] }
+    }
+
+    private var incident: Incident { item.incident }
+    private var problem: ScriptProblem { incident.key.problem }
+
+    /// The run whose names the message has.
+    var namedRun: RunRecord? { cause ?? closing }
+
+    /// Why the run that opened the incident is missing: `removed` or `unread`.
+    var absence: String? {
+        guard incident.cause.run != nil, cause == nil else { return nil }
+        return context.isComplete ? "removed" : "unread"
+    }
+
+    /// Whether `slower` is about the script's recent runs, and not about one that took too long.
+    private var isTrend: Bool { problem == .slower && incident.cause.recentMicroseconds > 0 }
+
+    /// nil if the problem is not that of one host.
+    private var host: String? {
+        guard let run = namedRun, !run.hostName.isEmpty else { return nil }
+        let isOfRun: Bool = cause != nil && problem != .overdue && !isTrend
+        return item.isOfHost || isOfRun ? Self.name(run.hostName) : nil
+    }
+
+    private var onHost: String { host.map { " on \($0)" } ?? "" }
+
+    // MARK: Title
+
+    var title: String {
+        guard item.news != .test else { return "Test of the monitor \(incident.monitorName)" }
+        guard let closure = incident.closure else {
+            return (item.news == .reminder ? "Reminder: " : "") + headline
+        }
+        switch closure.ending {
+        case .recovered where endedWithFailure: return "Ended with a failed run: \(headline)"
+        case .recovered where item.news == .passed: return "\(headline), and has recovered"
+        case .recovered: return "Recovered: \(recoveredName)"
+        case .dismissed: return "Dismissed: \(headline)"
+        case .withdrawn: return "Withdrawn: \(headline)"
+        case .monitorChanged: return "No longer monitored: \(headline)"
+        }
+    }
+
+    private var headline: String {
+        let name: String = scriptName ?? "Monitor \(incident.monitorName): a script"
+        let verb: String =
+            switch problem {
+            case .failing: "failed"
+            case .overdue: "did not run"
+            case .hung: incident.closure == nil ? "hangs" : "hung"
+            case .slower where isTrend: incident.closure == nil ? "is slower" : "was slower"
+            case .slower: "took too long"
+            }
+        return "\(name) \(verb)\(onHost)"
+    }
+
+    private var scriptName: String? {
+        namedRun.flatMap { $0.key.scriptName.isEmpty ? nil : Self.name($0.key.scriptName) }
+    }
+
+    /// The run that ends an incident can be of another script or host than the one that opened it.
+    private var recoveredName: String {
+        guard let scriptName, closing == nil || closing?.key == namedRun?.key else {
+            return "monitor \(incident.monitorName)"
+        }
+        let isSameHost: Bool = item.isOfHost || closing?.hostName == namedRun?.hostName
+        return scriptName + (isSameHost ? onHost : "")
+    }
+
+    private var endedWithFailure: Bool { problem != .failing && closing?.run.isFailed == true }
+
+    // MARK: Fields
+
+    /// At most nine.
+    var fields: [ChatEntry.Field] {
+        let monitor: String = incident.monitorName
+        let all: [(name: String, value: String?)] =
+            item.news == .test
+            ? [("What", "Somebody asked for this test message."), ("Monitor", monitor)]
+            : [
+                ("What", what), since, ("Last run", lastRun), ("Schedule", schedule),
+                ("Ended", ended), ("Where", location), ("Usual", usual),
+                ("Failure", notedRun?.failureMessage.map { Self.cut($0, to: Self.notesBytes) }),
+                ("Notes", notes), ("Monitor", "\(monitor), incident \(incident.id)"),
+                ("Remark", remark),
+            ]
+        return all.compactMap { (field: (name: String, value: String?)) -> ChatEntry.Field? in
+            field.value.map { ChatEntry.Field(name: field.name, value: $0) }
+        }
+    }
+
+    private var what: String {
+        let facts: IncidentCause = incident.cause
+        // The count is that of the moment when the incident opened.
+        let runs: String =
+            facts.count <= 1
+            ? "A run" : "\(item.news == .opened ? "" : "At least ")\(facts.count) runs in a row"
+        let limit: String = DurationText.text(microseconds: facts.limitMicroseconds)
+        switch problem {
+        case .failing: return "\(runs) failed."
+        case .overdue: return "\(runs) did not start on time."
+        case .hung where facts.limitMicroseconds > 0: return "A run had not stopped after \(limit)."
+        case .hung: return "A run had not stopped after much longer than usual."
+        case .slower where isTrend:
+            return "Recent runs took \(DurationText.text(microseconds: facts.recentMicroseconds))"
+                + " (median)."
+        case .slower:
+            let duration: UInt64 = cause?.run.duration ?? CountedRun.running
+            let taken: String =
+                duration == CountedRun.running
+                ? "too long" : DurationText.text(microseconds: duration)
+            return "A run took \(taken)."
+                + (facts.limitMicroseconds > 0 ? " The limit is \(limit)." : "")
+        }
+    }
+
+    private var since: (name: String, value: String?) {
+        let start: Timestamp? =
+            problem == .overdue ? incident.cause.dueAt : isTrend ? nil : cause?.run.startedAt
+        guard let known = start.flatMap(time) else { return ("Noticed", time(incident.openedAt)) }
+        return (problem == .overdue ? "Due since" : "Since", known)
+    }
+
+    private var lastRun: String? {
+        guard problem == .overdue else { return nil }
+        guard incident.cause.run != nil else { return "none is known" }
+        return cause.flatMap { time($0.run.startedAt) }
+    }
+
+    /// nil if the monitor's rule has changed since the incident opened.
+    private var schedule: String? {
+        guard problem == .overdue, let row = context.monitors[incident.key.monitor],
+            row.changedAt <= incident.openedAt
+        else { return nil }
+        switch row.definition.rule.schedule {
+        case .none: return nil
+        case .cron(let expression, let zone):
+            return "cron \(expression)" + (zone.isEmpty ? "" : " (\(zone))")
+        case .interval(let seconds):
+            return "every \(DurationText.text(microseconds: UInt64(seconds) * 1_000_000))"
+        case .observed: return "as its earlier runs showed or announced"
+        }
+    }
+
+    private var ended: String? {
+        guard let closure = incident.closure else { return nil }
+        let reason: String =
+            switch (closure.ending, problem) {
+            case (.recovered, .failing): "A run has finished without a failure."
+            case (.recovered, .overdue): "A run has started."
+            case (.recovered, .hung): "The run has stopped."
+            case (.recovered, .slower): "The script is quicker again."
+            case (.dismissed, _): "Somebody dismissed it. The script may still have the problem."
+            case (.withdrawn, _):
+                "Its runs were removed, or its schedule no longer holds. No recovery was seen."
+            case (.monitorChanged, _): "The monitor was changed or deleted. No recovery was seen."
+            }
+        let failure: String = endedWithFailure ? " The run that ended the incident failed." : ""
+        return (time(closure.time).map { "\($0). " } ?? "") + reason + failure
+    }
+
+    private var location: String? {
+        guard let run = namedRun else { return nil }
+        let parts: [(label: String, name: String)] = [
+            ("host", host ?? ""), ("file", Self.name(run.key.fileName)),
+            ("application", Self.name(run.key.application)),
+        ]
+        let named: [String] = parts.filter { !$0.name.isEmpty }.map { "\($0.label) \($0.name)" }
+        return named.isEmpty ? nil : named.joined(separator: ", ")
+    }
+
+    private var usual: String? {
+        let microseconds: UInt64 = incident.cause.usualMicroseconds
+        guard microseconds > 0 else { return nil }
+        return "a run takes \(DurationText.text(microseconds: microseconds))"
+    }
+
+    /// The run whose notes may be shown. The last run before a miss says nothing about the miss.
+    var notedRun: RunRecord? { item.includesNotes && problem != .overdue ? cause : nil }
+
+    private var notes: String? {
+        guard let excerpt = notedRun?.notesExcerpt, !excerpt.isEmpty, excerpt != "[]" else {
+            return nil
+        }
+        return Self.cut(excerpt, to: Self.notesBytes)
+    }
+
+    private var remark: String? {
+        var sentences: [String] = []
+        // A compaction removes the open revision of a run that has stopped, which is no loss.
+        if absence != nil, closing == nil || problem != .hung {
+            sentences.append(
+                context.isComplete
+                    ? "The run was erased, compacted or has expired, so its details are unknown."
+                    : "The run could not be read in time, so its details are missing here.")
+        }
+        if incident.closure == nil, context.closedIncidents.contains(incident.id) {
+            sentences.append("The incident has ended in the meantime.")
+        }
+        return sentences.isEmpty ? nil : sentences.joined(separator: " ")
+    }
+
+    // MARK: Values
+
+    /// In the zone of the run's application, or else of the monitor's. nil for a time that nobody
+    /// could read.
+    private func time(_ moment: Timestamp) -> String? {
+        guard CivilTime.writable.contains(moment) else { return nil }
+        let application: String? =
+            namedRun.map { String(decoding: $0.key.application, as: UTF8.self) }
+            ?? context.monitors[incident.key.monitor]?.definition.rule.application
+        var zone: NoticeContext.Zone = context.zone(of: application ?? "")
+        let offset: Int = zone.rules.secondsAhead(at: moment)
+        if !CivilTime.writable.contains(moment.advanced(byMicroseconds: offset * 1_000_000)) {
+            zone = .utc
+        }
+        let text: String = RFC3339.text(moment, secondsAhead: zone.rules.secondsAhead(at: moment))
+        return "\(text) (\(zone.name))"
+    }
+
+    private static func name(_ bytes: [UInt8]) -> String {
+        cut(String(decoding: bytes, as: UTF8.self), to: nameBytes)
+    }
+
+    private static func cut(_ text: String, to limit: Int) -> String {
+        text.utf8.count <= limit ? text : text.cut(toBytes: limit - "…".utf8.count) + "…"
+    }
+}

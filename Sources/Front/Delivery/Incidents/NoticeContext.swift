@@ -1,0 +1,58 @@
+package import Ledger
+import Monitoring
+package import Records
+
+/// What the messages of one attempt need besides their notices. It has texts of events, so it lives
+/// no longer than the attempt.
+package struct NoticeContext: Sendable {
+    struct Zone: Sendable {
+        static let utc: Zone = Zone(name: "UTC", rules: .utc)
+
+        let name: String
+        let rules: ZoneRules
+    }
+
+    var runs: [Sequence: RunRecord] = [:]
+    /// Whether the read has succeeded, so that a run which is missing has been removed.
+    package internal(set) var isComplete: Bool = false
+    private(set) var monitors: [UInt64: MonitorRow] = [:]
+    /// Incidents of the notices that are no longer open.
+    private(set) var closedIncidents: Set<UInt64> = []
+    /// By application. One whose zone this machine does not know is missing.
+    private var zones: [String: Zone] = [:]
+
+    package init() {}
+
+    package var hasRuns: Bool { !runs.isEmpty }
+
+    /// Adds what the directory says about the incidents of `mails`, and about the runs' applications.
+    package mutating func add(
+        from directory: Directory, zones known: TimeZones, for mails: [OwedMail]
+    ) {
+        for item in mails.flatMap({ $0.notice?.items ?? [] }) {
+            let incident: Incident = item.incident
+            monitors[incident.key.monitor] = directory.monitors.monitor(incident.key.monitor)
+            if directory.monitors.incidents[incident.key]?.id != incident.id {
+                closedIncidents.insert(incident.id)
+            }
+        }
+        let applications: [String] =
+            runs.values.map { String(decoding: $0.key.application, as: UTF8.self) }
+            + monitors.values.map(\.definition.rule.application)
+        for application in applications {
+            guard let name = directory.application(application)?.times.timeZone,
+                let rules = known[name]
+            else { continue }
+            zones[application] = Zone(name: name, rules: rules)
+        }
+    }
+
+    func zone(of application: String) -> Zone { zones[application] ?? .utc }
+}
+
+extension OwedMail {
+    /// nil unless it is about incidents.
+    package var notice: IncidentNotice? {
+        if case .incidents(let notice) = order.subject { notice } else { nil }
+    }
+}

@@ -1,0 +1,99 @@
+import Bytes
+import Monitoring
+import Records
+
+/// A notice as people get it: as a mail, or as entries of a chat message.
+struct NoticeText {
+    let notice: IncidentNotice
+    let items: [IncidentText]
+    /// Where the web console is.
+    private let console: String?
+
+    init(_ notice: IncidentNotice, _ context: NoticeContext, console: String?) {
+        self.notice = notice
+        self.console = console
+        items = notice.items.map { IncidentText($0, context) }
+    }
+
+    var subject: String {
+        guard items.count > 1 else { return items[0].title }
+        let (open, closed): (Int, Int) = counts(from: 0)
+        let first: String = "\(items[0].title), and \(open + closed - 1) more"
+        if closed == 0 { return "\(open) open incidents: \(first)" }
+        if open == 0 { return "\(closed) incidents have ended" }
+        return "\(Counted.text(open, "open incident")), \(closed) ended: \(first)"
+    }
+
+    /// Of the incidents from this offset on, with those that the notice only counts.
+    private func counts(from offset: Int) -> (open: Int, closed: Int) {
+        let rest: ArraySlice<IncidentNotice.Item> = notice.items.dropFirst(offset)
+        let open: Int = rest.count { $0.incident.closure == nil }
+        return (open + Int(notice.furtherOpen), rest.count - open + Int(notice.furtherClosed))
+    }
+
+    /// What a message that lists `count` incidents leaves out.
+    private func omitted(after count: Int) -> ChatEntry.Field? {
+        let (open, closed): (Int, Int) = counts(from: count)
+        guard open + closed > 0 else { return nil }
+        return ChatEntry.Field(
+            name: "Not listed here",
+            value: "\(Counted.text(open, "open incident")), \(closed) ended")
+    }
+
+    // MARK: Links
+
+    var monitorsURL: String? { console.map { "\($0)#/monitors" } }
+
+    func url(of run: RunRecord?) -> String? {
+        guard let console, let run else { return nil }
+        return MailText.link(toEvent: run.uniqueID, console: console)
+    }
+
+    private func runLink(_ item: IncidentText) -> ChatEntry.Link? {
+        let isLastRun: Bool = item.item.incident.key.problem == .overdue && item.closing == nil
+        return url(of: item.closing ?? item.cause).map {
+            ChatEntry.Link(label: isLastRun ? "Open the last run" : "Open the run", url: $0)
+        }
+    }
+
+    private var monitorsLink: ChatEntry.Link? {
+        monitorsURL.map { ChatEntry.Link(label: "Open the monitors", url: $0) }
+    }
+
+    // MARK: Mail
+
+    var mailBody: String {
+        var paragraphs: [[String]] = items.map { (item: IncidentText) -> [String] in
+            let fields: [String] = item.fields.map { "  \($0.name): \($0.value)" }
+            return [item.title] + fields
+                + (runLink(item).map { ["  \($0.label): \($0.url)"] } ?? [])
+        }
+        if let field = omitted(after: items.count) {
+            paragraphs.append(["\(field.name): \(field.value)"])
+        }
+        if let link = monitorsLink { paragraphs.append(["\(link.label): \(link.url)"]) }
+        return paragraphs.map { (lines: [String]) -> String in
+            lines.map { MailText.oneLine($0) + "\n" }.joined()
+        }.joined(separator: "\n")
+    }
+
+    // MARK: Chat
+
+    /// A summary has a heading, and as many incidents as then fit into one message.
+    var chatEntries: [ChatEntry] {
+        guard items.count > 1 else {
+            let item: IncidentText = items[0]
+            return [
+                ChatEntry(
+                    title: item.title, fields: item.fields, links: [runLink(item), monitorsLink])
+            ]
+        }
+        let listed: ArraySlice<IncidentText> = items.prefix(ChatEntry.limit - 1)
+        var heading: ChatEntry = ChatEntry(
+            title: subject, fields: omitted(after: listed.count).map { [$0] } ?? [],
+            links: [monitorsLink])
+        heading.isHeading = true
+        return [heading]
+            + listed.map { ChatEntry(title: $0.title, fields: $0.fields, links: [runLink($0)]) }
+    }
+}
