@@ -188,6 +188,7 @@ extension GatewayServer {
         GatewayCounters(
             gateway: metrics, mail: mail.metrics,
             isDeliveringMail: mail.desk.isDelivering(at: Self.now), sinks: sinks.metrics,
-            limited: core.features.rateLimits.refused, resent: cluster.resentCount)
+            monitors: monitors.metrics, limited: core.features.rateLimits.refused,
+            resent: cluster.resentCount)
     }
 }

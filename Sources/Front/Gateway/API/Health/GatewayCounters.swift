@@ -5,6 +5,7 @@ package struct GatewayCounters: Sendable {
     package private(set) var isDeliveringMail = false
     package private(set) var sinks = SinkMetrics()
     package private(set) var limited = RateRefusals()
+    package private(set) var monitors: MonitorMetrics = MonitorMetrics()
     /// Batches that were sent again.
     package private(set) var resent: UInt64 = 0
 
@@ -12,12 +13,13 @@ package struct GatewayCounters: Sendable {
 
     package init(
         gateway: GatewayMetrics, mail: MailMetrics, isDeliveringMail: Bool, sinks: SinkMetrics,
-        limited: RateRefusals, resent: UInt64
+        monitors: MonitorMetrics = MonitorMetrics(), limited: RateRefusals, resent: UInt64
     ) {
         self.gateway = gateway
         self.mail = mail
         self.isDeliveringMail = isDeliveringMail
         self.sinks = sinks
+        self.monitors = monitors
         self.limited = limited
         self.resent = resent
     }
@@ -29,6 +31,7 @@ package struct GatewayCounters: Sendable {
         mail.late += other.mail.late
         isDeliveringMail = isDeliveringMail || other.isDeliveringMail
         sinks.add(other.sinks)
+        monitors.add(other.monitors)
         limited.addresses += other.limited.addresses
         limited.tokens += other.limited.tokens
         limited.logins += other.limited.logins

@@ -1,0 +1,129 @@
+package import ClusterClient
+package import Ledger
+package import Monitoring
+package import PeerWire
+package import Records
+
+// Invariants:
+// - it has an engine only while the directory names this gateway, and sends reports only while the lease is
+//   valid. Two engines at once would do no harm, because a report counts only for one revision of the book
+// - a response reaches only the engine that asked for it
+
+/// What one gateway does about monitors: it takes their lease if that is free, and then evaluates them.
+package struct MonitorScheduler: Sendable {
+    package struct Question: Sendable {
+        package let exchange: ExchangeID
+        package let consistency: Query.Consistency
+        package let slice: SliceRequest
+    }
+
+    /// Stands in an `ExchangeID` where that of a request has its slot.
+    private static let exchangeMark: UInt32 = .max - 16
+    /// It counts as current for so long after it has had every event.
+    private static let currentMicroseconds: Int = 30_000_000
+
+    private let gateway: Identifier
+    private var lease: Lease?
+    private var outages: OutageWatch = OutageWatch()
+    package internal(set) var engine: MonitorEngine?
+    private var exchanges: [MonitorEngine.Channel: ExchangeID] = [:]
+    private var lastNumber: UInt32 = 0
+
+    /// When `advance` has something to do although nothing arrives.
+    package private(set) var deadline: Instant?
+    /// For the caller to take.
+    package var questions: [Question] = []
+    package var reports: [MonitorReport] = []
+    package var leaseRequests: [LeaseRequest] = []
+    package var warnings: [MonitorWarning] = []
+
+    package init(gateway: Identifier) { self.gateway = gateway }
+
+    package func holdsLease(now: Instant) -> Bool { lease?.isValid(now: now) ?? false }
+
+    /// Whether it holds the lease and has caught up with the log.
+    package func isCurrent(at moment: Moment) -> Bool {
+        guard holdsLease(now: moment.now), engine?.hasStarted == true, let time = engine?.caughtUpAt
+        else { return false }
+        return moment.wall <= time.advanced(byMicroseconds: Self.currentMicroseconds)
+    }
+
+    /// `logEnd`: the end of the log, or less.
+    package mutating func advance(
+        _ book: MonitorBook, _ environment: MonitorEnvironment, logEnd: Sequence, hasLeader: Bool,
+        at moment: Moment
+    ) {
+        let record: LeaseRecord = book.leaseRecord
+        let isHeld: Bool = record.until != .absent
+        outages.observe(
+            hasLeader: hasLeader, isHeldByAnother: isHeld && record.holder != gateway, at: moment)
+        var current: Lease = lease ?? Lease(holder: gateway, record: record, now: moment.now)
+        let transition: Lease.Transition = current.observe(record, now: moment.now)
+        defer { lease = current }
+        deadline = nil
+        let isWanted: Bool = !book.monitors.isEmpty
+        if transition != .unchanged || !isWanted || engine?.isOutdated == true { dropEngine() }
+        guard isWanted else { return }
+        if let request = current.request(rules: .v4, at: moment) { leaseRequests.append(request) }
+        guard current.isMine else { return }
+        if engine == nil {
+            engine = MonitorEngine(book, environment, logEnd: logEnd, now: moment.now)
+        }
+        engine?.update(environment)
+        engine?.advance(book, resumedAt: outages.resumedAt, at: moment)
+        takeOutput(maySend: current.isValid(now: moment.now))
+        let next: Instant = current.nextRequest(now: moment.now)
+        deadline = min(next, engine?.deadline(now: moment.now) ?? next)
+    }
+
+    private mutating func dropEngine() { (engine, exchanges) = (nil, [:]) }
+
+    private mutating func takeOutput(maySend: Bool) {
+        for question in engine?.questions ?? [] {
+            lastNumber &+= 1
+            let exchange: ExchangeID = ExchangeID(
+                UInt64(lastNumber) << 32 | UInt64(Self.exchangeMark))
+            exchanges[question.channel] = exchange
+            questions.append(
+                Question(
+                    exchange: exchange, consistency: question.consistency, slice: question.slice))
+        }
+        // The engine repeats its report until it counts.
+        if maySend { reports += engine?.reports ?? [] }
+        warnings += engine?.warnings ?? []
+        engine?.questions = []
+        engine?.reports = []
+        engine?.warnings = []
+    }
+
+    package mutating func receive(_ grant: LeaseGrant) { lease?.receive(grant) }
+
+    /// Whether a result of the cluster is for a scheduler.
+    package static func owns(_ exchange: ExchangeID) -> Bool {
+        UInt32(truncatingIfNeeded: exchange.value) == exchangeMark
+    }
+
+    /// nil if no node answered.
+    package mutating func take(_ slice: Slice?, of exchange: ExchangeID) {
+        if let channel = endRead(exchange) { engine?.take(slice, from: channel) }
+    }
+
+    /// No node will answer that read.
+    package mutating func refuse(_ exchange: ExchangeID, _ reason: String) {
+        if let channel = endRead(exchange) { engine?.refuse(channel, reason) }
+    }
+
+    private mutating func endRead(_ exchange: ExchangeID) -> MonitorEngine.Channel? {
+        guard let channel = exchanges.first(where: { $0.value == exchange })?.key else {
+            return nil
+        }
+        exchanges[channel] = nil
+        return channel
+    }
+
+    /// Lets another gateway take over at once. Only for a gateway that ends.
+    package mutating func leave() -> [LeaseRequest] {
+        dropEngine()
+        return lease?.release(rules: .v4).map { [$0] } ?? []
+    }
+}

@@ -1,0 +1,32 @@
+import Records
+
+/// Notices when Daybook itself could not record events or evaluate monitors, as one gateway sees it.
+///
+/// Its own start counts as the end of an outage, because it cannot know what was before. It learns better
+/// if another gateway keeps the lease for longer than a dead one could.
+struct OutageWatch: Sendable {
+    /// Without a leader for longer, posts have failed. An election takes less.
+    static let outageNanoseconds: UInt64 = 10_000_000_000
+
+    /// When the last outage ended.
+    private(set) var resumedAt: Timestamp = .absent
+    private var heardAt: Instant?
+    /// Since when another gateway has held the lease.
+    private var foreignSince: Instant?
+    private var isOwnStart: Bool = false
+
+    /// Call it at least every few seconds.
+    mutating func observe(hasLeader: Bool, isHeldByAnother: Bool, at moment: Moment) {
+        guard hasLeader else { return }
+        if heardAt.map({ moment.now.nanoseconds(since: $0) > Self.outageNanoseconds }) ?? true {
+            (resumedAt, isOwnStart) = (moment.wall, heardAt == nil)
+        }
+        heardAt = moment.now
+        foreignSince = isHeldByAnother ? foreignSince ?? moment.now : nil
+        guard isOwnStart, let foreignSince,
+            moment.now.nanoseconds(since: foreignSince) > LeaseTerm.mailNanoseconds
+                + Self.outageNanoseconds
+        else { return }
+        (resumedAt, isOwnStart) = (.absent, false)
+    }
+}

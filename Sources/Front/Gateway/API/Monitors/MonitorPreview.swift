@@ -1,0 +1,89 @@
+import Bytes
+import JSON
+import Ledger
+import Monitoring
+import PeerWire
+import Records
+
+/// What a rule would do: its next due times, and how often it would have opened incidents.
+struct MonitorPreview: SliceReport {
+    private static let dueTimeCount: Int = 5
+
+    static let schema: Schema = .object([
+        .required("next_due", .array(.time)), .required("days", .integer()),
+        .required("runs", .integer()), .required("scripts", .integer()),
+        .required(
+            "incidents", .object(ScriptProblem.allCases.map { .required($0.slug, .integer()) })),
+        .required(
+            "examples",
+            .array(
+                .object([
+                    .required("problem", .words(ScriptProblem.allCases.map(\.slug))),
+                    .required("at", .time),
+                    .optional("script_name", .text()), .optional("host_name", .text()),
+                ]))),
+        .required("complete", .flag),
+    ])
+
+    private var rehearsal: MonitorRehearsal
+
+    init(_ rule: MonitorRule, now: Timestamp, _ state: GatewayState) throws(Refusal) {
+        let environment: MonitorEnvironment = MonitorEnvironment(
+            applications: state.directory?.applications ?? [], zones: state.zones)
+        let plan: MonitorPlan
+        do throws(MonitorFault) { plan = try MonitorPlan(rule, environment) } catch {
+            throw Refusal(.notReady, "No preview is possible: \(error.message).")
+        }
+        rehearsal = MonitorRehearsal(plan, environment, now: now)
+    }
+
+    var isOver: Bool { rehearsal.isOver }
+    var heldBytes: Int { rehearsal.heldBytes }
+
+    func question(_ filter: EventFilter) -> SliceRequest { rehearsal.question(reach: filter.reach) }
+    mutating func take(_ slice: Slice, end: Sequence) { rehearsal.take(slice) }
+    mutating func stop() { rehearsal.stop() }
+
+    func response(
+        horizon: ExpiryHorizon?, requestID: String, _ state: GatewayState
+    ) throws(Refusal) -> Response {
+        if let failure = rehearsal.failure { throw Refusal(.applicationCrash, failure) }
+        var body: [UInt8] = []
+        var object: JSONObjectWriter = JSONObjectWriter(to: &body)
+        let dueTimes: [Timestamp] = rehearsal.dueTimes(count: Self.dueTimeCount)
+        object.member("next_due", dueTimes.map { RFC3339.text($0) }, to: &body)
+        object.member("days", UInt64(MonitorRehearsal.days), to: &body)
+        object.member("runs", UInt64(rehearsal.runCount), to: &body)
+        object.member("scripts", UInt64(rehearsal.scriptCount), to: &body)
+        object.name("incidents", to: &body)
+        var counts: JSONObjectWriter = JSONObjectWriter(to: &body)
+        for problem in ScriptProblem.allCases {
+            counts.name(problem.slug, to: &body)
+            JSONWriter.append(UInt64(rehearsal.incidentCounts[problem] ?? 0), to: &body)
+        }
+        counts.close(to: &body)
+        object.name("examples", to: &body)
+        appendExamples(to: &body)
+        object.member("complete", rehearsal.isComplete, to: &body)
+        object.close(to: &body)
+        return .json(body)
+    }
+
+    private func appendExamples(to body: inout [UInt8]) {
+        var array: JSONArrayWriter = JSONArrayWriter(to: &body)
+        for example in rehearsal.examples {
+            array.element(to: &body)
+            var object: JSONObjectWriter = JSONObjectWriter(to: &body)
+            object.member("problem", example.problem.slug, to: &body)
+            object.member("at", RFC3339.text(example.time), to: &body)
+            if let name = example.scriptName {
+                object.member("script_name", String(decoding: name, as: UTF8.self), to: &body)
+            }
+            if let name = example.hostName {
+                object.member("host_name", String(decoding: name, as: UTF8.self), to: &body)
+            }
+            object.close(to: &body)
+        }
+        array.close(to: &body)
+    }
+}

@@ -1,0 +1,191 @@
+import Ledger
+import Records
+
+// Invariants:
+// - `entries` are the book's open incidents after all of `queue` is applied to it
+// - a transition leaves the queue only when the book shows it
+// - a report has all of a monitor's transitions for an event or none, and that event's time as `checked`
+
+/// The transitions that a gateway has found, on their way into the book.
+struct IncidentJournal: Sendable {
+    struct Entry: Sendable {
+        let cause: IncidentCause
+        let openedAt: Timestamp
+        /// Whether its monitor was changed after it was found.
+        var isOfOldRule: Bool = false
+
+        func isOlder(than changedAt: Timestamp) -> Bool { isOfOldRule || openedAt < changedAt }
+    }
+
+    struct Change: Sendable {
+        let monitor: UInt64
+        /// nil if it only records progress.
+        let transition: MonitorReport.Transition?
+        /// `EvaluationTime.logged`.
+        var checked: Timestamp
+        /// An incident without room. The book refuses it, and adds a notification.
+        var isOverflow: Bool = false
+    }
+
+    /// Transitions after which a report ends. More wait for the next.
+    static let reportLimit: Int = 2_000
+    /// With so many waiting, nothing more is evaluated.
+    static let queueLimit: Int = 20_000
+
+    private(set) var entries: [IncidentKey: Entry] = [:]
+    private(set) var queue: [Change] = []
+    /// The report that is on its way, and how much of the queue it has.
+    private(set) var flight: (report: MonitorReport, count: Int)?
+    /// The book, as it was seen last.
+    private(set) var revision: UInt64
+    private var openKeys: Set<IncidentKey>
+    private var openedCount: UInt64
+    private var hasRefused: Bool = false
+    private var hasOverflowed: Bool = false
+
+    init(_ book: MonitorBook) {
+        for incident in book.incidents.open {
+            entries[incident.key] = Entry(cause: incident.cause, openedAt: incident.openedAt)
+        }
+        (revision, openKeys, openedCount) = (book.revision, Set(entries.keys), book.incidents.count)
+    }
+
+    subscript(key: IncidentKey) -> Entry? { entries[key] }
+
+    var isFull: Bool { queue.count >= Self.queueLimit }
+
+    /// The subjects of each monitor's open incidents, in ascending order.
+    var subjects: [UInt64: [UInt64]] {
+        Dictionary(grouping: entries.keys, by: \.monitor).mapValues { $0.map(\.subject).sorted() }
+    }
+
+    // MARK: Transitions
+
+    mutating func open(_ key: IncidentKey, _ cause: IncidentCause, _ time: EvaluationTime) {
+        var change: Change = Change(
+            monitor: key.monitor, transition: .open(key, cause), checked: time.logged)
+        if entries.count < MonitorLimits.openIncidents {
+            entries[key] = Entry(cause: cause, openedAt: time.now)
+        } else {
+            hasRefused = true
+            guard !hasOverflowed else { return }
+            (hasOverflowed, change.isOverflow) = (true, true)
+        }
+        queue.append(change)
+    }
+
+    mutating func close(
+        _ key: IncidentKey, _ ending: IncidentEnding, run: Sequence? = nil, _ time: EvaluationTime
+    ) {
+        entries[key] = nil
+        queue.append(
+            Change(
+                monitor: key.monitor, transition: .close(key, ending, run: run),
+                checked: time.logged))
+        if entries.count < MonitorLimits.openIncidents / 10 * 9 { hasOverflowed = false }
+    }
+
+    mutating func noteProgress(of monitor: UInt64, _ time: EvaluationTime) {
+        queue.append(Change(monitor: monitor, transition: nil, checked: time.logged))
+    }
+
+    /// True once when there is room again after an incident found none.
+    mutating func takeRoom() -> Bool {
+        guard hasRefused, entries.count < MonitorLimits.openIncidents else { return false }
+        hasRefused = false
+        return true
+    }
+
+    /// What the old rules have found stays, but says nothing of the new rules' progress.
+    mutating func noteChange(of monitors: Set<UInt64>) {
+        for offset in queue.indices where monitors.contains(queue[offset].monitor) {
+            queue[offset].checked = .absent
+        }
+        for key in entries.keys.filter({ monitors.contains($0.monitor) }) {
+            entries[key]?.isOfOldRule = true
+        }
+    }
+
+    /// For a caller without a book.
+    mutating func takeChanges() -> [Change] {
+        defer { queue.removeAll(keepingCapacity: true) }
+        return queue
+    }
+
+    // MARK: Reports
+
+    /// Begins the next report. `position` counts if the whole queue fits, otherwise `fallback`.
+    mutating func send(position: Sequence, fallback: Sequence, announcing keys: [IncidentKey]) {
+        var count: Int = min(queue.count, Self.reportLimit)
+        // One event causes only a few transitions. Those of the clock are found again if they are lost.
+        while count < min(queue.count, 2 * Self.reportLimit),
+            queue[count].monitor == queue[count - 1].monitor,
+            queue[count].checked == queue[count - 1].checked
+        {
+            count += 1
+        }
+        var checked: [UInt64: Timestamp] = [:]
+        for change in queue[..<count] where change.checked != .absent {
+            checked[change.monitor] = max(checked[change.monitor] ?? .absent, change.checked)
+        }
+        var transitions: [MonitorReport.Transition] = queue[..<count].compactMap(\.transition)
+        transitions += keys.map { .announce($0) }
+        transitions += checked.sorted { $0.key < $1.key }.map {
+            .checked(monitor: $0.key, through: $0.value)
+        }
+        let report: MonitorReport = MonitorReport(
+            revision: revision, position: count == queue.count ? position : fallback,
+            transitions: transitions)
+        flight = (report, count)
+    }
+
+    /// What has moved the book's revision.
+    enum Movement {
+        case ownReport
+        /// Commands, and perhaps the report too.
+        case commands
+        /// Another gateway has opened or closed incidents. This journal is of no use any more.
+        case foreignReport
+    }
+
+    /// Takes in a book with another revision.
+    mutating func observe(_ book: MonitorBook) -> Movement {
+        let sent: ArraySlice<Change> = queue[..<(flight?.count ?? 0)]
+        let before: Set<IncidentKey> = openKeys.filter { book.monitor($0.monitor) != nil }
+        var after: Set<IncidentKey> = before
+        // Incidents of a deleted monitor were opened only if the report came first.
+        var (certain, possible): (UInt64, UInt64) = (0, 0)
+        var isChecked: Bool = true
+        for change in sent {
+            let row: MonitorRow? = book.monitor(change.monitor)
+            if let row, row.checkedThrough < change.checked { isChecked = false }
+            if case .open(let key, _)? = change.transition, !change.isOverflow {
+                possible += 1
+                if row != nil { certain += after.insert(key).inserted ? 1 : 0 }
+            } else if case .close(let key, _, _)? = change.transition {
+                after.remove(key)
+            }
+        }
+        let opened: UInt64 = book.incidents.count &- openedCount
+        let isApplied: Bool =
+            isChecked && (certain...possible).contains(opened) && Self.areOpen(after, in: book)
+        guard isApplied || opened == 0 && Self.areOpen(before, in: book) else {
+            return .foreignReport
+        }
+        let hasEffect: Bool = opened > 0 || before.count != after.count
+        let isAlone: Bool = book.revision == revision &+ 1 && isApplied && hasEffect
+        queue = queue.dropFirst(isApplied ? sent.count : 0).filter {
+            book.monitor($0.monitor) != nil
+        }
+        entries = entries.filter { book.monitor($0.key.monitor) != nil }
+        (revision, openKeys, openedCount) = (
+            book.revision, isApplied ? after : before, book.incidents.count
+        )
+        flight = nil
+        return isAlone ? .ownReport : .commands
+    }
+
+    private static func areOpen(_ keys: Set<IncidentKey>, in book: MonitorBook) -> Bool {
+        keys.count == book.incidents.openCount && keys.allSatisfy { book.incidents[$0] != nil }
+    }
+}

@@ -1,0 +1,62 @@
+import Ledger
+import Records
+
+/// Decides when open incidents are announced: after a muting, and as reminders.
+///
+/// The book decides by the log's time, which may differ from this gateway's. So an announcement also waits
+/// for a period on this gateway's clock after the last one, and longer each time that the book ignored it.
+struct IncidentReminders: Sendable {
+    private struct Attempt: Sendable {
+        /// Of the incident, before the attempt.
+        let announcedAt: Timestamp?
+        let sentAt: Timestamp
+        let count: Int
+    }
+
+    private var attempts: [UInt64: Attempt] = [:]
+    private var revision: UInt64?
+    private var dueAt: Timestamp = .absent
+
+    /// The incidents to announce now.
+    mutating func take(_ book: MonitorBook, now: Timestamp) -> [IncidentKey] {
+        guard book.revision != revision || dueAt <= now else { return [] }
+        (revision, dueAt) = (book.revision, Timestamp(microseconds: .max))
+        var keys: [IncidentKey] = []
+        var kept: [UInt64: Attempt] = [:]
+        for incident in book.incidents.open {
+            let attempt: Attempt? = attempts[incident.id]
+            kept[incident.id] = attempt
+            guard let row = book.monitor(incident.key.monitor),
+                let due = Self.due(incident, row, after: attempt)
+            else { continue }
+            guard due <= now, keys.count < IncidentJournal.reportLimit else {
+                dueAt = min(dueAt, due)
+                continue
+            }
+            keys.append(incident.key)
+            let failed: Int =
+                attempt.map { $0.announcedAt == incident.announcedAt ? $0.count : 0 } ?? 0
+            kept[incident.id] = Attempt(
+                announcedAt: incident.announcedAt, sentAt: now, count: failed + 1)
+        }
+        attempts = kept
+        return keys
+    }
+
+    private static func due(_ incident: Incident, _ row: MonitorRow, after attempt: Attempt?)
+        -> Timestamp?
+    {
+        let delivery: MonitorDelivery = row.definition.delivery
+        let period: Int = Int(delivery.reminderSeconds) * MonitorPeriod.second
+        guard !delivery.targets.isEmpty, incident.announcedAt == nil || period > 0 else {
+            return nil
+        }
+        let due: Timestamp = max(
+            incident.announcedAt?.advanced(byMicroseconds: period) ?? .absent,
+            row.mutedUntil ?? .absent)
+        guard let attempt else { return due }
+        let retry: Int = MonitorPeriod.second << min(attempt.count - 1, 12)
+        let pause: Int = attempt.announcedAt == incident.announcedAt ? retry : period
+        return max(due, attempt.sentAt.advanced(byMicroseconds: pause))
+    }
+}

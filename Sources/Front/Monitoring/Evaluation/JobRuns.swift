@@ -1,0 +1,188 @@
+import PeerWire
+import Records
+
+// Invariants:
+// - a unique_id is one run, however many revisions it has
+// - a finished run never becomes open again
+// - every list is in ascending order of starts and then of sequences, and has a limit
+
+/// One run as a monitor remembers it. It has no text of the event, so an erasure leaves none here.
+struct TrackedRun: Equatable, Sendable {
+    var counted: CountedRun
+    /// A hash of the unique_id; 0 for a run that was loaded without it.
+    var id: UInt64 = 0
+    /// `ScriptKey.mark`, without a host.
+    var script: UInt64
+    /// When its first revision was recorded; its start if that is unknown.
+    var recordedAt: Timestamp
+    var nextDue: Timestamp?
+
+    var start: Timestamp { counted.startedAt }
+    var sequence: Sequence { counted.sequence }
+    var isOpen: Bool { counted.duration == CountedRun.running }
+    /// A run can report its failure before it stops.
+    var hasResult: Bool { !isOpen || counted.isFailed }
+
+    var end: Timestamp {
+        isOpen ? start : start.advanced(byMicroseconds: Int(clamping: counted.duration))
+    }
+
+    /// FNV-1a, and never 0.
+    static func id(of uniqueID: Span<UInt8>) -> UInt64 {
+        var hash: UInt64 = 0xCBF2_9CE4_8422_2325
+        for offset in uniqueID.indices {
+            hash = (hash ^ UInt64(uniqueID[offset])) &* 0x100_0000_01B3
+        }
+        return max(hash, 1)
+    }
+}
+
+/// The runs of one job that its monitor needs.
+struct JobRuns: Sendable {
+    /// Open runs that are kept. Beyond it the second oldest goes, so that the oldest is still watched.
+    static let openLimit: Int = 256
+    /// Results that are kept, unless the monitor counts more failures in a row.
+    static let resultLimit: Int = 64
+    /// Runs from which durations and schedules are learned. Beyond it the oldest go.
+    static let historyLimit: Int = 65_536
+
+    /// Runs that have stopped or failed.
+    private(set) var results: [TrackedRun] = []
+    private(set) var open: [TrackedRun] = []
+    /// All recent runs; empty unless `keepsHistory`.
+    private(set) var history: [CountedRun] = []
+    private let keepsHistory: Bool
+    private let resultLimit: Int
+
+    init(keepsHistory: Bool, failures: Int) {
+        self.keepsHistory = keepsHistory
+        resultLimit = max(Self.resultLimit, failures)
+    }
+
+    /// The run that started last.
+    var newest: TrackedRun? {
+        guard let result = results.last, let running = open.last else {
+            return results.last ?? open.last
+        }
+        return result.counted.precedes(running.counted) ? running : result
+    }
+
+    var lastFinished: TrackedRun? { results.last { !$0.isOpen } }
+
+    /// The failed runs at the end of `results`.
+    var failures: ArraySlice<TrackedRun> {
+        results[((results.lastIndex { !$0.counted.isFailed } ?? -1) + 1)...]
+    }
+
+    /// The median duration of the last good runs, apart from `run`; 0 without any.
+    func usualMicroseconds(without run: Sequence? = nil) -> UInt64 {
+        let durations: [UInt64] = results.filter { !$0.counted.isFailed && $0.sequence != run }
+            .map(\.counted.duration).sorted()
+        return durations.isEmpty ? 0 : durations[(durations.count - 1) / 2]
+    }
+
+    var heldBytes: Int {
+        (results.capacity + open.capacity) * MemoryLayout<TrackedRun>.stride
+            + history.count * MemoryLayout<CountedRun>.stride
+    }
+
+    // MARK: Loading
+
+    /// Adds the runs of one host, in ascending order. `describe` completes those that are kept.
+    mutating func load(_ runs: [CountedRun], describe: (CountedRun) -> TrackedRun) {
+        var (finished, running): ([TrackedRun], [TrackedRun]) = ([], [])
+        for run in runs.reversed() {
+            let isOpen: Bool = run.duration == CountedRun.running
+            if !isOpen || run.isFailed, finished.count < resultLimit {
+                finished.append(describe(run))
+            }
+            guard isOpen else { continue }
+            if running.count == Self.openLimit { running.removeLast() }
+            running.append(describe(run))
+        }
+        results = Array(Self.sorted(results + finished).suffix(resultLimit))
+        open = Self.sorted(open + running)
+        if open.count > Self.openLimit { open.removeSubrange(1...(open.count - Self.openLimit)) }
+        guard keepsHistory else { return }
+        history = history.isEmpty ? runs : Self.merged(history, runs)
+        if history.count > Self.historyLimit { history = Array(history.suffix(Self.historyLimit)) }
+    }
+
+    private static func sorted(_ runs: [TrackedRun]) -> [TrackedRun] {
+        runs.sorted { $0.counted.precedes($1.counted) }
+    }
+
+    private static func merged(_ left: [CountedRun], _ right: [CountedRun]) -> [CountedRun] {
+        var all: [CountedRun] = []
+        all.reserveCapacity(left.count + right.count)
+        var offset: Int = 0
+        for run in right {
+            while offset < left.count, left[offset].precedes(run) {
+                all.append(left[offset])
+                offset += 1
+            }
+            all.append(run)
+        }
+        return all + left[offset...]
+    }
+
+    // MARK: Following
+
+    /// The run that a further revision replaces.
+    func earlierRevision(of run: TrackedRun) -> TrackedRun? {
+        let isSame: (TrackedRun) -> Bool = { $0.id == run.id }
+        let mayBeSame: (TrackedRun) -> Bool = { $0.id == 0 && $0.start == run.start }
+        return open.last(where: isSame) ?? results.last(where: isSame)
+            ?? open.last(where: mayBeSame) ?? results.last(where: mayBeSame)
+    }
+
+    /// Whether a run that started then may have stopped, and been dropped from `results` since.
+    func mayHaveForgotten(start: Timestamp) -> Bool {
+        results.count >= resultLimit && start <= results[0].start
+    }
+
+    mutating func remove(_ run: TrackedRun) {
+        open.removeAll { $0.sequence == run.sequence }
+        results.removeAll { $0.sequence == run.sequence }
+        let offset: Int = Self.offset(of: run.counted, in: history) { $0 }
+        if offset < history.count, history[offset].sequence == run.sequence {
+            history.remove(at: offset)
+        }
+    }
+
+    mutating func insert(_ run: TrackedRun) {
+        if run.isOpen {
+            open.insert(run, at: Self.offset(of: run.counted, in: open, \.counted))
+            if open.count > Self.openLimit { open.remove(at: 1) }
+        }
+        if run.hasResult {
+            results.insert(run, at: Self.offset(of: run.counted, in: results, \.counted))
+            if results.count > resultLimit { results.removeFirst() }
+        }
+        guard keepsHistory else { return }
+        history.insert(run.counted, at: Self.offset(of: run.counted, in: history) { $0 })
+        if history.count > Self.historyLimit { history.removeFirst(Self.historyLimit / 16) }
+    }
+
+    /// Drops what loading the history now would not read.
+    mutating func trimHistory(now: Timestamp) {
+        let count: Int = HistoryWindow(now: now).excess(of: history)
+        if count > 0 { history.removeFirst(count) }
+    }
+
+    /// The first element that is not earlier than `run`.
+    private static func offset<Element>(
+        of run: CountedRun, in list: [Element], _ counted: (Element) -> CountedRun
+    ) -> Int {
+        var (low, high): (Int, Int) = (0, list.count)
+        while low < high {
+            let middle: Int = (low + high) / 2
+            if counted(list[middle]).precedes(run) {
+                low = middle + 1
+            } else {
+                high = middle
+            }
+        }
+        return low
+    }
+}

@@ -1,0 +1,298 @@
+package import Ledger
+package import PeerWire
+package import Records
+
+// Invariants:
+// - all that it holds follows from the book and the log, so it can be dropped at any time
+// - the position of a report is one from which every monitor can be loaded and lose nothing; what a monitor
+//   has had beyond it, `checked` keeps from counting twice
+// - the clock is judged only when every event that was acknowledged by that time has been applied
+// - an erasure or a compaction makes it load all monitors again. They go on meanwhile
+
+/// Evaluates all monitors: a state machine that is fed the book, slices of the log and the time.
+package struct MonitorEngine: Sendable {
+    /// One read of each kind may be under way.
+    package enum Channel: Hashable, CaseIterable, Sendable { case log, history }
+
+    package struct Question: Sendable {
+        package let channel: Channel
+        package let consistency: Query.Consistency
+        package let slice: SliceRequest
+    }
+
+    /// Work of one `advance`, in runs that are read; about a millisecond.
+    static let workPerTurn: Int = 16_384
+    /// Events after which a report without transitions saves a successor from reading them again.
+    static let unreportedLimit: UInt64 = 20_000
+    private static let second: UInt64 = 1_000_000_000
+
+    private var environment: MonitorEnvironment
+    /// The rule of each monitor, as it was seen last.
+    private var changedAt: [UInt64: Timestamp] = [:]
+    private var hasRules: Bool = false
+    private var follower: LogFollower
+    var loads: LoadQueue = LoadQueue()
+    private var live: LiveMonitors = LiveMonitors()
+    private var journal: IncidentJournal
+    private var reminders: IncidentReminders = IncidentReminders()
+    private var faults: MonitorFaults = MonitorFaults()
+    private var reloads: ReloadSchedule
+    /// A command may have changed what is dismissed.
+    private var mustJudgeAll: Bool = false
+    /// From the beginning of a round of the clock until loaded monitors have joined after it.
+    private var isInRound: Bool = false
+    private var admittedAt: Instant
+    private var sentAt: Instant = .zero
+    /// A position that holds even if no waiting transition is reported.
+    private var safePosition: Sequence = .zero
+    private var resumedAt: Timestamp = .absent
+    /// When it last had every acknowledged event.
+    package private(set) var caughtUpAt: Timestamp?
+    /// Whether each monitor that it found at first has been evaluated, or has failed.
+    package private(set) var hasStarted: Bool = false
+    /// Another gateway's report has counted. It does nothing more, and has to be replaced.
+    package private(set) var isOutdated: Bool = false
+
+    /// For the caller to take.
+    package var questions: [Question] = []
+    package var reports: [MonitorReport] = []
+    package var warnings: [MonitorWarning] = []
+
+    /// `logEnd`: the end of the log, or less.
+    package init(
+        _ book: MonitorBook, _ environment: MonitorEnvironment, logEnd: Sequence, now: Instant
+    ) {
+        self.environment = environment
+        follower = LogFollower(
+            position: book.position, since: book.monitors.map(\.checkedThrough).min() ?? .absent)
+        journal = IncidentJournal(book)
+        reloads = ReloadSchedule(reflected: logEnd)
+        admittedAt = now
+    }
+
+    /// Monitors that are not evaluated, because of their rule or their history.
+    package var faultyIDs: [UInt64] { faults.ids }
+    package var loadingCount: Int { loads.count }
+    package var position: Sequence { follower.cursor }
+
+    /// When `advance` has something to do although nothing arrives.
+    package func deadline(now: Instant) -> Instant {
+        let hasEvents: Bool = follower.batch != nil || follower.hasCaughtUp || isInRound
+        if hasEvents && !journal.isFull || loads.hasWork { return now }
+        let later: Instant = now.advanced(byNanoseconds: Self.second)
+        return follower.isAsking || journal.isFull ? later : min(later, follower.pollAt)
+    }
+
+    /// The response to a question; nil if no node answered.
+    package mutating func take(_ slice: Slice?, from channel: Channel) {
+        guard channel == .log else { return loads.take(slice) }
+        let known: MonitorFault? = follower.fault
+        follower.take(slice)
+        guard let fault = follower.fault, fault != known else { return }
+        warnings.append(MonitorWarning(.logUnreadable, monitor: nil, fault.message))
+    }
+
+    /// No node will answer that question.
+    package mutating func refuse(_ channel: Channel, _ reason: String) {
+        guard channel == .log else { return loads.endRead { $0.fail(MonitorFault(reason)) } }
+        follower.take(nil)
+        warnings.append(MonitorWarning(.logUnreadable, monitor: nil, reason))
+    }
+
+    /// Takes in the settings of applications.
+    package mutating func update(_ latest: MonitorEnvironment) {
+        guard latest.applications != environment.applications else { return }
+        let hasChanged: Bool = environment.applications.contains { old in
+            latest.application(old.slug).map { $0.times != old.times || $0.number != old.number }
+                ?? false
+        }
+        environment = latest
+        if hasChanged { reloads.requireNewPlans() }
+    }
+
+    /// Does a bounded amount of work. `resumedAt`: when Daybook's own last outage ended.
+    package mutating func advance(_ book: MonitorBook, resumedAt: Timestamp, at moment: Moment) {
+        if self.resumedAt != resumedAt { (self.resumedAt, mustJudgeAll) = (resumedAt, true) }
+        observe(book)
+        guard !isOutdated else { return }
+        if follower.soughtTime == nil {
+            if !hasRules { updateRules(book) }
+            var work: Int = Self.workPerTurn
+            follow(book, work: &work, at: moment)
+            work = max(work, Self.workPerTurn / 4)
+            load(book, work: &work, at: moment)
+            report(book, at: moment)
+        }
+        if !isInRound, !follower.hasCaughtUp, let slice = follower.question(at: moment) {
+            questions.append(Question(channel: .log, consistency: .linearizable, slice: slice))
+        }
+    }
+
+    // MARK: The book
+
+    private mutating func observe(_ book: MonitorBook) {
+        guard book.revision != journal.revision, !isOutdated else { return }
+        switch journal.observe(book) {
+        case .ownReport: break
+        case .commands: (mustJudgeAll, hasRules) = (true, false)
+        case .foreignReport: isOutdated = true
+        }
+    }
+
+    /// Forgets deleted and changed monitors, and loads new and changed ones.
+    private mutating func updateRules(_ book: MonitorBook) {
+        if changedAt.isEmpty, journal.queue.isEmpty { safePosition = follower.cursor }
+        hasRules = true
+        let stale: Set<UInt64> = Set(
+            changedAt.filter { book.monitor($0.key)?.changedAt != $0.value }.keys)
+        if !stale.isEmpty {
+            loads.remove(stale)
+            journal.noteChange(of: stale)
+        }
+        for id in stale {
+            live.remove(id)
+            faults.remove(id)
+            changedAt[id] = nil
+        }
+        for row in book.monitors where changedAt[row.id] == nil {
+            changedAt[row.id] = row.changedAt
+            request(row, from: follower.cursor)
+        }
+    }
+
+    private mutating func request(_ row: MonitorRow, from: Sequence?) {
+        do throws(MonitorFault) {
+            let plan: MonitorPlan = try MonitorPlan(row.definition.rule, environment)
+            loads.add(
+                LoadQueue.Request(
+                    id: row.id, plan: plan, changedAt: row.changedAt, from: from,
+                    isShared: plan.testsOnlyNames))
+        } catch {
+            live.remove(row.id)
+            faults.note(error, of: row, retryAt: nil, &warnings)
+        }
+    }
+
+    // MARK: Following
+
+    private mutating func follow(_ book: MonitorBook, work: inout Int, at moment: Moment) {
+        while work > 0, !journal.isFull {
+            if live.isJudging {
+                live.judge(book, &journal, work: &work)
+            } else if isInRound {
+                isInRound = false
+                hasStarted = hasStarted || loads.count == 0
+                if isAdmissionDue(now: moment.now) { admit(book, now: moment.now) }
+            } else if let item = follower.current {
+                if apply(item, book, work: &work, at: moment) { follower.step() }
+            } else if let time = follower.takeCaughtUpTime() {
+                let hasRoom: Bool = journal.takeRoom()
+                live.beginJudging(
+                    all: mustJudgeAll || hasRoom,
+                    EvaluationTime(
+                        now: time, wall: time, logged: follower.logged, resumedAt: resumedAt))
+                (caughtUpAt, mustJudgeAll, isInRound) = (time, false, true)
+            } else {
+                return
+            }
+        }
+    }
+
+    /// False if there is more to do with it.
+    private mutating func apply(
+        _ item: SliceRecords.Item, _ book: MonitorBook, work: inout Int, at moment: Moment
+    ) -> Bool {
+        let bytes: [UInt8] = follower.batch?.bytes ?? []
+        guard item.record.resource == .auditEvent else {
+            work -= 4
+            reloads.note(item, in: bytes.span, now: moment.now)
+            return true
+        }
+        // The log's time stands ahead after a leader's clock has jumped.
+        let time: EvaluationTime = EvaluationTime(
+            now: min(item.recordedAt, moment.wall), wall: moment.wall, logged: item.recordedAt,
+            resumedAt: resumedAt)
+        return live.apply(item, in: bytes.span, time, environment, book, &journal, work: &work)
+    }
+
+    // MARK: Loading
+
+    private mutating func load(_ book: MonitorBook, work: inout Int, at moment: Moment) {
+        let wasDue: Bool = isAdmissionDue(now: moment.now)
+        loads.fill(environment, work: &work)
+        if !wasDue, isAdmissionDue(now: moment.now) { follower.hurry() }
+        let evicted: [(id: UInt64, fault: MonitorFault)] = live.measure().map {
+            ($0, LiveMonitors.memoryFault)
+        }
+        for (id, fault) in loads.failures + evicted {
+            guard let row = book.monitor(id) else { continue }
+            let pause: UInt64 = (fault == LiveMonitors.memoryFault ? 600 : 30) * Self.second
+            faults.note(
+                fault, of: row, retryAt: moment.now.advanced(byNanoseconds: pause), &warnings)
+        }
+        for case let row? in loads.incompleteIDs.map({ book.monitor($0) }) {
+            warnings.append(
+                MonitorWarning(.incomplete, monitor: row.name, "a limit has cut its history"))
+        }
+        (loads.failures, loads.incompleteIDs) = ([], [])
+        if loads.count == 0 {
+            let isReloading: Bool = reloads.takeDue(now: moment.now)
+            let retried: [UInt64] = faults.takeDue(now: moment.now)
+            let rows: [MonitorRow] =
+                isReloading ? book.monitors : retried.compactMap { book.monitor($0) }
+            for row in rows { request(row, from: nil) }
+        }
+        guard let read = loads.question(cursor: follower.cursor, now: moment.wall) else { return }
+        questions.append(
+            Question(channel: .history, consistency: .after(read.known), slice: read.slice))
+    }
+
+    /// Loaded monitors join in batches, because each batch makes it read some events again.
+    private func isAdmissionDue(now: Instant) -> Bool {
+        !loads.ready.isEmpty
+            && (!loads.isLoading || loads.isFull
+                || now.nanoseconds(since: admittedAt) >= 3 * Self.second)
+    }
+
+    private mutating func admit(_ book: MonitorBook, now: Instant) {
+        admittedAt = now
+        live.hold(at: follower.cursor)
+        let subjects: [UInt64: [UInt64]] = journal.subjects
+        for var state in loads.takeReady() {
+            guard let row = book.monitor(state.id) else { continue }
+            let isReplaced: Bool = live.states[state.id] != nil
+            state.quietThrough = max(row.checkedThrough, isReplaced ? follower.logged : .absent)
+            state.isNew = !isReplaced && row.checkedThrough <= row.changedAt
+            state.adopt(subjects: subjects[state.id] ?? [])
+            follower.rewind(to: state.next)
+            faults.remove(state.id)
+            live.insert(state)
+        }
+        // Their open runs have to be watched before the next event.
+        loads.failures += live.measure().map { ($0, LiveMonitors.memoryFault) }
+    }
+
+    // MARK: Reporting
+
+    private mutating func report(_ book: MonitorBook, at moment: Moment) {
+        if let flight = journal.flight {
+            guard moment.now.nanoseconds(since: sentAt) >= Self.second else { return }
+            sentAt = moment.now
+            return reports.append(flight.report)
+        }
+        // What one round finds goes into one message.
+        let isBusy: Bool = isInRound || follower.hasCaughtUp || follower.batch != nil
+        guard !isBusy || journal.queue.count >= IncidentJournal.reportLimit else { return }
+        let isSettled: Bool = hasStarted && journal.queue.isEmpty && follower.cursor >= follower.end
+        let announced: [IncidentKey] = isSettled ? reminders.take(book, now: moment.wall) : []
+        let hasNews: Bool = !journal.queue.isEmpty || !announced.isEmpty
+        let bound: UInt64 = book.position.map { $0.value + Self.unreportedLimit } ?? 0
+        guard hasNews || follower.cursor.value >= bound else { return }
+        let position: Sequence = min(follower.cursor, loads.firstNeeded ?? follower.cursor)
+        guard hasNews || position.value >= bound else { return }
+        journal.send(
+            position: position, fallback: book.position ?? safePosition, announcing: announced)
+        sentAt = moment.now
+        if let flight = journal.flight { reports.append(flight.report) }
+    }
+}

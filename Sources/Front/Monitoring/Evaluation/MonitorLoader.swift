@@ -1,0 +1,203 @@
+import Bytes
+import PeerWire
+import Records
+
+/// The runs that some monitors start from.
+struct LoadedRuns: Sendable {
+    struct OpenRun: Sendable {
+        /// `TrackedRun.id`.
+        let id: UInt64
+        let recordedAt: Timestamp?
+    }
+
+    var histories: [ScriptHistory] = []
+    var openRuns: [Sequence: OpenRun] = [:]
+    /// False if a limit has cut the histories.
+    var isComplete: Bool = true
+}
+
+/// Reads the histories of monitors as of one sequence. Ask `question` and feed `take` until it has a `result`.
+///
+/// After the runs it reads which of them meet the `failed_query`, then the records of open runs, and then
+/// the stops of those whose newest revision may be a start that came late.
+struct MonitorLoader: Sendable {
+    private enum Step: Sendable { case runs, failures, openRuns, stops }
+
+    /// An open run with earlier revisions.
+    private struct Revised: Sendable {
+        let sequence: Sequence
+        let uniqueID: [UInt8]
+        /// The sequence before which its stop is looked for.
+        var until: Sequence
+    }
+
+    /// The newest open runs whose unique_ids are read. Others are recognized by their starts.
+    private static let openLimit: Int = 32_768
+    /// The newest of those that are searched for an earlier stop. Others count as open.
+    private static let revisedLimit: Int = 512
+    private static let sliceBytes: UInt32 = 1 << 20
+
+    private let plan: MonitorPlan
+    private let query: QueryExpression
+    private let now: Timestamp
+    private let days: Int
+    /// nil for the end of the log.
+    private(set) var before: Sequence?
+    private var step: Step = .runs
+    private var reader: HistoryReader
+    private var loaded: LoadedRuns = LoadedRuns()
+    /// Open runs that are left to read, in descending order.
+    private var unread: [Sequence] = []
+    private var revised: [Revised] = []
+    /// The finished revisions that late starts have replaced, by the sequences of the starts.
+    private var stops: [Sequence: CountedRun] = [:]
+    private(set) var result: Result<LoadedRuns, MonitorFault>?
+
+    /// `query` selects at least the runs of `plan`.
+    init(_ plan: MonitorPlan, query: QueryExpression, days: Int, before: Sequence?, now: Timestamp)
+    {
+        self.plan = plan
+        self.query = query
+        self.days = days
+        self.before = before
+        self.now = now
+        reader = HistoryReader(now: now, days: days, before: before)
+    }
+
+    var heldBytes: Int {
+        reader.heldBytes + loaded.openRuns.count * 48
+            + loaded.histories.reduce(0) { sum, history in
+                history.hosts.reduce(sum) {
+                    $0 + 128 + $1.runs.count * MemoryLayout<CountedRun>.stride
+                }
+            }
+    }
+
+    func question(reach: EventReach) -> SliceRequest {
+        var filter: EventFilter = EventFilter()
+        filter.reach = reach
+        switch step {
+        case .runs:
+            filter.require(query)
+            return reader.question(filter)
+        case .failures:
+            if plan.mayJoinQueries { filter.require(query) }
+            filter.require(plan.failedQuery ?? .any([]))
+            return reader.question(filter)
+        case .openRuns:
+            let named: [Sequence] = unread.suffix(SliceRequest.nameLimit).reversed()
+            var request: SliceRequest = SliceRequest(
+                from: named.first ?? .zero, until: named.last?.advanced(by: 1), form: .records,
+                byteLimit: Self.sliceBytes, filter: filter)
+            request.named = named
+            return request
+        case .stops:
+            (filter.uniqueID, filter.state) = (revised.last?.uniqueID, .finished)
+            var request: SliceRequest = SliceRequest(
+                from: .zero, until: revised.last?.until, form: .records, byteLimit: Self.sliceBytes,
+                filter: filter)
+            (request.isFalling, request.matchLimit) = (true, 1)
+            return request
+        }
+    }
+
+    mutating func take(_ slice: Slice) {
+        guard result == nil else { return }
+        let end: Sequence = before ?? slice.head.end
+        before = end
+        do throws(MonitorFault) {
+            switch step {
+            case .runs, .failures:
+                reader.take(slice, end: end)
+                if let failure = reader.failure { throw MonitorFault(failure) }
+                if reader.isOver { takeHistories() }
+            case .openRuns: takeOpenRuns(try SliceRecords(slice), next: slice.head.next)
+            case .stops: takeStop(try SliceRecords(slice), next: slice.head.next)
+            }
+        } catch {
+            result = .failure(error)
+        }
+    }
+
+    /// Ends it without a result.
+    mutating func fail(_ fault: MonitorFault) { result = .failure(fault) }
+
+    /// Ends it with runs that the caller has.
+    mutating func finish(with runs: LoadedRuns) { result = .success(runs) }
+
+    // MARK: Steps
+
+    private mutating func takeHistories() {
+        loaded.isComplete = loaded.isComplete && reader.isComplete
+        let histories: [ScriptHistory] = reader.histories
+        reader = HistoryReader(now: now, days: days, before: before)
+        if step == .runs {
+            loaded.histories = histories
+            if plan.failedQuery != nil, !histories.isEmpty {
+                step = .failures
+                return
+            }
+        } else {
+            // The window of the failed runs reaches back at least as far as that of all runs.
+            let failed: Set<Sequence> = Set(
+                histories.flatMap(\.hosts).flatMap(\.runs).map(\.sequence))
+            changeRuns { $0.isFailed = failed.contains($0.sequence) }
+        }
+        for host in loaded.histories.flatMap(\.hosts) {
+            let open: [CountedRun] = host.runs.filter { $0.duration == CountedRun.running }
+            unread += open.suffix(JobRuns.openLimit).map(\.sequence)
+        }
+        unread = Array(unread.sorted(by: >).prefix(Self.openLimit))
+        step = .openRuns
+        if unread.isEmpty { finish(with: loaded) }
+    }
+
+    private mutating func takeOpenRuns(_ records: SliceRecords, next: Sequence) {
+        let bytes: [UInt8] = records.bytes
+        for item in records.items {
+            let uniqueID: [UInt8] = bytes.span.copy(item.record.uniqueID)
+            let isFirst: Bool = item.record.revision.value <= 1
+            loaded.openRuns[item.sequence] = LoadedRuns.OpenRun(
+                id: TrackedRun.id(of: uniqueID.span), recordedAt: isFirst ? item.recordedAt : nil)
+            if !isFirst {
+                revised.append(
+                    Revised(sequence: item.sequence, uniqueID: uniqueID, until: item.sequence))
+            }
+        }
+        revised = Array(revised.suffix(Self.revisedLimit))
+        while let sequence = unread.last, sequence < next { unread.removeLast() }
+        guard unread.isEmpty else { return }
+        step = .stops
+        if revised.isEmpty { finish(with: loaded) }
+    }
+
+    private mutating func takeStop(_ records: SliceRecords, next: Sequence) {
+        guard var run = revised.popLast() else { return }
+        let bytes: [UInt8] = records.bytes
+        if let item = records.items.first {
+            stops[run.sequence] = CountedRun(
+                sequence: item.sequence, startedAt: item.record.startedAt,
+                duration: CountedRun.duration(of: item.record),
+                isFailed: plan.isFailed(item.record, in: bytes.span, recordedAt: item.recordedAt))
+            loaded.openRuns[item.sequence] = loaded.openRuns.removeValue(forKey: run.sequence)
+        } else if next > .zero {
+            run.until = min(next, run.until)
+            revised.append(run)
+        }
+        guard revised.isEmpty else { return }
+        let found: [Sequence: CountedRun] = stops
+        if !found.isEmpty { changeRuns { $0 = found[$0.sequence] ?? $0 } }
+        finish(with: loaded)
+    }
+
+    private mutating func changeRuns(_ change: (inout CountedRun) -> Void) {
+        for script in loaded.histories.indices {
+            for host in loaded.histories[script].hosts.indices {
+                var runs: [CountedRun] = loaded.histories[script].hosts[host].runs
+                for offset in runs.indices { change(&runs[offset]) }
+                runs.sort { $0.precedes($1) }
+                loaded.histories[script].hosts[host].runs = runs
+            }
+        }
+    }
+}

@@ -1,0 +1,168 @@
+package import Records
+
+/// What monitors need to know of the cluster and the machine, apart from their rules.
+package struct MonitorEnvironment: Sendable {
+    package let applications: [ApplicationRow]
+    package let zones: TimeZones
+
+    package init(applications: [ApplicationRow], zones: TimeZones) {
+        self.applications = applications
+        self.zones = zones
+    }
+
+    func application(_ slug: String) -> ApplicationRow? { applications.first { $0.slug == slug } }
+
+    /// nil if this machine does not know the application's zone.
+    func zone(ofApplication slug: [UInt8]) -> ZoneRules? {
+        let row: ApplicationRow? = applications.first { $0.slug.utf8.elementsEqual(slug) }
+        return zones[row?.times.timeZone ?? "UTC"]
+    }
+}
+
+/// Why a monitor is not evaluated. The message quotes no query and no event, so it may be logged.
+package struct MonitorFault: Error, Equatable, Sendable {
+    package let message: String
+
+    init(_ message: String) { self.message = message }
+}
+
+/// Periods of the evaluation, in microseconds.
+enum MonitorPeriod {
+    static let second: Int = 1_000_000
+    static let hour: Int = 3_600 * second
+    static let day: Int = 24 * hour
+    static let defaultGrace: Int = 300 * second
+    /// A run that ended longer ago when it was recorded opens no incident.
+    static let recent: Int = day
+    /// A script that missed its runs longer ago is taken as retired.
+    static let retirement: Int = 7 * day
+    /// Days of runs from which durations and schedules are learned.
+    static let historyDays: Int = HistoryWindow.standardDays
+}
+
+/// A monitor's rule, ready to be evaluated.
+package final class MonitorPlan: Sendable {
+    let rule: MonitorRule
+    /// Selects the runs, within the rule's reach.
+    let filter: EventFilter
+    let query: QueryExpression
+    let failedQuery: QueryExpression?
+    let cron: (expression: CronExpression, zone: ZoneRules)?
+    private let selection: CompiledFilter
+    private let failure: CompiledFilter?
+
+    package init(_ rule: MonitorRule, _ environment: MonitorEnvironment) throws(MonitorFault) {
+        let application: ApplicationRow? = environment.application(rule.application)
+        let conventions: TimeConventions = application?.times ?? TimeConventions()
+        let times: TimeReading = TimeReading(conventions, zones: environment.zones)
+        let query: QueryExpression = try Self.parse(rule.query, as: "query", times)
+        let failed: QueryExpression = try Self.parse(rule.failedQuery, as: "failed_query", times)
+        var filter: EventFilter = EventFilter()
+        filter.reach = EventReach(
+            auditEvents: rule.reach, administration: rule.reach, of: application)
+        filter.require(query)
+        cron = try Self.cron(rule.schedule, defaultZone: conventions.timeZone, environment.zones)
+        self.rule = rule
+        self.filter = filter
+        self.query = query
+        failedQuery = failed == .all([]) ? nil : failed
+        selection = CompiledFilter(filter)
+        failure = failed == .all([]) ? nil : CompiledFilter(failed)
+    }
+
+    private static func parse(
+        _ text: String, as name: String, _ times: TimeReading
+    ) throws(MonitorFault) -> QueryExpression {
+        do throws(QueryError) {
+            return try EventQuery(parsing: text, now: nil, times: times).expression
+        } catch {
+            throw MonitorFault("this gateway cannot parse `\(name)` at character \(error.position)")
+        }
+    }
+
+    private static func cron(
+        _ schedule: MonitorSchedule, defaultZone: String, _ zones: TimeZones
+    ) throws(MonitorFault) -> (expression: CronExpression, zone: ZoneRules)? {
+        guard case .cron(let text, let zoneName) = schedule else { return nil }
+        let name: String = zoneName.isEmpty ? defaultZone : zoneName
+        guard let zone = zones[name] else {
+            throw MonitorFault("this gateway does not know the time zone \(name)")
+        }
+        do throws(ScheduleError) {
+            return (try CronExpression(parsing: text), zone)
+        } catch {
+            throw MonitorFault("this gateway cannot parse `cron`: \(error.message)")
+        }
+    }
+
+    // MARK: What it needs
+
+    var hasExplicitSchedule: Bool { rule.schedule != .none && rule.schedule != .observed }
+    var watchesOpenRuns: Bool { rule.maxDurationSeconds > 0 || rule.checks.contains(.hung) }
+    var maxMicroseconds: UInt64 { UInt64(rule.maxDurationSeconds) * 1_000_000 }
+
+    /// nil where the schedule decides.
+    var graceMicroseconds: Int? {
+        rule.graceSeconds == 0 ? nil : Int(rule.graceSeconds) * MonitorPeriod.second
+    }
+
+    /// Days of history that have to be read, beside the last 40 runs on each host.
+    var historyDays: Int {
+        let isLong: Bool =
+            watchesOpenRuns || !rule.checks.isEmpty || rule.schedule == .observed
+            || rule.failures > 20
+        guard isLong else { return 1 }
+        return MonitorPeriod.historyDays + min(Int(rule.maxDurationSeconds) / 86_400, 400)
+    }
+
+    /// Whether the names of a run's script and host decide all that its queries ask.
+    var testsOnlyNames: Bool {
+        failedQuery == nil && query.terms.allSatisfy { Self.result(of: $0, Self.nobody, []) != nil }
+    }
+
+    /// Whether a node takes both queries in one filter.
+    var mayJoinQueries: Bool {
+        rule.query.utf8.count + rule.failedQuery.utf8.count <= EventQuery.byteLimit
+            && query.terms.count + (failedQuery?.terms.count ?? 0) <= EventQuery.termLimit
+    }
+
+    // MARK: Matching
+
+    func accepts(
+        _ record: RecordView, in bytes: Span<UInt8>, recordedAt: Timestamp, work: inout Int
+    ) -> Bool {
+        selection.accepts(record, in: bytes, recordedAt: recordedAt, work: &work)
+    }
+
+    func isFailed(_ record: RecordView, in bytes: Span<UInt8>, recordedAt: Timestamp) -> Bool {
+        failure?.accepts(record, in: bytes, recordedAt: recordedAt)
+            ?? (EventOutcome(of: record, in: bytes) == .failed)
+    }
+
+    /// False if the names rule out every run of the script on that host.
+    func mayAccept(_ key: ScriptKey, host: [UInt8]) -> Bool {
+        query.result { Self.result(of: $0, key, host) } ?? true
+    }
+
+    private static let nobody: ScriptKey = ScriptKey(application: [], fileName: [], scriptName: [])
+
+    /// nil if the term tests more than these names.
+    private static func result(of term: QueryTerm, _ key: ScriptKey, _ host: [UInt8]) -> Bool? {
+        func value(_ attribute: AttributeValue.Attribute) -> [UInt8]? {
+            switch attribute {
+            case .scriptName: key.scriptName
+            case .fileName: key.fileName
+            case .application: key.application
+            case .hostName: host
+            case .uniqueID, .updatedIn: nil
+            }
+        }
+        switch term {
+        case .exact(let attribute, let expected): return value(attribute).map { $0 == expected }
+        case .pattern(let attribute, let pattern):
+            guard let name = value(attribute) else { return nil }
+            return pattern.matches(name.span)
+        default: return nil
+        }
+    }
+}

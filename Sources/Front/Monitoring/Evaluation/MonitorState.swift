@@ -1,0 +1,188 @@
+import Ledger
+import PeerWire
+import Records
+
+// Invariant: an event that was recorded until `quietThrough` is stored and causes nothing, because it
+// is older than the rule or its transitions have been made.
+
+/// A revision of a run that a monitor selects.
+struct SelectedRun {
+    let run: TrackedRun
+    let isFirstRevision: Bool
+    /// `ScriptKey.mark` with the host.
+    let hostMark: UInt64
+    let application: [UInt8]
+}
+
+/// The jobs of one monitor.
+struct MonitorState: Sendable {
+    /// Bytes of a job beside its runs.
+    private static let jobBytes: Int = 640
+
+    let id: UInt64
+    let plan: MonitorPlan
+    let changedAt: Timestamp
+    /// The first event that it has not had.
+    var next: Sequence
+    var quietThrough: Timestamp = .absent
+    var isNew: Bool = false
+    private(set) var jobs: [MonitoredJob] = []
+    private var offsets: [UInt64: Int] = [:]
+    /// No job wakes earlier.
+    private(set) var wakeAt: Timestamp = .absent
+
+    init(id: UInt64, _ plan: MonitorPlan, changedAt: Timestamp, next: Sequence) {
+        self.id = id
+        self.plan = plan
+        self.changedAt = changedAt
+        self.next = next
+        guard plan.hasExplicitSchedule else { return }
+        // Runs are expected even if there never was one.
+        let isWhole: Bool = plan.rule.grouping == .whole
+        _ = offset(of: 0, isWhole ? [.results, .schedule] : [.schedule, .standIn]) { nil }
+    }
+
+    var heldBytes: Int { jobs.reduce(0) { $0 + Self.jobBytes + $1.runs.heldBytes } }
+
+    /// The subject of a run's failures and durations.
+    func subject(script: UInt64, host: UInt64) -> UInt64 {
+        switch plan.rule.grouping {
+        case .whole: 0
+        case .script: script
+        case .host: host
+        }
+    }
+
+    /// The jobs that a run belongs to. They are made if they are new.
+    private mutating func offsets(script: UInt64, host: UInt64, zone: () -> ZoneRules?) -> [Int] {
+        let isSplit: Bool = plan.rule.grouping == .script
+        let main: UInt64 = subject(script: script, host: host)
+        var found: [Int] = [
+            offset(of: main, isSplit ? .results : [.results, .schedule], zone: zone)
+        ]
+        if isSplit, plan.rule.schedule != .none {
+            found.append(offset(of: host, .schedule, zone: zone))
+        }
+        if plan.rule.grouping != .whole, plan.hasExplicitSchedule { found.append(0) }
+        return found
+    }
+
+    private mutating func offset(
+        of subject: UInt64, _ duties: MonitoredJob.Duties, zone: () -> ZoneRules?
+    ) -> Int {
+        let offset: Int = offsets[subject] ?? jobs.count
+        guard offset == jobs.count || jobs[offset].duties.isEmpty else { return offset }
+        let job: MonitoredJob = MonitoredJob(subject: subject, duties: duties, zone: zone(), plan)
+        if offset == jobs.count { jobs.append(job) } else { jobs[offset] = job }
+        offsets[subject] = offset
+        wakeAt = .absent
+        return offset
+    }
+
+    // MARK: Loading
+
+    /// Adds the runs of a script that its query may select. Returns its work.
+    mutating func load(
+        _ history: ScriptHistory, openRuns: [Sequence: LoadedRuns.OpenRun],
+        _ environment: MonitorEnvironment
+    ) -> Int {
+        var work: Int = history.hosts.count
+        for host in history.hosts where plan.mayAccept(history.key, host: host.hostName) {
+            let runs: [CountedRun] = host.runs
+            let script: UInt64 = history.key.mark()
+            let found: [Int] = offsets(script: script, host: history.key.mark(host: host.hostName))
+            {
+                environment.zone(ofApplication: history.key.application)
+            }
+            for offset in found {
+                jobs[offset].runs.load(runs) { run in
+                    let open: LoadedRuns.OpenRun? = openRuns[run.sequence]
+                    return TrackedRun(
+                        counted: run, id: open?.id ?? 0, script: script,
+                        recordedAt: open?.recordedAt ?? run.startedAt,
+                        nextDue: run == host.runs.last ? host.nextDue : nil)
+                }
+                work += 256 + (runs.count + jobs[offset].runs.history.count) / 4
+            }
+        }
+        return work
+    }
+
+    /// Gives each open incident a job, so that those without runs are closed.
+    mutating func adopt(subjects: [UInt64]) {
+        for subject in subjects where offsets[subject] == nil {
+            _ = offset(of: subject, []) { nil }
+        }
+    }
+
+    // MARK: Following
+
+    /// Returns its work.
+    mutating func apply(
+        _ selected: SelectedRun, _ time: EvaluationTime, _ environment: MonitorEnvironment,
+        _ book: MonitorBook, _ journal: inout IncidentJournal
+    ) -> Int {
+        let run: TrackedRun = selected.run
+        // A run in the far future would hide all later ones.
+        guard HistoryWindow(now: time.now).plausibleStarts.contains(run.start) else { return 0 }
+        let found: [Int] = offsets(script: run.script, host: selected.hostMark) {
+            environment.zone(ofApplication: selected.application)
+        }
+        let moment: JobMoment = moment(time, book)
+        var work: Int = 0
+        for offset in found {
+            if time.logged <= quietThrough {
+                jobs[offset].store(run, isFirstRevision: selected.isFirstRevision)
+                work += 16
+            } else {
+                work += jobs[offset].apply(
+                    run, isFirstRevision: selected.isFirstRevision, moment, &journal)
+                wakeAt = min(wakeAt, jobs[offset].wakeAt)
+            }
+        }
+        return work
+    }
+
+    /// A further revision has taken an open run out of the job.
+    mutating func drop(
+        _ run: TrackedRun, from subject: UInt64, _ time: EvaluationTime, _ book: MonitorBook,
+        _ journal: inout IncidentJournal
+    ) {
+        guard let offset = offsets[subject] else { return }
+        guard time.logged > quietThrough else { return jobs[offset].drop(id: run.id) }
+        let moment: JobMoment = moment(time, book)
+        _ = jobs[offset].judge(moment, &journal)
+        jobs[offset].drop(id: run.id)
+        _ = jobs[offset].judge(moment, after: run.isOpen ? nil : run, &journal)
+        wakeAt = min(wakeAt, jobs[offset].wakeAt)
+    }
+
+    // MARK: The clock
+
+    /// Judges the jobs from `start` on that are due, or all of them. Returns where to continue when
+    /// `work` is used up, and nil at the end.
+    mutating func judge(
+        from start: Int, all: Bool, _ time: EvaluationTime, _ book: MonitorBook,
+        _ journal: inout IncidentJournal, work: inout Int
+    ) -> Int? {
+        if start == 0 {
+            guard all || wakeAt <= time.now else { return nil }
+            wakeAt = Timestamp(microseconds: .max)
+        }
+        let moment: JobMoment = moment(time, book)
+        for offset in start..<jobs.count {
+            guard work > 0 || offset == start else { return offset }
+            if all || jobs[offset].wakeAt <= time.now {
+                work -= jobs[offset].judge(moment, &journal)
+            }
+            work -= 1
+            wakeAt = min(wakeAt, jobs[offset].wakeAt)
+        }
+        return nil
+    }
+
+    private func moment(_ time: EvaluationTime, _ book: MonitorBook) -> JobMoment {
+        JobMoment(
+            monitor: id, plan: plan, changedAt: changedAt, isNew: isNew, time: time, book: book)
+    }
+}

@@ -1,0 +1,383 @@
+import Ledger
+import PeerWire
+import Records
+
+// Invariants:
+// - judging twice at one moment changes nothing the second time
+// - an incident stays open under weaker conditions than those that opened it, and all of them follow from
+//   the job's runs and the incident. So another gateway that loads the job neither closes nor repeats it
+
+/// The circumstances in which a job is judged.
+struct JobMoment {
+    let monitor: UInt64
+    let plan: MonitorPlan
+    let changedAt: Timestamp
+    /// Whether the rule has never opened or closed an incident.
+    let isNew: Bool
+    let time: EvaluationTime
+    let book: MonitorBook
+
+    var now: Timestamp { time.now }
+}
+
+/// How far the evaluation has come.
+struct EvaluationTime: Sendable {
+    /// Every event that was recorded before it has been applied.
+    var now: Timestamp
+    /// Later than `now` while old events are read.
+    var wall: Timestamp
+    /// The log's time of the newest event that has been applied, or is being applied.
+    var logged: Timestamp
+    /// When Daybook's own last outage ended.
+    var resumedAt: Timestamp = .absent
+
+    /// Whether missed and hung runs of that time are still worth an incident.
+    var isRecent: Bool { wall <= now.advanced(byMicroseconds: MonitorPeriod.recent) }
+}
+
+/// The runs with one subject, and the rules that open and close its incidents.
+struct MonitoredJob: Sendable {
+    struct Duties: OptionSet, Sendable {
+        let rawValue: UInt8
+
+        /// Failures and durations.
+        static let results: Duties = Duties(rawValue: 1)
+        static let schedule: Duties = Duties(rawValue: 2)
+        /// Expects runs only while no script of its monitor does.
+        static let standIn: Duties = Duties(rawValue: 4)
+    }
+
+    /// An event that is posted late is often followed by the next one: a stop, or a later run.
+    private static let followUpMicroseconds: Int = 30 * MonitorPeriod.second
+
+    let subject: UInt64
+    let duties: Duties
+    /// Of its pattern; nil if it has none to learn.
+    private let zone: ZoneRules?
+    var runs: JobRuns
+    private var baseline: JobBaseline = JobBaseline()
+    private var missed: MissedRuns?
+    private var isMissedOutdated: Bool = true
+    /// When the run that started last was recorded.
+    private var advancedAt: Timestamp = .absent
+    /// False until it is first judged. Incidents that it closes then are not ended by a run.
+    private var isSettled: Bool = false
+    /// When the clock alone may change something.
+    private(set) var wakeAt: Timestamp = .absent
+
+    init(subject: UInt64, duties: Duties, zone: ZoneRules?, _ plan: MonitorPlan) {
+        self.subject = subject
+        self.duties = duties
+        self.zone = duties.contains(.schedule) && plan.rule.schedule == .observed ? zone : nil
+        let learns: Bool = duties.contains(.results) && !plan.rule.checks.isEmpty
+        runs = JobRuns(keepsHistory: learns || self.zone != nil, failures: Int(plan.rule.failures))
+    }
+
+    // MARK: Runs
+
+    /// Applies a revision, and returns the one that it replaces.
+    @discardableResult
+    mutating func store(_ new: TrackedRun, isFirstRevision: Bool) -> TrackedRun? {
+        var run: TrackedRun = new
+        let earlier: TrackedRun? = isFirstRevision ? nil : runs.earlierRevision(of: run)
+        if run.isOpen, !isFirstRevision {
+            // A start that arrives after its stop.
+            let hasStopped: Bool =
+                earlier.map { !$0.isOpen } ?? runs.mayHaveForgotten(start: run.start)
+            if hasStopped { return earlier }
+        }
+        if run.start > runs.newest?.start ?? .absent { advancedAt = run.recordedAt }
+        if let earlier {
+            run.recordedAt = earlier.recordedAt
+            runs.remove(earlier)
+        }
+        runs.insert(run)
+        baseline.changeCount += 1
+        isMissedOutdated = true
+        return earlier
+    }
+
+    /// Forgets an open run whose newest revision belongs elsewhere.
+    mutating func drop(id: UInt64) {
+        guard let run = runs.open.last(where: { $0.id == id }) else { return }
+        runs.remove(run)
+        isMissedOutdated = true
+    }
+
+    /// Judges the time before the revision, applies it, and judges its effect. Returns its work.
+    mutating func apply(
+        _ run: TrackedRun, isFirstRevision: Bool, _ moment: JobMoment,
+        _ journal: inout IncidentJournal
+    ) -> Int {
+        let work: Int = judge(moment, &journal)
+        // Without a record of this wait, a successor would find the miss when it reads this event.
+        let isWaiting: Bool = moment.now < endOfOutage(moment, grace: missed?.graceMicroseconds)
+        if isWaiting, isLate(moment) { journal.noteProgress(of: moment.monitor, moment.time) }
+        let wasWatched: Bool = journal[key(.hung, moment)] != nil
+        let earlier: TrackedRun? = store(run, isFirstRevision: isFirstRevision)
+        let isKnown: Bool =
+            earlier.map { !$0.isOpen || wasWatched || isDismissed(.hung, $0, moment) } ?? false
+        return work + judge(moment, after: run, isDurationNews: !isKnown, &journal)
+    }
+
+    private func isLate(_ moment: JobMoment) -> Bool {
+        if let deadline = missed?.deadline, deadline <= moment.now { return true }
+        guard let limit = durationLimit(moment) else { return false }
+        return !hanging(limit: limit, at: moment.now, moment).isEmpty
+    }
+
+    // MARK: Judging
+
+    /// Opens and closes incidents. Returns its work, in runs that it has read.
+    mutating func judge(
+        _ moment: JobMoment, after run: TrackedRun? = nil, isDurationNews: Bool = false,
+        _ journal: inout IncidentJournal
+    ) -> Int {
+        var work: Int = 16 + runs.open.count
+        let isDue: Bool = baseline.changeCount > 0 && wakeAt <= moment.now && moment.time.isRecent
+        if isDue || baseline.isOutdated(runCount: runs.history.count, now: moment.now) {
+            work += learn(moment)
+        }
+        wakeAt = Timestamp(microseconds: .max)
+        judgeFailures(moment, after: run, &journal)
+        judgeSchedule(moment, after: run, &journal)
+        judgeOpenRuns(moment, after: run, &journal)
+        judgeDurations(moment, after: run, isNews: isDurationNews, &journal)
+        isSettled = true
+        return work
+    }
+
+    private mutating func learn(_ moment: JobMoment) -> Int {
+        runs.trimHistory(now: moment.now)
+        let durations: Bool = duties.contains(.results) && !moment.plan.rule.checks.isEmpty
+        baseline.learn(from: runs.history, durations: durations, zone: zone, now: moment.now)
+        isMissedOutdated = true
+        return 4 * runs.history.count
+    }
+
+    private func judgeFailures(
+        _ moment: JobMoment, after run: TrackedRun?, _ journal: inout IncidentJournal
+    ) {
+        let key: IncidentKey = key(.failing, moment)
+        let threshold: Int = duties.contains(.results) ? Int(moment.plan.rule.failures) : 0
+        let failures: ArraySlice<TrackedRun> = threshold == 0 ? [] : runs.failures
+        if let incident = journal[key] {
+            guard let last = failures.last,
+                failures.count >= threshold || !isOfOldRule(incident, moment)
+            else { return close(key, incident, by: run, moment, &journal) }
+            if isDismissed(.failing, last, moment) { journal.close(key, .dismissed, moment.time) }
+        } else if let last = failures.last, failures.count >= threshold, isRecent(last, moment),
+            !isDismissed(.failing, last, moment)
+        {
+            var cause: IncidentCause = IncidentCause(run: failures.first?.sequence)
+            cause.count = UInt32(failures.count)
+            cause.usualMicroseconds = runs.usualMicroseconds()
+            journal.open(key, cause, moment.time)
+        }
+    }
+
+    private mutating func judgeSchedule(
+        _ moment: JobMoment, after run: TrackedRun?, _ journal: inout IncidentJournal
+    ) {
+        let key: IncidentKey = key(.overdue, moment)
+        let newest: TrackedRun? = runs.newest
+        if isMissedOutdated { (missed, isMissedOutdated) = (expectation(newest, moment), false) }
+        let isDismissed: Bool = newest.map { self.isDismissed(.overdue, $0, moment) } ?? false
+        let misses: Int = Int(moment.plan.rule.misses)
+        if let incident = journal[key] {
+            let now: Timestamp = closingTime(incident, moment)
+            var counted: MissedRuns? = missed
+            let isSame: Bool =
+                missed?.first == incident.cause.dueAt && !isOfOldRule(incident, moment)
+            if !isSame { counted?.count(upTo: misses, now: now) }
+            if let deadline = counted?.deadline, isSame || deadline <= now {
+                if isDismissed { journal.close(key, .dismissed, moment.time) }
+                return
+            }
+            close(
+                key, incident, by: run?.sequence == newest?.sequence ? run : nil, moment, &journal)
+        }
+        missed?.count(upTo: misses, now: moment.now)
+        guard let missed, let deadline = missed.deadline, !isDismissed
+        else { return }
+        let pause: Int = min(missed.graceMicroseconds, Self.followUpMicroseconds)
+        let opensAt: Timestamp = max(
+            deadline, advancedAt.advanced(byMicroseconds: pause),
+            endOfOutage(moment, grace: missed.graceMicroseconds))
+        guard opensAt <= moment.now, moment.time.isRecent else { return wake(at: opensAt) }
+        let retiredAt: Timestamp = deadline.advanced(byMicroseconds: MonitorPeriod.retirement)
+        guard moment.plan.hasExplicitSchedule || moment.now <= retiredAt
+        else { return }
+        var cause: IncidentCause = IncidentCause(run: newest?.sequence)
+        (cause.dueAt, cause.count) = (missed.first, UInt32(missed.count))
+        cause.usualMicroseconds = runs.usualMicroseconds()
+        journal.open(key, cause, moment.time)
+    }
+
+    private func expectation(_ newest: TrackedRun?, _ moment: JobMoment) -> MissedRuns? {
+        let plan: MonitorPlan = moment.plan
+        guard duties.contains(.schedule) else { return nil }
+        guard plan.rule.schedule != .observed else {
+            return newest.flatMap { MissedRuns(plan, after: $0, pattern: baseline.pattern) }
+        }
+        if plan.rule.grouping != .whole {
+            // Scripts and hosts that were retired before the monitor was made are not expected.
+            let due: Timestamp? = newest.flatMap {
+                MissedRuns(plan, lastStart: $0.start, since: $0.start)?.first
+            }
+            let isActive: Bool =
+                due?.advanced(byMicroseconds: MonitorPeriod.retirement) ?? .absent
+                >= moment.changedAt
+            guard isActive != duties.contains(.standIn) else { return nil }
+        }
+        return MissedRuns(plan, lastStart: newest?.start, since: moment.changedAt)
+    }
+
+    private mutating func judgeOpenRuns(
+        _ moment: JobMoment, after run: TrackedRun?, _ journal: inout IncidentJournal
+    ) {
+        let key: IncidentKey = key(.hung, moment)
+        if let incident = journal[key] {
+            let late: [TrackedRun] = stillHanging(incident, moment)
+            if late.contains(where: { !isDismissed(.hung, $0, moment) }) {
+                return wake(at: moment.now.advanced(byMicroseconds: MonitorPeriod.hour))
+            } else if late.isEmpty {
+                close(key, incident, by: run, moment, &journal)
+            } else {
+                journal.close(key, .dismissed, moment.time)
+            }
+        }
+        guard let limit = durationLimit(moment) else { return }
+        let pause: Int = min(Int(clamping: limit), Self.followUpMicroseconds)
+        for open in runs.open
+        where isWatched(open, limit: limit, moment) && !isDismissed(.hung, open, moment) {
+            let opensAt: Timestamp = max(
+                open.start.advanced(byMicroseconds: Int(clamping: limit)),
+                open.recordedAt.advanced(byMicroseconds: pause),
+                open.recordedAt < moment.time.resumedAt ? endOfOutage(moment, grace: nil) : .absent)
+            guard opensAt <= moment.now, moment.time.isRecent else {
+                wake(at: opensAt)
+                continue
+            }
+            var cause: IncidentCause = IncidentCause(run: open.sequence)
+            (cause.usualMicroseconds, cause.limitMicroseconds) = (runs.usualMicroseconds(), limit)
+            journal.open(key, cause, moment.time)
+            return wake(at: moment.now.advanced(byMicroseconds: MonitorPeriod.hour))
+        }
+    }
+
+    private func durationLimit(_ moment: JobMoment) -> UInt64? {
+        guard duties.contains(.results) else { return nil }
+        let learned: UInt64? =
+            moment.plan.rule.checks.contains(.hung) ? baseline.hungAfterMicroseconds : nil
+        let stated: UInt64 = moment.plan.maxMicroseconds
+        return stated == 0 ? learned : min(stated, learned ?? stated)
+    }
+
+    /// The limit of an open incident holds until it closes, whatever is learned meanwhile.
+    private func stillHanging(_ incident: IncidentJournal.Entry, _ moment: JobMoment)
+        -> [TrackedRun]
+    {
+        let now: Timestamp = closingTime(incident, moment)
+        guard !incident.isOlder(than: moment.changedAt) else {
+            return durationLimit(moment).map { hanging(limit: $0, at: now, moment) } ?? []
+        }
+        guard duties.contains(.results), moment.plan.watchesOpenRuns else { return [] }
+        let limit: UInt64 = min(incident.cause.limitMicroseconds, durationLimit(moment) ?? .max)
+        return hanging(limit: limit, at: now, moment)
+            + runs.open.filter {
+                $0.sequence == incident.cause.run && isWatched($0, limit: limit, moment)
+            }
+    }
+
+    private func hanging(limit: UInt64, at now: Timestamp, _ moment: JobMoment) -> [TrackedRun] {
+        runs.open.filter {
+            $0.start.advanced(byMicroseconds: Int(clamping: limit)) <= now
+                && isWatched($0, limit: limit, moment)
+        }
+    }
+
+    /// False for an imported old run, and for one that is older than the history.
+    private func isWatched(_ run: TrackedRun, limit: UInt64, _ moment: JobMoment) -> Bool {
+        let deadline: Timestamp = run.start.advanced(byMicroseconds: Int(clamping: limit))
+        let period: Int = (moment.plan.historyDays - 1) * MonitorPeriod.day
+        return run.recordedAt <= deadline.advanced(byMicroseconds: MonitorPeriod.recent)
+            && moment.now <= run.start.advanced(byMicroseconds: period)
+    }
+
+    /// `isNews`: no revision or incident has shown before how long `run` took.
+    private mutating func judgeDurations(
+        _ moment: JobMoment, after run: TrackedRun?, isNews: Bool, _ journal: inout IncidentJournal
+    ) {
+        let key: IncidentKey = key(.slower, moment)
+        let last: TrackedRun? = duties.contains(.results) ? runs.lastFinished : nil
+        let limit: UInt64 = moment.plan.maxMicroseconds
+        let isTooLong: Bool = limit > 0 && last?.counted.duration ?? 0 > limit
+        let slowdown: IncidentCause? =
+            moment.plan.rule.checks.contains(.slower) ? baseline.slowdown : nil
+        let isDismissed: Bool = last.map { self.isDismissed(.slower, $0, moment) } ?? false
+        if let incident = journal[key] {
+            if incident.cause.recentMicroseconds == 0 ? isTooLong : slowdown != nil {
+                if isDismissed { journal.close(key, .dismissed, moment.time) }
+                return wake(at: moment.now.advanced(byMicroseconds: MonitorPeriod.day))
+            }
+            close(key, incident, by: run, moment, &journal)
+        }
+        guard let last, !isDismissed else { return }
+        let isFirstLook: Bool = !isSettled && moment.isNew
+        if isTooLong, isRecent(last, moment),
+            isFirstLook || isNews && run?.sequence == last.sequence
+        {
+            var cause: IncidentCause = IncidentCause(run: last.sequence)
+            cause.usualMicroseconds = runs.usualMicroseconds(without: last.sequence)
+            cause.limitMicroseconds = limit
+            journal.open(key, cause, moment.time)
+        } else if let slowdown, isFirstLook || isRecent(last, moment) {
+            journal.open(key, slowdown, moment.time)
+        }
+    }
+
+    // MARK: Shared conditions
+
+    private func key(_ problem: ScriptProblem, _ moment: JobMoment) -> IncidentKey {
+        IncidentKey(monitor: moment.monitor, problem: problem, subject: subject)
+    }
+
+    private mutating func wake(at time: Timestamp) { wakeAt = min(wakeAt, time) }
+
+    private func isRecent(_ run: TrackedRun, _ moment: JobMoment) -> Bool {
+        moment.now <= run.end.advanced(byMicroseconds: MonitorPeriod.recent)
+    }
+
+    private func isDismissed(_ problem: ScriptProblem, _ run: TrackedRun, _ moment: JobMoment)
+        -> Bool
+    {
+        moment.book.dismissal(of: run.script, problem)?.covers(run: run.sequence, now: moment.now)
+            ?? false
+    }
+
+    /// Clients get one grace period after an outage to post what they could not.
+    private func endOfOutage(_ moment: JobMoment, grace: Int?) -> Timestamp {
+        moment.time.resumedAt.advanced(
+            byMicroseconds: grace ?? moment.plan.graceMicroseconds ?? MonitorPeriod.defaultGrace)
+    }
+
+    private func isOfOldRule(_ incident: IncidentJournal.Entry, _ moment: JobMoment) -> Bool {
+        !isSettled && incident.isOlder(than: moment.changedAt)
+    }
+
+    /// An incident was opened by the clock, which may be ahead of the events that are being read.
+    private func closingTime(_ incident: IncidentJournal.Entry, _ moment: JobMoment) -> Timestamp {
+        max(isSettled ? moment.now : moment.time.wall, incident.openedAt)
+    }
+
+    private func close(
+        _ key: IncidentKey, _ incident: IncidentJournal.Entry, by run: TrackedRun?,
+        _ moment: JobMoment,
+        _ journal: inout IncidentJournal
+    ) {
+        if let run { return journal.close(key, .recovered, run: run.sequence, moment.time) }
+        journal.close(
+            key, isOfOldRule(incident, moment) ? .monitorChanged : .withdrawn, moment.time)
+    }
+}
