@@ -106,13 +106,18 @@ struct ColumnNode {
         }
         if events.oneIn(4) { request.from = Sequence(events.random.below(end + 1)) }
         if events.oneIn(4) { request.until = Sequence(events.random.below(end + 2)) }
-        request.form = events.pick([.count, .aggregate, .aggregate, .places, .summaries, .export])
+        request.form = events.pick([
+            .count, .aggregate, .aggregate, .runs, .places, .summaries, .export,
+        ])
         if request.form == .export {
             request.export.includesRemoved = events.oneIn(2)
             return request
         }
         request.isFalling = events.oneIn(2)
         request.matchLimit = events.pick([.max, .max, 9])
+        if request.form == .runs {
+            request.runs.since = Timestamp(microseconds: Int64(events.random.below(99)) << 31)
+        }
         guard request.form == .aggregate else { return request }
         request.grouping.attributes = events.pick([[], [.hostName], [.updatedIn, .application]])
         if events.oneIn(2) {
@@ -176,12 +181,32 @@ struct ColumnNode {
         }
         lines.append("\(slices.reduce(0) { $0 + $1.matchCount })")
         lines += slices.flatMap(\.places).map { "\($0.sequence) \($0.startedAt.microseconds)" }
+        if request.form == .runs { return try lines + runs(in: slices, seed: request.runs.seed) }
         guard request.form == .aggregate else {
             return lines + [String(decoding: slices.flatMap(\.rows), as: UTF8.self)]
         }
         var aggregate: Aggregate = Aggregate(request.grouping)
         for slice in slices { try aggregate.merge(slice.rows.span) }
         return lines + figures(of: aggregate)
+    }
+
+    /// Each series with its earlier and its listed runs.
+    private static func runs(in slices: [Slice], seed: UInt64) throws -> [String] {
+        var parts: [RevisionKey: [RunSeries]] = [:]
+        for slice in slices {
+            let rows: [UInt8] = slice.rows
+            for part in try RunSeries.list(rows.span, seed: seed) {
+                parts[part.key, default: []].append(part)
+            }
+        }
+        return parts.sorted { $0.key < $1.key }.map { (_, list) -> String in
+            let earlier: UInt32 = list.reduce(0) { $0 + $1.earlierCount }
+            let last: Timestamp = list.map(\.lastEarlierStart).max() ?? .absent
+            let runs: [String] = list.flatMap(\.runs).map {
+                "\($0.sequenceNumber) \($0.start) \($0.duration) \($0.isFailed)"
+            }
+            return "\(list[0].script) \(list[0].hostName) \(earlier) \(last.microseconds) \(runs)"
+        }
     }
 
     private static func figures(of aggregate: Aggregate) -> [String] {

@@ -68,6 +68,40 @@ struct ColumnReadTests {
         #expect(node.files.count > 2)
     }
 
+    @Test(arguments: [1, 2])
+    func `runs of chosen series agree with the scan, and erased ones have no row or record`(
+        number: Int
+    ) throws {
+        var node: ColumnNode = try ColumnNode(seed: 5, Self.settings(number))
+        try node.post(entries: 30)
+        var request: SliceRequest = node.count
+        (request.form, request.isFalling, request.runs.seed) = (.runs, true, 9)
+        func series(_ slices: [Slice]) throws -> [RunSeries] {
+            var list: [RunSeries] = []
+            for rows in slices.map(\.rows) { list += try RunSeries.list(rows.span, seed: 9) }
+            return list
+        }
+        let erased: Sequence = node.node.replica.ledger.nextSequence
+        try node.post(["doomed"])
+        let before: [Sequence] = try series(node.compare(request)).flatMap(\.runs).map(\.sequence)
+        try node.run(.erase(uniqueID: Array("doomed".utf8), reason: "asked for"))
+        let all: [RunSeries] = try series(node.compare(request))
+        let after: [Sequence] = all.flatMap(\.runs).map(\.sequence)
+        #expect(
+            before.contains(erased) && after.sorted() == before.filter { $0 != erased }.sorted())
+
+        let starts: Range<Timestamp> = Timestamp.absent..<Timestamp(microseconds: .max)
+        let chosen: Set<RevisionKey> = Set(all.prefix(5).map(\.key))
+        request.runs.periods = chosen.sorted().map { .init(series: $0, starts: starts) }
+        let some: [CountedRun] = try series(node.compare(request)).flatMap(\.runs)
+        #expect(some == all.filter { chosen.contains($0.key) }.flatMap(\.runs))
+
+        var records: SliceRequest = SliceRequest(
+            from: .zero, until: nil, form: .records, byteLimit: .max, filter: EventFilter())
+        records.named = before.sorted()
+        #expect(try node.compare(records).flatMap(\.places).map(\.sequence) == after.sorted())
+    }
+
     @Test func `a count is one slice that reads no segment, no table and no entry twice`() throws {
         var node: ColumnNode = try ColumnNode(seed: 1, ColumnSettings())
         try node.post(entries: 150)

@@ -1,0 +1,230 @@
+import Bytes
+package import PeerWire
+package import Records
+
+// Invariants:
+// - all passes read the newest revisions as of one sequence, the newest events first
+// - the periods that are asked for one series adjoin, so no run comes twice
+// - a complete history has exactly the runs of the `HistoryWindow`, however many passes it took
+
+/// Reads the recent runs of every script. Ask `question` and feed `take` until `isOver`.
+///
+/// The first pass lists the runs of the last days, and counts the earlier ones. Further passes fetch what
+/// rare and stopped scripts lack. Then the last runs that announce a `next_due` are read.
+package struct HistoryReader: Sendable {
+    private enum Step {
+        case runs
+        /// Finds the last runs whose notes mention `next_due`, because reading a record costs its whole entry.
+        case announcements
+        case records
+        case over
+    }
+
+    /// Bytes of runs after which a slice ends.
+    private static let sliceBytes: UInt32 = 4 * 1_024 * 1_024
+    /// The last pass fetches all earlier runs of the series that still lack some.
+    private static let passLimit: Int = 4
+    /// So few earlier runs are fetched without an estimate.
+    private static let fewRuns: UInt64 = 128
+    /// So few last runs are read without searching for announcements first.
+    private static let fewRecords: Int = 8
+
+    private let window: HistoryWindow
+    private var step: Step = .runs
+    private var passCount: Int = 1
+    private var selection: RunSelection = RunSelection()
+    /// The sequences that the current pass has yet to read.
+    private var from: Sequence = .zero
+    private var until: Sequence?
+    private var end: Sequence?
+    private var series: SeriesCollection
+    /// The last run of each series, and whether it mentions `next_due`.
+    private var lastRuns: [Sequence: Bool] = [:]
+    private var lookup: RunLookup = RunLookup([])
+    /// Why it is over without a result.
+    package private(set) var failure: String?
+    /// False if a limit or `stop` has cut the histories.
+    package private(set) var isComplete: Bool = true
+    /// In ascending order of application, file and script. Empty until it is over.
+    package private(set) var histories: [ScriptHistory] = []
+
+    /// `before`: only events before it, by their newest revisions as of then.
+    package init(
+        now: Timestamp, days: Int = HistoryWindow.standardDays, before: Sequence? = nil,
+        limits: HistoryLimits = HistoryLimits()
+    ) {
+        window = HistoryWindow(now: now, days: days)
+        series = SeriesCollection(limits)
+        (until, end) = (before, before)
+        selection.seed = UInt64(bitPattern: now.microseconds)
+        selection.since = window.since(lastStart: now)
+    }
+
+    package var isOver: Bool { step == .over }
+
+    package var heldBytes: Int { series.heldBytes + lookup.heldBytes }
+
+    /// `filter` selects the runs, and must be the same each time.
+    package func question(_ filter: EventFilter) -> SliceRequest {
+        guard step != .records else { return lookup.question(reach: filter.reach) }
+        var wanted: EventFilter = filter
+        wanted.newestBefore = end ?? .greatest
+        if step == .announcements {
+            wanted = EventFilter()
+            wanted.reach = filter.reach
+            wanted.search = TextCondition(term: RunNotes.nextDueName, in: .notes)
+        }
+        let plausible: Range<Timestamp> = window.plausibleStarts
+        let latest: Timestamp =
+            selection.periods.lazy.map(\.starts.upperBound).max() ?? plausible.upperBound
+        wanted.resources = .auditEvents
+        wanted.since = max(wanted.since ?? .absent, plausible.lowerBound)
+        wanted.untilTime = min(wanted.untilTime ?? latest, latest, plausible.upperBound)
+        var request: SliceRequest = SliceRequest(
+            from: from, until: until, form: .runs, byteLimit: Self.sliceBytes, filter: wanted)
+        request.isFalling = true
+        request.runs = selection
+        return request
+    }
+
+    /// `end`: where the log ended when the first slice was read.
+    package mutating func take(_ slice: Slice, end: Sequence) {
+        guard step != .over else { return }
+        guard step != .records else { return takeRecords(slice) }
+        let rows: [UInt8] = slice.rows
+        guard slice.head.outcome == .found else { return fail("A node could not read the runs.") }
+        guard let parts = try? RunSeries.list(rows.span, seed: selection.seed) else {
+            return fail("A node sent malformed runs.")
+        }
+        self.end = min(self.end ?? end, end)
+        for part in parts {
+            if step == .runs {
+                series.add(part, since: selection.since)
+            } else {
+                for run in part.runs where lastRuns[run.sequence] != nil {
+                    lastRuns[run.sequence] = true
+                }
+            }
+        }
+        until = min(slice.head.next, until ?? end)
+        guard slice.head.next <= from else { return }
+        if step == .runs {
+            endPass()
+        } else {
+            read(lastRuns.filter(\.value).map(\.key))
+        }
+    }
+
+    /// Ends it with what it has.
+    package mutating func stop() {
+        guard step != .over else { return }
+        isComplete = false
+        if step == .runs { series.sort() }
+        finish()
+    }
+
+    private mutating func fail(_ reason: String) {
+        (failure, isComplete, step) = (reason, false, .over)
+    }
+
+    // MARK: Earlier runs
+
+    private mutating func endPass() {
+        selection.periods = []
+        for index in series.all.indices where passCount < Self.passLimit {
+            guard let starts = missingStarts(of: series.all[index]) else { continue }
+            selection.periods.append(.init(series: series.all[index].key, starts: starts))
+            series.all[index].since = starts.lowerBound
+            series.all[index].earlierCount = 0
+            series.all[index].lastEarlierStart = .absent
+        }
+        guard !selection.periods.isEmpty else { return findAnnouncements() }
+        passCount += 1
+        until = end
+    }
+
+    /// What to fetch next of a series; nil if it has all that it needs.
+    private func missingStarts(of one: SeriesCollection.Series) -> Range<Timestamp>? {
+        let needed: Timestamp = window.since(lastStart: one.lastStart)
+        let missing: Int = HistoryWindow.leastRuns - one.runs.count
+        guard one.earlierCount > 0, one.oldestKept == nil,
+            missing > 0 || one.lastEarlierStart >= needed
+        else { return nil }
+        let plausible: Range<Timestamp> = window.plausibleStarts
+        var since: Timestamp = min(needed, one.since)
+        if missing > 0, one.earlierCount <= Self.fewRuns || passCount + 1 == Self.passLimit {
+            since = .absent
+        } else if missing > 0 {
+            // Twice the time that the missing runs would take at the rate of the known ones.
+            let known: Double = Double(window.now.microseconds) - Double(one.since.microseconds)
+            let estimate: Double =
+                one.runs.isEmpty
+                ? Double(2 * window.microseconds)
+                : 2 * known * Double(missing) / Double(one.runs.count)
+            let distance: Int = Int(min(max(estimate, 0), 1e18))
+            since = min(since, one.lastEarlierStart.advanced(byMicroseconds: -distance))
+        }
+        return since < one.since && plausible.lowerBound < one.since ? since..<one.since : nil
+    }
+
+    // MARK: Announcements
+
+    private mutating func findAnnouncements() {
+        series.sort()
+        for one in series.all {
+            guard let last = one.runs.last else { continue }
+            lastRuns[last.sequence] = false
+            let starts: Range<Timestamp> =
+                last.startedAt..<last.startedAt.advanced(byMicroseconds: 1)
+            selection.periods.append(.init(series: one.key, starts: starts))
+        }
+        guard lastRuns.count > Self.fewRecords, let first = lastRuns.keys.min() else {
+            return read(Array(lastRuns.keys))
+        }
+        (step, from, until) = (.announcements, first, end)
+    }
+
+    private mutating func read(_ sequences: [Sequence]) {
+        (step, lookup) = (.records, RunLookup(sequences))
+        if lookup.isOver { finish() }
+    }
+
+    private mutating func takeRecords(_ slice: Slice) {
+        lookup.take(slice)
+        if let reason = lookup.failure { return fail(reason) }
+        if lookup.isOver { finish() }
+    }
+
+    private mutating func finish() {
+        var hosts: [ScriptKey: [HostHistory]] = [:]
+        for index in series.all.indices {
+            let excess: Int = window.excess(of: series.all[index].runs)
+            // A limit that took only runs before the window took nothing.
+            if series.all[index].oldestKept != nil, excess == 0 { isComplete = false }
+            series.all[index].runs.removeFirst(excess)
+            let one: SeriesCollection.Series = series.all[index]
+            guard let last = one.runs.last else { continue }
+            hosts[one.script, default: []].append(
+                HostHistory(
+                    hostName: one.hostName, runs: one.runs, nextDue: lookup[last.sequence]?.nextDue)
+            )
+        }
+        histories = hosts.map { key, list in
+            ScriptHistory(
+                key: key, hosts: list.sorted { $0.hostName.lexicographicallyPrecedes($1.hostName) })
+        }
+        histories.sort { Self.precedes($0.key, $1.key) }
+        if series.hasOverflowed { isComplete = false }
+        (step, lookup) = (.over, RunLookup([]))
+    }
+
+    private static func precedes(_ left: ScriptKey, _ right: ScriptKey) -> Bool {
+        if left.application != right.application {
+            return left.application.lexicographicallyPrecedes(right.application)
+        }
+        if left.fileName != right.fileName {
+            return left.fileName.lexicographicallyPrecedes(right.fileName)
+        }
+        return left.scriptName.lexicographicallyPrecedes(right.scriptName)
+    }
+}

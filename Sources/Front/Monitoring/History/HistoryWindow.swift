@@ -1,0 +1,50 @@
+import PeerWire
+package import Records
+
+/// Which runs of a host belong to its history: those of some days before now and before its own last run,
+/// and at least the last `leastRuns`.
+package struct HistoryWindow: Equatable, Sendable {
+    /// What problems are judged by: five weeks, and a day for clock changes.
+    package static let standardDays: Int = 36
+    package static let leastRuns: Int = 40
+    /// Empty dates become the year 1 or 1970. So earlier starts than 1971 are taken for mistakes.
+    private static let earliestStart: Timestamp = Timestamp(microseconds: 365 * 86_400_000_000)
+    /// So are starts further ahead of now than any wrong time zone can put them.
+    private static let aheadMicroseconds: Int = 26 * 3_600_000_000
+
+    package let now: Timestamp
+    let microseconds: Int
+
+    package init(now: Timestamp, days: Int = HistoryWindow.standardDays) {
+        self.now = now
+        microseconds = min(max(days, 1), 100_000) * 86_400_000_000
+    }
+
+    /// Runs that started at other times are in no history.
+    package var plausibleStarts: Range<Timestamp> {
+        let end: Timestamp = now.advanced(byMicroseconds: Self.aheadMicroseconds)
+        return Self.earliestStart..<max(end, Self.earliestStart)
+    }
+
+    /// All runs from this time on belong to it.
+    func since(lastStart: Timestamp) -> Timestamp {
+        min(now, lastStart).advanced(byMicroseconds: -microseconds)
+    }
+
+    /// How many of `runs`, which are in ascending order, are too old.
+    func excess(of runs: [CountedRun]) -> Int {
+        guard let last = runs.last, runs.count > Self.leastRuns else { return 0 }
+        let since: Int64 = since(lastStart: last.startedAt).microseconds
+        return min(runs.firstIndex { $0.start >= since } ?? 0, runs.count - Self.leastRuns)
+    }
+
+    /// The part of a longer history.
+    package func part(of history: ScriptHistory) -> ScriptHistory {
+        var part: ScriptHistory = history
+        for (index, host) in history.hosts.enumerated() {
+            let count: Int = excess(of: host.runs)
+            if count > 0 { part.hosts[index].runs = Array(host.runs[count...]) }
+        }
+        return part
+    }
+}

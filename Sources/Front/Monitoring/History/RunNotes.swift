@@ -1,0 +1,113 @@
+import Bytes
+import JSON
+import Records
+
+/// Reads the notes of a run for people.
+struct RunNotes {
+    /// Longer texts are cut, and end with an ellipsis.
+    static let messageBytes: Int = 500
+    static let excerptBytes: Int = 1_000
+    /// The member with which a run announces the next one.
+    static let nextDueName: String = "next_due"
+
+    /// Names of members, in lower case and without underscores.
+    private static let errorNames: [String] = [
+        "error", "errors", "errorcode", "lasterror", "exitcode",
+    ]
+    private static let messageNames: [String] = [
+        "message", "msg", "errormessage", "errortext", "reason", "detail", "description",
+    ]
+    /// Values of error members that report no error.
+    private static let blanks: [String] = ["", "0", "null", "false", "[]", "{}"]
+
+    private let bytes: [UInt8]
+    private let document: JSONDocument
+    /// The elements of the array; none if the bytes are no JSON array.
+    private let notes: [Int]
+
+    init(_ bytes: [UInt8]) {
+        var document: JSONDocument = JSONDocument()
+        var notes: [Int] = []
+        if (try? document.parse(bytes.span)) != nil, document.kind(document.root) == .array {
+            var next: Int? = document.firstChild(of: document.root)
+            while let note = next {
+                notes.append(note)
+                next = document.next(after: note, in: document.root)
+            }
+        }
+        self.bytes = bytes
+        self.document = document
+        self.notes = notes
+    }
+
+    var excerpt: String {
+        var lines: String = ""
+        for note in notes {
+            guard lines.utf8.count <= Self.excerptBytes else { break }
+            lines += (lines.isEmpty ? "" : "\n") + text(of: note)
+        }
+        return Self.cut(lines, to: Self.excerptBytes)
+    }
+
+    /// The last announced time that is after `start`.
+    func nextDue(after start: Timestamp) -> Timestamp? {
+        let bytes: [UInt8] = bytes
+        for note in notes.reversed() where document.kind(note) == .object {
+            guard let value = document.member("next_due", of: note, in: bytes.span),
+                let text = document.string(value, from: bytes.span),
+                let time = ExactTime.timestamp(Array(text.utf8)), time > start
+            else { continue }
+            return time
+        }
+        return nil
+    }
+
+    /// A string's text; of an object its errors and messages, or without any all of it.
+    func failureMessage(note index: Int) -> String {
+        guard notes.indices.contains(index) else {
+            return Self.cut(String(decoding: bytes, as: UTF8.self), to: Self.messageBytes)
+        }
+        let note: Int = notes[index]
+        let parts: [String] = document.kind(note) == .object ? failureParts(of: note) : []
+        let message: String = parts.isEmpty ? text(of: note) : parts.joined(separator: ": ")
+        return Self.cut(message, to: Self.messageBytes)
+    }
+
+    /// Such as "error 301" and "Record is in use".
+    private func failureParts(of object: Int) -> [String] {
+        var (errors, messages): ([String], [String]) = ([], [])
+        var next: Int? = document.firstChild(of: object)
+        while let member = next {
+            next = document.nextName(after: member, in: object)
+            let name: String = text(of: member)
+            let plain: String = name.lowercased().filter { $0 != "_" }
+            let isError: Bool = Self.errorNames.contains(plain)
+            guard isError || Self.messageNames.contains(plain) else { continue }
+            let node: Int = document.value(of: member)
+            let value: String = text(of: node)
+            guard !Self.blanks.contains(value) else { continue }
+            if !isError {
+                messages.append(value)
+            } else if document.kind(node) == .string, Int(value) == nil {
+                errors.append(value)
+            } else {
+                errors.append("\(name) \(value)")
+            }
+        }
+        return errors + messages
+    }
+
+    /// A string without its escapes, and any other value as it was sent.
+    private func text(of node: Int) -> String {
+        let bytes: [UInt8] = bytes
+        return document.string(node, from: bytes.span)
+            ?? String(decoding: bytes[document[node].range], as: UTF8.self)
+    }
+
+    private static func cut(_ text: String, to limit: Int) -> String {
+        guard text.utf8.count > limit else { return text }
+        let start: [UInt8] = Array(text.utf8.prefix(limit + 1))
+        let end: Int = start.lastIndex { $0 & 0xC0 != 0x80 } ?? 0
+        return String(decoding: start[..<end], as: UTF8.self) + "…"
+    }
+}

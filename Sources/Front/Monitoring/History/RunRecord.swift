@@ -1,0 +1,42 @@
+import Bytes
+package import PeerWire
+package import Records
+
+/// What people are shown of one run.
+package struct RunRecord: Equatable, Sendable {
+    package let key: ScriptKey
+    package let hostName: [UInt8]
+    package let uniqueID: [UInt8]
+    package let run: CountedRun
+    /// `ok` also without a stop_time, if a note says so.
+    package let outcome: EventOutcome
+    /// What its notes announce with `next_due`, if that is after its start.
+    package let nextDue: Timestamp?
+    /// The note or the members that made it fail; nil unless it failed. May have control characters.
+    package let failureMessage: String?
+    /// The beginning of its notes, one a line. May have control characters.
+    package let notesExcerpt: String
+
+    package init(_ record: RecordView, in bytes: Span<UInt8>, sequence: Sequence) {
+        let decision: OutcomeDecision = OutcomeDecision(of: record, in: bytes)
+        let notes: RunNotes = RunNotes(bytes.copy(record.notes ?? 0..<0))
+        key = ScriptKey(record, in: bytes)
+        hostName = bytes.copy(record.hostName)
+        uniqueID = bytes.copy(record.uniqueID)
+        run = CountedRun(
+            sequence: sequence, startedAt: record.startedAt,
+            duration: CountedRun.duration(of: record), isFailed: decision.outcome == .failed)
+        outcome = decision.outcome
+        nextDue = notes.nextDue(after: record.startedAt)
+        failureMessage =
+            decision.outcome == .failed
+            ? notes.failureMessage(note: decision.reason?.note ?? 0) : nil
+        notesExcerpt = notes.excerpt
+    }
+
+    var heldBytes: Int {
+        let names: Int = key.application.count + key.fileName.count + key.scriptName.count
+        let texts: Int = notesExcerpt.utf8.count + (failureMessage?.utf8.count ?? 0)
+        return 400 + names + hostName.count + uniqueID.count + texts
+    }
+}
