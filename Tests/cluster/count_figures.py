@@ -308,6 +308,8 @@ def check_releases(suite: Suite, previous: str, folder: Path, runs: list[Run]) -
                 response = through(new, **{name: value})
                 equal(response.status, 503, f"the status with {name}")
                 holds(f"does not know {name}".encode() in response.body, f"{response.body!r}")
+            response = ask(new, "GET", "/v1/scripts", headers=bearer(token))
+            holds(response.status == 503 and b"scripts: upgrade it" in response.body, f"{response.body!r}")
         with suite.check("a node still answers an older gateway"), Daybook("node", "--data", data):
             until(lambda: through(old).status == 200 and through(new).status == 200, 120, "counts work")
             equal(through(old).json["data"], before, "the older gateway's counts")

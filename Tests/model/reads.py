@@ -13,6 +13,7 @@ import parameters
 import query_text
 import replays
 import retention
+import script_overview
 import searches
 from model import Credential
 from support import wire
@@ -30,6 +31,7 @@ CHECKS = {
     f"{EVENTS}/read": (lookups.check_read, 0.5),
     f"{EVENTS}/history": (lookups.check_history, 0.5),
     "/v1/volume": (counts.check_volume, 0.5),
+    "/v1/scripts": (script_overview.check_scripts, 2),
     "/v1/holds": (lookups.check_holds, 0.2),
 }
 

@@ -36,12 +36,15 @@ package struct SearchRun: Sendable {
         /// Its state is in `counts`.
         case counts
         case volume(VolumeSearch)
+        /// Its state is in `computed`.
+        case computed
     }
 
     /// Sums in place of rows.
     enum Report {
         case counts(CountSearch)
         case volume(VolumeSearch)
+        case computed(any SliceReport)
     }
 
     package let access: EventAccess
@@ -55,6 +58,7 @@ package struct SearchRun: Sendable {
     private var way: Way
     /// Outside `way`, so that a slice changes it in place: it can hold many megabytes.
     private var counts: CountSearch?
+    private var computed: (any SliceReport)?
     /// Slices that were read for it.
     package private(set) var sliceCount = 0
     private var end: Sequence?
@@ -95,18 +99,20 @@ package struct SearchRun: Sendable {
         switch report {
         case .counts(let search): (way, counts) = (.counts, search)
         case .volume(let search): way = .volume(search)
+        case .computed(let report): (way, computed) = (.computed, report)
         }
     }
 
     /// What a report has come to; nil for a search.
     var report: Report? {
         if case .volume(let search) = way { return .volume(search) }
-        return counts.map(Report.counts)
+        return counts.map(Report.counts) ?? computed.map(Report.computed)
     }
 
     package var isOver: Bool {
         switch way {
         case .counts: counts?.isOver ?? true
+        case .computed: computed?.isOver ?? true
         case .volume(let search): search.isOver
         case .bySequence(let search): search.isOver
         case .byStart(let search): search.isOver
@@ -125,6 +131,7 @@ package struct SearchRun: Sendable {
         case .byStart(let search): search.heldBytes
         case .older(let scan): scan.heldBytes
         case .counts: counts?.aggregate.heldBytes ?? 0
+        case .computed: computed?.heldBytes ?? 0
         case .volume: 0
         }
     }
@@ -139,6 +146,9 @@ package struct SearchRun: Sendable {
         case .counts:
             guard let counts else { preconditionFailure("a count without its state") }
             return .slice(counts.question(filter))
+        case .computed:
+            guard let computed else { preconditionFailure("a report without its state") }
+            return .slice(computed.question(filter))
         case .volume(let search): return .slice(search.question)
         }
     }
@@ -164,6 +174,7 @@ package struct SearchRun: Sendable {
             search.take(slice, end: end)
             way = .byStart(search)
         case .counts: counts?.take(slice, end: end)
+        case .computed: computed?.take(slice, end: end)
         case .volume(var search):
             search.take(slice)
             way = .volume(search)
@@ -177,6 +188,7 @@ package struct SearchRun: Sendable {
     package mutating func end(by now: Instant) {
         guard let deadline, deadline <= now else { return }
         counts?.stop()
+        computed?.stop()
         guard case .bySequence(var search) = way else { return }
         search.stop()
         way = .bySequence(search)
@@ -189,7 +201,7 @@ package struct SearchRun: Sendable {
             case .bySequence(let search): search.finish()
             case .byStart(let search): search.finish()
             case .older(var scan): scan.finish()
-            case .counts, .volume: preconditionFailure("a report has no rows")
+            case .counts, .volume, .computed: preconditionFailure("a report has no rows")
             }
         if !result.isComplete, let next = result.next {
             result.searched = (next.searched(binding), next.end.value)
@@ -200,8 +212,10 @@ package struct SearchRun: Sendable {
 
 // Goes with the last nodes that know no slices.
 extension SearchRun {
-    /// The parameters of a count for which `fallBack` has no older form.
-    package var newerParameters: [String] { counts?.request.newerParameters ?? [] }
+    /// What a count or report asks for that `fallBack` has no older form of.
+    package var newerParameters: [String] {
+        computed == nil ? counts?.request.newerParameters ?? [] : ["the run histories of scripts"]
+    }
 
     /// The leader knows no slices: begins anew in its words. False when it has none for this search.
     package mutating func fallBack() -> Bool {

@@ -1,0 +1,115 @@
+import JSON
+import Monitoring
+import PeerWire
+import Records
+
+/// The response of `GET /v1/scripts`.
+struct ScriptList: ScriptView {
+    struct Options: Sendable {
+        var search: TextCondition?
+        var problem: ScriptProblem?
+        var offset: Int = 0
+        var limit: Int = 0
+        var isMetrics: Bool = false
+    }
+
+    private static let countsSchema: Schema = .object(
+        (["scripts"] + ScriptProblem.allCases.map(\.slug)).map {
+            Schema.Member.required($0, .integer())
+        })
+
+    static let schema: Schema = .object([
+        .required("as_of", .time), .required("complete", .flag), .required("total", .integer()),
+        .optional("next_offset", .integer()), .required("counts", countsSchema),
+        .required("time_zone", .text()), .required("days", .array(.object(ScriptDays.Day.members))),
+        .required("scripts", .array(ScriptJSON.rowSchema)),
+        .optional("expired", ExpiryHorizon.schema),
+    ])
+
+    private let options: Options
+    private var page: [ScriptSummary] = []
+    /// Of the scripts that the search finds, and of those among them with the wanted problem.
+    private var scriptCount: Int = 0
+    private var total: Int = 0
+    private var problemCounts: [(problem: ScriptProblem, count: Int)] = []
+    private var knowsZones: Bool = true
+
+    init(_ options: Options) { self.options = options }
+
+    mutating func take(_ histories: [ScriptHistory], _ context: ScriptContext) -> [Sequence] {
+        var scripts: [ScriptSummary] = histories.filter(isFound).compactMap {
+            ScriptSummary($0, context)
+        }
+        scriptCount = scripts.count
+        problemCounts = ScriptProblem.allCases.map { problem in
+            (problem, scripts.count { $0.has(problem) })
+        }
+        knowsZones = scripts.allSatisfy(\.knowsZone)
+        if let problem = options.problem { scripts.removeAll { !$0.has(problem) } }
+        total = scripts.count
+        page = Self.order(of: scripts).dropFirst(options.offset).prefix(options.limit).map {
+            scripts[$0]
+        }
+        return options.isMetrics ? [] : page.flatMap(\.shownRuns)
+    }
+
+    /// A search for a host finds the whole script, so that its figures do not depend on the search.
+    private func isFound(_ history: ScriptHistory) -> Bool {
+        guard let search = options.search else { return true }
+        return search.isFound(in: history.key.scriptName)
+            || search.isFound(in: history.key.fileName)
+            || history.hosts.contains { search.isFound(in: $0.hostName) }
+    }
+
+    /// By the first problem, then by name without ASCII case, then in the order of the histories.
+    private static func order(of scripts: [ScriptSummary]) -> [Int] {
+        let keys: [[UInt8]] = scripts.map { script in
+            let name: [UInt8] = script.history.key.scriptName.map { (byte: UInt8) -> UInt8 in
+                (0x41...0x5A).contains(byte) ? byte | 0x20 : byte
+            }
+            return [script.findings.first?.problem.rawValue ?? .max] + name
+        }
+        return scripts.indices.sorted {
+            keys[$0] == keys[$1] ? $0 < $1 : keys[$0].lexicographicallyPrecedes(keys[$1])
+        }
+    }
+
+    func response(_ reading: ScriptReading, requestID: String) -> Response {
+        let isComplete: Bool = reading.isComplete && knowsZones
+        let days: ScriptDays = reading.context.days
+        guard !options.isMetrics else {
+            return ScriptMetrics.response(page, total: total, isComplete: isComplete, days: days)
+        }
+        var body: [UInt8] = []
+        var object: JSONObjectWriter = JSONObjectWriter(to: &body)
+        object.member("as_of", RFC3339.text(reading.context.now), to: &body)
+        object.member("complete", isComplete, to: &body)
+        object.member("total", UInt64(total), to: &body)
+        if options.offset + page.count < total {
+            object.member("next_offset", UInt64(options.offset + page.count), to: &body)
+        }
+        object.name("counts", to: &body)
+        appendCounts(to: &body)
+        object.member("time_zone", days.zoneName, to: &body)
+        object.list("days", days.all, to: &body) { day, output in
+            var members: JSONObjectWriter = JSONObjectWriter(to: &output)
+            day.append(in: &members, to: &output)
+            members.close(to: &output)
+        }
+        let writer: ScriptJSON = ScriptJSON(reading: reading)
+        object.list("scripts", page, to: &body) { writer.append($0, to: &$1) }
+        reading.horizon?.append(in: &object, to: &body)
+        object.close(to: &body)
+        return .json(body)
+    }
+
+    private func appendCounts(to output: inout [UInt8]) {
+        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        object.member("scripts", UInt64(scriptCount), to: &output)
+        for (problem, count) in problemCounts {
+            object.name(problem.slug, to: &output)
+            JSONWriter.append(UInt64(count), to: &output)
+        }
+        object.close(to: &output)
+    }
+}

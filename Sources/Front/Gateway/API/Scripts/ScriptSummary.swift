@@ -1,0 +1,121 @@
+import Ledger
+import Monitoring
+import PeerWire
+import Records
+
+/// One script with its problems: a row of the overview.
+struct ScriptSummary: Sendable {
+    /// A run with its host.
+    struct Run: Sendable {
+        let hostName: [UInt8]
+        let run: CountedRun
+    }
+
+    /// The observed schedule of one host.
+    struct Schedule: Sendable {
+        let hostName: [UInt8]
+        let observed: ObservedSchedule
+        let zoneName: String
+        /// It is in the past if the script is overdue.
+        let nextDue: Timestamp?
+    }
+
+    /// Findings that are listed for each problem: those of the newest runs.
+    private static let findingLimit: Int = 20
+
+    let history: ScriptHistory
+    let lastRun: Run
+    let medianMicroseconds: UInt64?
+    let p95Microseconds: UInt64?
+    /// One for each host.
+    private(set) var schedules: [Schedule?] = []
+    /// By problem, and then the newest run first.
+    private(set) var findings: [Finding] = []
+    private(set) var dismissed: [Finding] = []
+    /// Findings that are not dismissed, and had no room in `findings`.
+    private(set) var unlistedCount: Int = 0
+    /// False if this gateway does not know the application's time zone. Then no schedule is judged.
+    let knowsZone: Bool
+
+    /// nil if the history has no run. It is judged by the standard window, however many days it has.
+    init?(_ history: ScriptHistory, _ context: ScriptContext) {
+        let lastRuns: [Run] = history.hosts.compactMap { host in
+            host.runs.last.map { Run(hostName: host.hostName, run: $0) }
+        }
+        guard let last = lastRuns.max(by: { $0.run.precedes($1.run) }) else { return nil }
+        let application: String = String(decoding: history.key.application, as: UTF8.self)
+        let zoneName: String = context.directory?.application(application)?.times.timeZone ?? "UTC"
+        let zone: ZoneRules? = context.zones[zoneName]
+        let assessment: ScriptAssessment = ScriptAssessment(
+            HistoryWindow(now: context.now).part(of: history), zone: zone ?? .utc, now: context.now)
+        self.history = history
+        lastRun = last
+        medianMicroseconds = assessment.medianMicroseconds
+        p95Microseconds = assessment.p95Microseconds
+        knowsZone = zone != nil
+        for (host, observed) in zip(history.hosts, assessment.schedules) {
+            guard zone != nil, let observed, let start = host.runs.last?.startedAt else {
+                schedules.append(nil)
+                continue
+            }
+            schedules.append(
+                Schedule(
+                    hostName: host.hostName, observed: observed,
+                    zoneName: observed.followsUTC ? "UTC" : zoneName,
+                    nextDue: host.nextDue ?? observed.nextDue(afterRunAt: start)))
+        }
+        divide(assessment.findings.filter { zone != nil || $0.problem != .overdue }, context)
+    }
+
+    private mutating func divide(_ all: [Finding], _ context: ScriptContext) {
+        guard !all.isEmpty else { return }
+        let mark: UInt64 = history.key.mark()
+        for problem in ScriptProblem.allCases {
+            let dismissal: Dismissal? = context.directory?.monitors.dismissal(of: mark, problem)
+            let found: [Finding] = all.filter { $0.problem == problem }
+                .sorted { $0.newestRun > $1.newestRun }
+            var (open, covered): ([Finding], [Finding]) = ([], [])
+            for finding in found {
+                if dismissal?.covers(run: finding.newestRun, now: context.now) == true {
+                    covered.append(finding)
+                } else {
+                    open.append(finding)
+                }
+            }
+            findings += open.prefix(Self.findingLimit)
+            dismissed += covered.prefix(Self.findingLimit)
+            unlistedCount += max(open.count - Self.findingLimit, 0)
+        }
+    }
+
+    func has(_ problem: ScriptProblem) -> Bool { findings.contains { $0.problem == problem } }
+
+    /// The indexes of its hosts, the one with the latest run first.
+    var hostsByLastRun: [Int] {
+        history.hosts.indices.sorted { left, right in
+            guard let first = history.hosts[left].runs.last,
+                let second = history.hosts[right].runs.last
+            else { return left < right }
+            return second.precedes(first)
+        }
+    }
+
+    /// Of the hosts that have one, that of the host with the latest run.
+    var schedule: Schedule? { hostsByLastRun.compactMap { schedules[$0] }.first }
+
+    /// The runs whose records its row shows.
+    var shownRuns: [Sequence] { [lastRun.run.sequence] + (findings + dismissed).map(\.newestRun) }
+
+    /// Its runs and its failed runs on each day.
+    func counts(on days: ScriptDays) -> (runs: [Int], failures: [Int]) {
+        var runs: [Int] = days.all.map { _ in 0 }
+        var failures: [Int] = runs
+        for host in history.hosts {
+            for (day, part) in days.parts(of: host.runs).enumerated() {
+                runs[day] += part.count
+                failures[day] += part.count(where: \.isFailed)
+            }
+        }
+        return (runs, failures)
+    }
+}

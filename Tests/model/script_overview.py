@@ -1,0 +1,117 @@
+"""The scripts overview: its rows, their counts by day, their last runs, and which scripts are failing."""
+
+import collections
+from datetime import date, timedelta
+from typing import Any
+from zoneinfo import ZoneInfo
+
+import horizon
+import texts
+import times
+from conditions import Query
+from model import Entry
+from searches import matches
+from violations import expect, expect_status
+
+KEY: tuple[str, ...] = ("application", "file_name", "script_name")
+SEARCHED: tuple[str, ...] = ("script_name", "file_name", "host_name")
+PROBLEMS: tuple[str, ...] = ("failing", "overdue", "hung", "slower")
+BYTE_LIMITS: dict[str, int] = {"search": 1024, "application": 64}
+EARLIEST_START: int = times.parse("1971-01-01")
+# Problems are judged by a host's runs of so many days, and by at least so many.
+WINDOW_DAYS: int = 36
+LEAST_RUNS: int = 40
+
+Key = tuple[str, ...]
+
+
+def is_beyond_limits(given: dict[str, Any]) -> bool:
+    rows: int = 10_000 if given.get("format") == "prometheus" else 1_000
+    is_long: bool = any(len(given.get(name, "").encode()) > limit for name, limit in BYTE_LIMITS.items())
+    return bool(is_long or given.get("days", 1) > 400 or given.get("limit", 1) > rows)
+
+
+def find_scripts(world: Any, read: Any, now: int) -> dict[Key, list[Entry]]:
+    """The runs of each script that the read finds, in the order of their starts."""
+    scripts: dict[Key, list[Entry]] = collections.defaultdict(list)
+    for entry in sorted(matches(world.model, read.reader, Query()), key=lambda entry: entry.start):
+        is_wanted: bool = read.given.get("application") in (None, entry.row["application"])
+        if is_wanted and EARLIEST_START <= entry.start < now + 26 * times.HOUR:
+            scripts[tuple(entry.row[name] for name in KEY)].append(entry)
+    term: str = read.given.get("search", "")
+    return {
+        key: runs
+        for key, runs in scripts.items()
+        if any(texts.contains(run, name, term) for run in runs for name in SEARCHED)
+    }
+
+
+def judged_runs(runs: list[Entry], now: int) -> list[Entry]:
+    kept: set[int] = set()
+    for host in {run.row["host_name"] for run in runs}:
+        own: list[Entry] = [run for run in runs if run.row["host_name"] == host]
+        since: int = min(now, own[-1].start) - WINDOW_DAYS * times.DAY
+        kept |= {run.sequence for run in own if run.start >= since} | {r.sequence for r in own[-LEAST_RUNS:]}
+    return [run for run in runs if run.sequence in kept]
+
+
+def is_failing(runs: list[Entry], now: int) -> bool:
+    ended: list[Entry] = [
+        run for run in judged_runs(runs, now) if run.duration is not None or run.row["outcome"] == "failed"
+    ]
+    return bool(ended) and ended[-1].row["outcome"] == "failed"
+
+
+def compare_row(row: dict[str, Any], runs: list[Entry], dates: list[date], zone: ZoneInfo, now: int) -> None:
+    def by_day(entries: list[Entry]) -> list[int]:
+        counts = collections.Counter(times.to_datetime(run.start).astimezone(zone).date() for run in entries)
+        return [counts[day] for day in dates]
+
+    failed: list[Entry] = [run for run in runs if run.row["outcome"] == "failed"]
+    for name, entries in (("runs", runs), ("failures", failed)):
+        expect(row[f"{name}_by_day"], by_day(entries), f"a script has wrong {name} by day")
+        expect(row[name], sum(by_day(entries)), f"a script has a wrong number of {name}")
+    hosts: list[str] = sorted({run.row["host_name"] for run in runs}, key=str.encode)
+    expect((row["hosts"], row["host_count"]), (hosts[:20], len(hosts)), "a script has wrong hosts")
+    members: tuple[str, ...] = ("sequence", "unique_id", "host_name", "outcome", *KEY)
+    expect(
+        [*(row["last_run"].get(name) for name in members), times.parse(row["last_run"]["start_time"])],
+        [*(runs[-1].row[name] for name in members), runs[-1].start],
+        "a script has a wrong last run",
+    )
+    expect("failing" in row["problems"], is_failing(runs, now), "a wrong `failing`")
+
+
+def check_scripts(world: Any, read: Any) -> None:
+    given: dict[str, Any] = read.given
+    response = read.send(world)
+    if refusals := read.refusals(invalid=is_beyond_limits(given)):
+        expect_status(response, *refusals)
+        return
+    expect_status(response, 200)
+    if given.get("format") == "prometheus":
+        return
+    data: dict[str, Any] = response.json
+    now: int = times.parse(data["as_of"])
+    expect(data["complete"], True, "the overview is incomplete")
+    horizon.check(world.model, data.get("expired"), Query())
+    zone: ZoneInfo = ZoneInfo(given.get("time_zone", "UTC"))
+    today: date = times.to_datetime(now).astimezone(zone).date()
+    dates: list[date] = [today - timedelta(days=age) for age in reversed(range(given.get("days", 14)))]
+    expect([day["date"] for day in data["days"]], [day.isoformat() for day in dates], "wrong days")
+
+    scripts: dict[Key, list[Entry]] = find_scripts(world, read, now)
+    failing: int = sum(is_failing(runs, now) for runs in scripts.values())
+    counts: dict[str, int] = data["counts"]
+    expect((counts["scripts"], counts["failing"]), (len(scripts), failing), "wrong numbers of scripts")
+    total: int = counts[given.get("problem", "scripts")]
+    offset, limit = given.get("offset", 0), given.get("limit", 100)
+    keys: list[Key] = [tuple(row[name] for name in KEY) for row in data["scripts"]]
+    size: int = len(range(total)[offset : offset + limit])
+    following: int | None = offset + limit if offset + limit < total else None
+    expect((data["total"], len(keys), data.get("next_offset")), (total, size, following), "a wrong page")
+    expect(len(set(keys) & set(scripts)), size, "a script is listed twice, or has no runs")
+    for key, row in zip(keys, data["scripts"], strict=True):
+        compare_row(row, scripts[key], dates, zone, now)
+    ranks: list[int] = [min(map(PROBLEMS.index, row["problems"]), default=4) for row in data["scripts"]]
+    expect(ranks, sorted(ranks), "scripts with problems are not first")
