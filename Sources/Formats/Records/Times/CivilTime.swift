@@ -1,26 +1,26 @@
 import Bytes
 
 /// A date and time of day in the proleptic Gregorian calendar.
-struct CivilTime: Equatable {
-    var year: Int
-    var month: Int
-    var day: Int
-    var hour = 0
-    var minute = 0
-    var second = 0
-    var microsecond = 0
+package struct CivilTime: Equatable, Sendable {
+    package var year: Int
+    package var month: Int
+    package var day: Int
+    package var hour = 0
+    package var minute = 0
+    package var second = 0
+    package var microsecond = 0
 
-    static let secondsPerDay = 86_400
-    static let microsecondsPerDay: Int64 = 86_400_000_000
+    package static let secondsPerDay = 86_400
+    package static let microsecondsPerDay: Int64 = 86_400_000_000
     /// The moments of the years 1 to 9999 in UTC.
-    static let writable =
+    package static let writable =
         CivilTime(year: 1, month: 1, day: 1)
         .timestamp()..<CivilTime(
             year: 10_000, month: 1, day: 1
         ).timestamp()
 
     /// The time in UTC that `timestamp` names.
-    init(_ timestamp: Timestamp) {
+    package init(_ timestamp: Timestamp) {
         let days = timestamp.microseconds.flooringDivision(by: Self.microsecondsPerDay)
         let rest: UInt64 = UInt64(timestamp.microseconds - days * Self.microsecondsPerDay)
         // Days to civil: H. Hinnant, "chrono-Compatible Low-Level Date Algorithms" (2014): years
@@ -43,23 +43,23 @@ struct CivilTime: Equatable {
         microsecond = Int(rest % 1_000_000)
     }
 
-    init(year: Int, month: Int, day: Int) {
+    package init(year: Int, month: Int, day: Int) {
         (self.year, self.month, self.day) = (year, month, day)
     }
 
     /// Seconds since 1970 of a clock on UTC that shows this, the fraction aside.
-    var seconds: Int {
+    package var seconds: Int {
         Self.day(year, month, day) * Self.secondsPerDay + hour * 3_600 + minute * 60 + second
     }
 
     /// The moment, when the clock shows this `secondsAhead` of UTC.
-    func timestamp(secondsAhead: Int = 0) -> Timestamp {
+    package func timestamp(secondsAhead: Int = 0) -> Timestamp {
         Timestamp(
             microseconds: Int64(seconds - secondsAhead) * 1_000_000 + Int64(microsecond))
     }
 
     /// Days from 1970 to this one.
-    static func day(_ year: Int, _ month: Int, _ day: Int) -> Int {
+    package static func day(_ year: Int, _ month: Int, _ day: Int) -> Int {
         let shiftedYear = month <= 2 ? year - 1 : year
         let era = (shiftedYear >= 0 ? shiftedYear : shiftedYear - 399) / 400
         let yearOfEra = shiftedYear - era * 400
@@ -68,11 +68,11 @@ struct CivilTime: Equatable {
         return era * 146_097 + dayOfEra - 719_468
     }
 
-    static func isLeap(_ year: Int) -> Bool {
+    package static func isLeap(_ year: Int) -> Bool {
         year % 4 == 0 && (year % 100 != 0 || year % 400 == 0)
     }
 
-    static func days(in month: Int, of year: Int) -> Int {
+    package static func days(in month: Int, of year: Int) -> Int {
         switch month {
         case 2: isLeap(year) ? 29 : 28
         case 4, 6, 9, 11: 30

@@ -11,15 +11,16 @@ package struct ZoneRules: Equatable, Sendable {
     }
 
     /// A stretch of time in which the offset stays. Seconds since 1970; `end` is behind it.
-    struct Period: Equatable {
-        var start = Int.min
-        var end = Int.max
-        var offset: Int
+    package struct Period: Equatable, Sendable {
+        package var start = Int.min
+        package var end = Int.max
+        package var offset: Int
     }
 
     /// Beyond all that zones have had, in seconds (RFC 9636, section 3.2).
-    static let greatestOffset = 26 * 3_600
-    static let utc = ZoneRules(firstOffset: 0, changes: [], yearly: YearlyChanges(offset: 0))
+    package static let greatestOffset = 26 * 3_600
+    package static let utc = ZoneRules(
+        firstOffset: 0, changes: [], yearly: YearlyChanges(offset: 0))
 
     /// Before the first change.
     let firstOffset: Int
@@ -38,7 +39,7 @@ package struct ZoneRules: Equatable, Sendable {
 
     /// The first and the last moment at which clocks showed this time. Where they passed over it,
     /// both are the moment when they did.
-    func moments(showing time: CivilTime) -> (first: Timestamp, last: Timestamp) {
+    package func moments(showing time: CivilTime) -> (first: Timestamp, last: Timestamp) {
         if let onlyOffset {
             let moment = time.timestamp(secondsAhead: onlyOffset)
             return (moment, moment)
@@ -76,7 +77,7 @@ package struct ZoneRules: Equatable, Sendable {
     }
 
     /// The period that `moment` is in.
-    func period(at moment: Int) -> Period {
+    package func period(at moment: Int) -> Period {
         // The number of changes until then.
         var (low, high) = (0, changes.count)
         while low < high {
