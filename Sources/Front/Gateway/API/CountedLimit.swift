@@ -42,6 +42,14 @@ struct CountedLimit: Sendable {
     static let sinks: CountedLimit = CountedLimit(
         noun: "sinks", limit: DirectoryLimits.sinks,
         remedy: "delete unused ones with `daybook sink delete NAME`")
+    static let monitors: CountedLimit = CountedLimit(
+        noun: "monitors", limit: MonitorLimits.monitors,
+        remedy: "delete unused ones with `daybook monitor delete NAME`; one monitor can cover "
+            + "many scripts")
+    static let openIncidents: CountedLimit = CountedLimit(
+        noun: "open incidents", limit: MonitorLimits.openIncidents,
+        remedy: "dismiss retired scripts with `daybook scripts dismiss NAME`, or narrow the "
+            + "monitors, because further problems open no incident")
     static let skippedRanges: CountedLimit = CountedLimit(
         noun: "skipped ranges of a sink", limit: SinkHistory.skippedLimit,
         remedy: "clear some with `daybook sink resend NAME` or `daybook sink dismiss NAME`")

@@ -15,6 +15,8 @@ package struct CommandPlan: Sendable {
         case notification(UInt64)
         case rules
         case quotes(QuotePage)
+        /// A monitor, with its due times after this time.
+        case monitor(String, at: Timestamp)
     }
 
     package let command: DirectoryCommand

@@ -29,7 +29,14 @@ package struct ReadAudit {
         var details: [UInt8]?
         switch plan {
         case .read(let read): uniqueID = read.uniqueID
-        case .index(let search): uniqueID = search.filter.uniqueID ?? []
+        case .index(let search):
+            uniqueID = search.filter.uniqueID ?? []
+            // Routes of other resources search events too, such as a monitor's preview.
+            guard search.access.use == .index else { break }
+            permission = ("audit_events_fmp", "index")
+            if request.route.surface == .native, request.route.body == .parameters {
+                details = Self.parameters(request.parameters.set, of: request.route, bytes)
+            }
         case .replay(let replay):
             // The creation of a subscription is on record.
             if case .subscription = replay.access.use { return plan }

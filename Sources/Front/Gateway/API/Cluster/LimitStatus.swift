@@ -56,6 +56,8 @@ enum LimitStatus {
             (.users, directory.users.count), (.sessions, directory.sessionCount(at: time)),
             (.applications, directory.applications.count), (.roles, directory.roles.count),
             (.subscriptions, directory.subscriptions.count), (.sinks, directory.sinkIDs.count),
+            (.monitors, directory.monitors.monitors.count),
+            (.openIncidents, directory.monitors.incidents.openCount),
             (.holds, leader.map { Int($0.storage.compaction.holds) }),
             (.caseHolds, leader.map { Int($0.storage.compaction.caseHolds) }),
             (.watchedRuns, leader?.watches?.runs),

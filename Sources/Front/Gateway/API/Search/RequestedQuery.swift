@@ -52,7 +52,7 @@ package struct RequestedQuery: Equatable, Sendable {
         return nil
     }
 
-    private static func parse(_ text: String) -> Timestamp? {
+    static func parse(_ text: String) -> Timestamp? {
         let time: Timestamp? = ExactTime.timestamp(Array(text.utf8))
         return time.flatMap { validMicroseconds.contains($0.microseconds) ? $0 : nil }
     }

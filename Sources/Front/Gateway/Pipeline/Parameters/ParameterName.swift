@@ -15,6 +15,9 @@ package enum ParameterName: UInt8, CaseIterable, Sendable {
     case valueBuckets, emptyBuckets, filtersInTimeZone
     case everySeconds, periods, confirm
     case uniqueIDs, recordedSince, recordedUntil
+    case expiresAt, problem, until
+    case monitorQuery, failedQuery, per, cron, intervalSeconds, observedSchedule, graceSeconds
+    case maxDurationSeconds, failures, misses, hung, slower, targets, reminderSeconds, includeNotes
 
     /// The name on the wire.
     package var text: String { Self.texts[Int(rawValue)] }
@@ -35,5 +38,10 @@ package enum ParameterName: UInt8, CaseIterable, Sendable {
         "value_buckets", "empty_buckets", "filters_in_time_zone",
         "every_seconds", "periods", "confirm",
         "unique_ids", "recorded_since", "recorded_until",
+        "expires_at", "problem", "until",
+        "query", "failed_query", "per", "cron", "interval_seconds", "observed_schedule",
+        "grace_seconds",
+        "max_duration_seconds", "failures", "misses", "hung", "slower", "targets",
+        "reminder_seconds", "include_notes",
     ]
 }

@@ -1,0 +1,52 @@
+import JSON
+import Ledger
+import PeerWire
+import Records
+
+/// Responses to requests about one monitor.
+enum MonitorResponse {
+    static let queuedSchema: Schema = .object([.required("queued", .array(.text()))])
+
+    static func current(_ row: MonitorRow, at time: Timestamp, _ state: GatewayState) -> Response {
+        var body: [UInt8] = []
+        MonitorJSON(at: time, state).append(row, to: &body)
+        return .json(body)
+    }
+
+    static func notFound(_ requestID: String) -> Response {
+        .problem(404, "no-such-monitor", "No monitor has this name.", requestID)
+    }
+
+    static func queued(_ targets: [String]) -> Response {
+        var body: [UInt8] = []
+        var object: JSONObjectWriter = JSONObjectWriter(to: &body)
+        object.member("queued", targets, to: &body)
+        object.close(to: &body)
+        return .json(body)
+    }
+
+    /// The response to the leader's reply; nil for other commands, and for outcomes that all share.
+    static func response(
+        _ outcome: CommandReply.Outcome, to command: CommandPlan, requestID: String,
+        _ state: GatewayState
+    ) -> Response? {
+        guard case .directory(.monitor) = command.command.change else { return nil }
+        switch outcome {
+        case .done:
+            guard case .monitor(let name, let time) = command.reveal else { return nil }
+            guard let row = state.directory?.monitors.monitor(named: name) else {
+                return .problem(404, "no-such-monitor", "It was deleted meanwhile.", requestID)
+            }
+            return current(row, at: time, state)
+        case .objected(.unknownMonitor): return notFound(requestID)
+        case .objected(.exists):
+            let detail: String = "A monitor has this name already. Update it, or choose another."
+            return .problem(409, "monitor-exists", detail, requestID)
+        case .objected(.full):
+            let detail: String =
+                "There are as many as there may be: \(CountedLimit.monitors.explanation)."
+            return .problem(409, "too-many-monitors", detail, requestID)
+        default: return nil
+        }
+    }
+}

@@ -1,0 +1,191 @@
+import Bytes
+import HTTPWire
+import Ledger
+import Records
+
+/// Routes of monitors. Like those of sinks they belong to the cluster, because a monitor sends what it
+/// finds to others.
+enum MonitorRoutes {
+    static let all: [Route] = [create, index, read, delete, update, mute, unmute, test, preview]
+
+    static let create: Route = Route(
+        [.post], "/v1/monitors", summary: "Create a monitor, which watches the runs of scripts",
+        permission: ("monitors", "create"), body: .parameters,
+        parameters: [.required(.name, .slug)] + MonitorRequest.parameters,
+        response: .json(MonitorJSON.schema)
+    ) { request, bytes, state, _ throws(Refusal) in
+        try requireMonitors(state)
+        let definition: MonitorDefinition = try MonitorRequest.definition(
+            replacing: nil, &request, bytes, state)
+        return plan(
+            .create(definition), of: definition.name, auditedAs: "monitors/create",
+            details: MonitorJSON.details(of: definition), &request, bytes)
+    }
+
+    static let index: Route = Route(
+        [.get, .head], "/v1/monitors", summary: "List the monitors",
+        permission: ("monitors", "index"), response: .json(MonitorJSON.listSchema)
+    ) { request, _, state, _ throws(Refusal) in
+        try requireMonitors(state)
+        return .respond(.json(MonitorJSON(at: request.time.wall, state).list()))
+    }
+
+    static let read: Route = Route(
+        [.get, .head], "/v1/monitors/{name}", summary: "Get a monitor",
+        permission: ("monitors", "index"), query: [name], response: .json(MonitorJSON.schema),
+        handler: withMonitor { row, request, _, state throws(Refusal) in
+            .respond(MonitorResponse.current(row, at: request.time.wall, state))
+        })
+
+    /// The leader looks the name up, so that a repeated request with its key gets the first result.
+    static let delete: Route = Route(
+        [.delete], "/v1/monitors/{name}", summary: "Delete a monitor and close its incidents",
+        permission: ("monitors", "delete"), query: [name], options: .destructive,
+        response: .json(SubscriptionResponse.deletedSchema)
+    ) { request, bytes, state, _ throws(Refusal) in
+        try requireMonitors(state)
+        let name: String = String(decoding: try request.pathParameter(bytes), as: UTF8.self)
+        guard ChatTarget.isName(name) else { return .respond(MonitorResponse.notFound(request.id)) }
+        return .command(
+            request.command(
+                .directory(.monitor(.delete(name: name))), auditedAs: "monitors/delete",
+                subject: name, bytes, then: .respond(SubscriptionResponse.deleted)))
+    }
+
+    static let update: Route = Route(
+        [.post], "/v1/monitors/{name}/update", summary: "Change some settings of a monitor",
+        permission: ("monitors", "update"), query: [name], body: .parameters,
+        parameters: [.optional(.name, .slug)] + MonitorRequest.parameters,
+        response: .json(MonitorJSON.schema),
+        handler: withMonitor { row, request, bytes, state throws(Refusal) in
+            let definition: MonitorDefinition = try MonitorRequest.definition(
+                replacing: row.definition, &request, bytes, state)
+            return plan(
+                .update(definition), of: row.name, auditedAs: "monitors/update",
+                details: MonitorJSON.details(of: definition), &request, bytes)
+        })
+
+    static let mute: Route = Route(
+        [.post], "/v1/monitors/{name}/mute", summary: "Hold a monitor's messages until some time",
+        permission: ("monitors", "mute"), query: [name], body: .parameters,
+        parameters: [.required(.until, .text(64))], response: .json(MonitorJSON.schema),
+        handler: withMonitor { row, request, bytes, _ throws(Refusal) in
+            let until: Timestamp = try endOfMuting(&request, bytes)
+            return plan(
+                .mute(name: row.name, until: until), of: row.name, auditedAs: "monitors/mute",
+                details: AuditRecord.details(["until": RFC3339.text(until)]), &request, bytes)
+        })
+
+    static let unmute: Route = Route(
+        [.post], "/v1/monitors/{name}/unmute", summary: "Let a muted monitor send messages again",
+        permission: ("monitors", "mute"), query: [name], response: .json(MonitorJSON.schema),
+        handler: withMonitor { row, request, bytes, _ throws(Refusal) in
+            plan(
+                .mute(name: row.name, until: nil), of: row.name, auditedAs: "monitors/unmute",
+                &request, bytes)
+        })
+
+    static let test: Route = Route(
+        [.post], "/v1/monitors/{name}/test",
+        summary: "Queue a test message for each of a monitor's targets",
+        permission: ("monitors", "update"), query: [name],
+        response: .json(MonitorResponse.queuedSchema),
+        handler: withMonitor { row, request, bytes, state throws(Refusal) in
+            try MonitorReach(of: request.credential, state).require(row.definition.rule)
+            let targets: [String] = row.definition.delivery.targets
+            guard !targets.isEmpty else {
+                return request.problem(409, "no-targets", "This monitor has no targets to notify.")
+            }
+            return .command(
+                request.command(
+                    .directory(.monitor(.test(name: row.name))), auditedAs: "monitors/test",
+                    subject: row.name, bytes, then: .respond(MonitorResponse.queued(targets))))
+        })
+
+    static let preview: Route = Route(
+        [.post], "/v1/monitor-previews",
+        summary: "Show a monitor's next due times, and what it would have found in the past",
+        permission: ("monitors", "create"), body: .parameters,
+        parameters: [.optional(.name, .slug)] + MonitorRequest.parameters,
+        response: .json(MonitorPreview.schema)
+    ) { request, bytes, state, _ throws(Refusal) in
+        try requireMonitors(state)
+        let rule: MonitorRule = try MonitorRequest.definition(
+            replacing: nil, &request, bytes, state
+        ).rule
+        var filter: EventFilter = EventFilter()
+        filter.reach = EventReach(
+            auditEvents: rule.reach, administration: rule.reach,
+            of: state.directory?.application(rule.application))
+        return .index(
+            SearchRun(
+                .computed(try MonitorPreview(rule, now: request.time.wall, state)), filter,
+                .timeLimited, try EventAccess(request.credential, to: .index, state),
+                surface: .native, views: Views(), now: request.time.now))
+    }
+
+    // MARK: What the routes share
+
+    /// Refuses before rules 4, which have the commands for monitors and dismissals.
+    static func requireMonitors(_ state: GatewayState) throws(Refusal) {
+        guard state.logRules < .v4 else { return }
+        throw Refusal(
+            .notReady, "Monitors, incidents and dismissals need `daybook upgrade finish` first.")
+    }
+
+    private static let name: NativeParameter = .path("name", "the monitor's name")
+
+    private typealias MonitorHandler =
+        @Sendable (MonitorRow, inout Request, Span<UInt8>, GatewayState) throws(Refusal) ->
+        RequestPlan
+
+    /// Calls `handler` with the monitor that the path names, or responds with 404.
+    private static func withMonitor(_ handler: @escaping MonitorHandler) -> Route.Handler {
+        { request, bytes, state, _ throws(Refusal) in
+            try requireMonitors(state)
+            let name: String = String(decoding: try request.pathParameter(bytes), as: UTF8.self)
+            guard let row = state.directory?.monitors.monitor(named: name) else {
+                return .respond(MonitorResponse.notFound(request.id))
+            }
+            return try handler(row, &request, bytes, state)
+        }
+    }
+
+    /// Sends the command, then responds with the monitor.
+    private static func plan(
+        _ change: MonitorChange, of name: String, auditedAs action: String,
+        details: [UInt8] = AuditRecord.noDetails, _ request: inout Request, _ bytes: Span<UInt8>
+    ) -> RequestPlan {
+        let reveal: CommandPlan.Reveal = .monitor(name, at: request.time.wall)
+        return .command(
+            request.command(
+                .directory(.monitor(change)), auditedAs: action, subject: name, details: details,
+                bytes, reveal: reveal))
+    }
+
+    private static func endOfMuting(
+        _ request: inout Request, _ bytes: Span<UInt8>
+    ) throws(Refusal) -> Timestamp {
+        try request.readKnownMembers(bytes)
+        let text: String = request.parameters.text(.until) ?? ""
+        try request.parameters.validate()
+        guard let until = RequestedQuery.parse(text) else {
+            let detail: String = "a time with an offset, such as 2026-11-24T10:00:00Z"
+            throw Refusal.judging([ParameterFault("until", .notATime, detail)])
+        }
+        guard until > request.time.wall else {
+            let detail: String = "a time in the future; it is \(RFC3339.text(request.time.wall))"
+            throw Refusal.judging([ParameterFault("until", .notAllowed, detail)])
+        }
+        return until
+    }
+}
+
+extension IndexRequest {
+    /// For a report that responds with what it has after a minute.
+    fileprivate static var timeLimited: IndexRequest {
+        var request: IndexRequest = IndexRequest()
+        request.seconds = 60
+        return request
+    }
+}
