@@ -113,6 +113,8 @@ struct ErasedQuotes {
             sparedRecords[name, default: []].append(page.text("sequence", holder))
         case "record": keptRecords[name, default: []].append(page.text("sequence", holder))
         case "sink": notes.append("the sink \(name): delete or update it, then repeat this command")
+        case "monitor":
+            notes.append("the monitor \(name): delete or update it, then repeat this command")
         case "subscription":
             let owner: String =
                 page.member("application", holder).map { _ in

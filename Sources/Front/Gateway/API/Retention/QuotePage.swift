@@ -18,6 +18,14 @@ package struct QuotePage: Sendable {
         var isSpared: Bool = false
     }
 
+    /// A subscription, sink or monitor in force whose conditions have the text.
+    struct Watcher: Sendable {
+        let kind: String
+        let name: String
+        var application: String = ""
+        let createdAt: Timestamp
+    }
+
     private(set) var erasable: [QuotingRecord] = []
     private(set) var notifications: [UInt64] = []
     private var remaining: [Holder] = []
@@ -28,9 +36,9 @@ package struct QuotePage: Sendable {
 
     init(canErase: Bool) { self.canErase = canErase }
 
-    /// Takes the rows that fit into one order. `live` are the subscriptions that have the text.
+    /// Takes the rows that fit into one order.
     mutating func take(
-        _ slice: Slice, _ text: QuotedText, live: [SubscriptionRow], applications: Set<String>
+        _ slice: Slice, _ text: QuotedText, live: [Watcher], applications: Set<String>
     ) {
         next = slice.head.next < slice.head.end ? slice.head.next : nil
         var byteCount: Int = 0
@@ -38,7 +46,7 @@ package struct QuotePage: Sendable {
             guard
                 let record = QuotingRecord(Array(row), containing: text, applications: applications)
             else { continue }
-            // The record of a live subscription stays as long as the subscription.
+            // The record of its creation stays as long as the watcher has the text.
             let isLive: Bool = live.contains {
                 $0.name == record.subject && RFC3339.text($0.createdAt) == record.recordedAt
             }
@@ -59,15 +67,10 @@ package struct QuotePage: Sendable {
 
     /// Adds what the directory has of the text.
     mutating func take(
-        _ directory: Directory, _ text: QuotedText, live: [SubscriptionRow], showsUsers: Bool
+        _ directory: Directory, _ text: QuotedText, live: [Watcher], showsUsers: Bool
     ) {
         func has(_ texts: [String]) -> Bool { texts.contains { text.isFound(in: Array($0.utf8)) } }
-        for row in live {
-            remaining.append(
-                row.sink == nil
-                    ? Holder(kind: "subscription", name: row.name, application: row.application)
-                    : Holder(kind: "sink", name: row.name))
-        }
+        remaining += live.map { Holder(kind: $0.kind, name: $0.name, application: $0.application) }
         if has(Self.texts(of: directory.mail.rules)) {
             remaining.append(Holder(kind: "alert-rules", name: "rules"))
         }
@@ -133,6 +136,7 @@ package struct QuotePage: Sendable {
             "kind",
             .words([
                 "record", "subscription", "sink", "alert-rules", "notification", "role", "user",
+                "monitor",
             ])),
         .required("name", .text()), .optional("application", .text()),
         .optional("sequence", .integer()), .optional("awaits_upgrade", .flag),

@@ -96,12 +96,8 @@ package struct QuoteSearch: Sendable {
 
     private func page(of slice: Slice, _ state: GatewayState) -> QuotePage {
         let applications: Set<String> = Set((state.directory?.applications ?? []).map(\.slug))
-        let live: [SubscriptionRow] = (state.directory?.subscriptions ?? []).filter { row in
-            let texts: [String] =
-                [row.term] + QuotingRecord.quotations(inFilters: row.filters, applications)
-                + QuotingRecord.quotations(inQuery: row.query, for: text, applications)
-            return texts.contains { text.isFound(in: Array($0.utf8)) }
-        }
+        let live: [QuotePage.Watcher] =
+            state.directory.map { watchers(in: $0, applications) } ?? []
         var page: QuotePage = QuotePage(canErase: state.logRules >= .v4)
         page.take(slice, text, live: live, applications: applications)
         if page.next == nil, let directory = state.directory {
@@ -111,5 +107,31 @@ package struct QuoteSearch: Sendable {
             page.take(directory, text, live: live, showsUsers: showsUsers)
         }
         return page
+    }
+
+    private func watchers(
+        in directory: Directory, _ applications: Set<String>
+    ) -> [QuotePage.Watcher] {
+        func has(_ texts: [String], queries: [String]) -> Bool {
+            let quoted: [String] = queries.flatMap {
+                QuotingRecord.quotations(inQuery: $0, for: text, applications)
+            }
+            return (texts + quoted).contains { text.isFound(in: Array($0.utf8)) }
+        }
+        var found: [QuotePage.Watcher] = []
+        for row in directory.subscriptions {
+            let values: [String] = QuotingRecord.quotations(inFilters: row.filters, applications)
+            guard has([row.term] + values, queries: [row.query]) else { continue }
+            found.append(
+                QuotePage.Watcher(
+                    kind: row.sink == nil ? "subscription" : "sink", name: row.name,
+                    application: row.sink == nil ? row.application : "", createdAt: row.createdAt))
+        }
+        for row in directory.monitors.monitors
+        where has([], queries: [row.definition.rule.query, row.definition.rule.failedQuery]) {
+            found.append(
+                QuotePage.Watcher(kind: "monitor", name: row.name, createdAt: row.createdAt))
+        }
+        return found
     }
 }

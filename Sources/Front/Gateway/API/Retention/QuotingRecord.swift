@@ -7,8 +7,13 @@ struct QuotingRecord: Sendable {
     /// Records of looking at events. All others are the trail of who changed what, and stay.
     private static let erasableActions: Set<String> = [
         "events/export", "events/replay", "audit_events_fmp/index", "audit_events_fmp/counts",
-        "subscriptions/create", "sinks/create", "sinks/update",
+        "subscriptions/create", "sinks/create", "sinks/update", "monitors/create",
+        "monitors/update",
     ]
+
+    /// Parameters that hold a query, and those that hold a plain text to look for.
+    private static let queryParameters: Set<String> = ["q", "query", "failed_query"]
+    private static let termParameters: Set<String> = ["search.term", "search"]
 
     /// The parameters of reads, by action. Release 0.2.0 also recorded any others, which it ignored.
     private static let knownParameters: [String: Set<String>] = [
@@ -64,7 +69,7 @@ struct QuotingRecord: Sendable {
         let isSelected: Bool = text.selects(quotations)
         isErasable = isSelected
         isSpared = isQuoted && !isSelected
-        let address: String = json.string("address", of: details)
+        let address: String = json.receivers(in: details)
         summary = Self.summary(
             sequence,
             [
@@ -145,6 +150,14 @@ struct QuotingRecord: Sendable {
             return document.member(name, of: object, in: bytes.span)
         }
 
+        /// Where a sink or a monitor sent to: its address, or its targets. It stays in the summary.
+        func receivers(in details: Int) -> String {
+            guard let targets = member("targets", of: details) else {
+                return string("address", of: details)
+            }
+            return strings(in: targets).joined(separator: ", ").cut(toBytes: 2_048)
+        }
+
         /// All strings in a value, without the names of members.
         func strings(in node: Int) -> [String] {
             let isObject: Bool = document.kind(node) == .object
@@ -168,8 +181,8 @@ struct QuotingRecord: Sendable {
             -> [String]
         {
             parameters(in: details).flatMap { (name, values) -> [String] in
-                if name == "search.term" { return values }
-                if name == "q" {
+                if QuotingRecord.termParameters.contains(name) { return values }
+                if QuotingRecord.queryParameters.contains(name) {
                     return values.flatMap {
                         QuotingRecord.quotations(inQuery: $0, for: text, applications)
                     }
