@@ -72,7 +72,7 @@ package struct Restored: Equatable, Sendable {
         package let rewound: [SubscriptionRow]
         /// The names of all sinks, whose secrets are not in the log.
         package let sinks: [String]
-        /// The names of the chat targets of alert rules, likewise.
+        /// The names of the chat targets of alert rules and monitors, likewise.
         package let targets: [String]
         /// Tokens that were valid and are void now.
         package let voidedTokens: Int
@@ -98,7 +98,9 @@ package struct Restored: Equatable, Sendable {
             self.compacted = compacted
             rewound = directory.subscriptions.filter { $0.position > end }
             sinks = directory.subscriptions.filter { $0.sink != nil }.map(\.name).sorted()
-            let recipients: [String] = directory.mail.rules.alerts.flatMap(\.recipients)
+            let recipients: [String] =
+                directory.mail.rules.alerts.flatMap(\.recipients)
+                + directory.monitors.monitors.flatMap(\.definition.delivery.targets)
             targets = Set(recipients.compactMap { ChatTarget($0)?.name }).sorted()
             voidedTokens = keepsTokens ? 0 : directory.tokens.count { $0.revokedAt == nil }
             droppedMails = directory.mail.owed.count

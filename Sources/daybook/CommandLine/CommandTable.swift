@@ -6,6 +6,9 @@ enum CommandTable {
             "Events", AppendCommand.commands, ReplayCommand.commands, ExportCommand.commands,
             HistoryCommand.commands, SearchCommand.commands, ReportCommand.commands),
         group(
+            "Scripts and monitors", ScriptsCommand.commands, DismissCommand.commands,
+            MonitorCommand.commands, IncidentCommand.commands),
+        group(
             "Access", LoginCommand.commands, TokenCommand.commands, UserCommand.commands,
             RoleCommand.commands, ApplicationCommand.commands, CanCommand.commands),
         group(
@@ -23,14 +26,15 @@ enum CommandTable {
             MemberCommand.commands, SettingsCommand.commands, UpgradeCommand.commands),
         group(
             "Servers", SetupCommand.commands, ServerCommandTable.commands, ConfigCommand.commands,
-            TLSCommand.commands,
-            VersionCommand.commands),
+            TLSCommand.commands, DemoCommand.commands, VersionCommand.commands),
     ]
     static let commands: [Command] = groups.flatMap(\.commands)
 
-    /// The command that `words` begin with, by its name or an alias.
+    /// The command that `words` begin with, by its name or an alias. `scripts dismiss` goes before
+    /// `scripts`.
     static func find(_ words: [String]) -> Command? {
-        commands.first { $0.spellings.contains { words.starts(with: $0) } }
+        commands.filter { $0.spellings.contains { words.starts(with: $0) } }
+            .max { $0.words.count < $1.words.count }
     }
 
     private static func group(
