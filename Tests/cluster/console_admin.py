@@ -7,13 +7,16 @@ Tests/cluster/console_admin.py [--pictures DIR]
 from __future__ import annotations
 
 import argparse
-import shutil
+import contextlib
 import sys
+import tempfile
 from pathlib import Path
 
 from playwright.sync_api import expect, sync_playwright
 from support import console_retention, console_setup
-from support.console_visit import Visit
+from support.console_browser import find_chromium
+from support.console_visit import Screens, Visit
+from support.expiry import ExpiryCluster
 from support.harness import Suite
 from support.restorable import restorable
 from support.wire import equal
@@ -25,7 +28,7 @@ def main() -> int:
     options = parser.parse_args()
     suite = Suite()
     expect.set_options(timeout=60_000)
-    program = next((path for name in ("chromium", "google-chrome") if (path := shutil.which(name))), None)
+    program = find_chromium()
     if program is None:
         suite.skip("the console in a browser", "chromium is not installed")
         return int(suite.finish())
@@ -39,6 +42,13 @@ def main() -> int:
                     with suite.check(name):
                         check(visit)
                 errors += visit.errors
+        with (
+            suite.check("three nodes expire what was previewed, and a silent one is named until it is back"),
+            tempfile.TemporaryDirectory(prefix="daybook-") as directory,
+            contextlib.closing(ExpiryCluster(Path(directory), 3, ())) as cluster,
+        ):
+            cluster.create()
+            console_retention.three_nodes(Screens(browser, cluster.port, options.pictures), cluster)
         browser.close()
     with suite.check("no page had an error"):
         equal(errors, [], "errors")

@@ -6,9 +6,11 @@ import json
 import re
 import time
 
-from playwright.sync_api import Page, Route, expect
+from playwright.sync_api import Page, expect
 
-from support.console_visit import Visit, press, row_with
+from support.console_visit import Screens, Visit, press, row_with
+from support.expiry import ExpiryCluster
+from support.harness import until
 from support.wire import equal, event, holds
 
 STOP = "2030-01-01T00:00:00Z"
@@ -85,7 +87,7 @@ def case_holds(visit: Visit) -> None:
         equal([(c["name"], c["recorded_since"]) for c in cases], [("4711", "2020-02-29T23:00:00.000000Z")], "cases")
 
         preview(page, ids="pay-1")
-        expect(page.get_by_role("dialog")).to_contain_text("cannot tell which events that covers")
+        expect(page.get_by_role("dialog")).to_contain_text("cannot tell which events are covered")
         confirm(page, 1)
         expect(page.locator("#result")).to_have_text("0 of 1 event erased.")
         expect(page.get_by_role("dialog")).to_contain_text("legal hold for case 4711")
@@ -162,7 +164,7 @@ def by_query(visit: Visit) -> None:
 
         visit.add_user("erika@example.com")
         preview(page, query="erika@example.com")
-        expect(page.get_by_role("dialog")).to_contain_text("The text stays in the user")
+        expect(page.get_by_role("dialog")).to_contain_text("The text stays in the user erika@example.com")
         server.ask("GET", "/v1/export?search.term=erika@example.com")
         confirm(page, 2)
         expect(page.get_by_role("dialog")).to_contain_text("more than the preview showed")
@@ -180,7 +182,7 @@ def failures(visit: Visit) -> None:
         press(page, "Cancel")
         page.route("**/erasures/matches*", lambda route: route.fulfill(body='{"unique_id":"fragile","sequence":1}\n{"uni'))
         preview(page, query="fragile")
-        expect(page.get_by_role("alert")).to_contain_text("The preview is incomplete")
+        expect(page.get_by_role("alert")).to_contain_text("no complete preview")
         expect(page.locator("button.danger")).to_have_count(0)
         press(page, "Cancel")
 
@@ -188,19 +190,6 @@ def failures(visit: Visit) -> None:
         preview(page, ids="fragile")
         confirm(page, 1)
         expect(page.get_by_role("dialog")).to_contain_text("Up to 1 more may be erased")
-        press(page, "Close")
-
-        def add_silent_node(route: Route) -> None:
-            status = visit.server.call("GET", "/v1/cluster")
-            status["nodes"].append({"id": 2, "reachable": False, "role": "down"})
-            route.fulfill(json=status)
-
-        page.route("**/v1/cluster", add_silent_node)
-        preview(page, ids="fragile")
-        confirm(page, 1)
-        expect(page.locator("#files")).to_contain_text("files of the nodes that answer")
-        expect(page.locator("#files")).to_contain_text("Node 2 does not answer and may still have the bytes")
-        page.unroute_all(behavior="ignoreErrors")
 
 
 def application_administrator(visit: Visit) -> None:
@@ -266,7 +255,7 @@ def setting(visit: Visit) -> None:
         page.get_by_label("planoorder").fill("30")
         visit.look(page, "setting")
         press(page, "Preview")
-        expect(page.locator("#preview")).to_contain_text("0 revisions would be removed now")
+        expect(page.locator("#preview")).to_contain_text("Nothing would be removed now")
         visit.look(page, "setting-preview")
         equal(current(), (None, None, []), "the setting after a preview")
         page.get_by_label("I understand").check()
@@ -291,13 +280,43 @@ def setting(visit: Visit) -> None:
         equal(current(), (None, None, []), "the setting after its removal")
 
 
+def three_nodes(screens: Screens, cluster: ExpiryCluster) -> None:
+    cluster.post("old-1", "old-2", "old-3", "old-held")
+    cluster.call("POST", "/v1/holds", {"unique_id": "old-held", "reason": "audit"})
+    cluster.advance(40)
+    cluster.post("recent", "private")
+    with screens.page(cluster.token, "#/retention") as page:
+        press(page, "Compact once")
+        page.get_by_role("radio", name="Expire old events").check()
+        page.get_by_label("Days to keep").fill("30")
+        press(page, "Preview")
+        expect(page.locator("#preview")).to_contain_text("3 revisions would be removed now: 3 expired, 0 reduced")
+        page.get_by_label("I understand").check()
+        press(page, "Remove 3 revisions")
+        expect(page.locator("#result")).to_contain_text("is complete: 3 expired, 0 reduced")
+        equal(cluster.ids(), ["old-held", "recent", "private"], "what is left")
+        press(page, "Close")
+
+        follower = next(node["id"] for node in cluster.running_nodes() if node["role"] == "follower")
+        cluster.kill(follower)
+        until(lambda: not all(node["reachable"] for node in cluster.status()["nodes"]), 60, "the node is missed")
+        preview(page, ids="private")
+        confirm(page, 1)
+        expect(page.locator("#files")).to_contain_text("files of the nodes that answer")
+        expect(page.locator("#files")).to_contain_text(f"Node {follower} does not answer and may still have")
+        screens.look(page, "erased-silent")
+        cluster.start(follower)
+        expect(page.locator("#files")).to_contain_text(GONE)
+    equal(screens.errors, [], "errors")
+
+
 CHECKS = {
     "an event is held and released, and a mistyped id is pointed out": event_holds,
     "a case hold is counted, and refuses an erasure by its name": case_holds,
     "an event is erased only after its confirmation, and is called gone when no file has it": one_event,
     "a list erases what its preview showed, also if a hold is released meanwhile": listed_events,
     "a query previews what the command does, and erases no later event or record": by_query,
-    "an incomplete preview, a lost response and a silent node are named": failures,
+    "an invalid query, an incomplete preview and a lost response are named": failures,
     "an application's administrator erases there, and is told what was not searched": application_administrator,
     "a compaction removes what it previewed, and names a reader that lags": compaction,
     "the retention setting is previewed, stored and removed, and overwrites no newer one": setting,

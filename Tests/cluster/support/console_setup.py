@@ -156,6 +156,12 @@ def users(visit: Visit) -> None:
         press(page, "Make a token")
         expect(page.get_by_role("radio")).to_have_count(4)
         expect(page.get_by_label("Administer")).to_have_count(0)
+    role = {"application": "planox2", "slug": "support", "permissions": ["users/index", "users/update"]}
+    visit.server.call("POST", "/api/v1/roles/create", role)
+    visit.add_user("sam@example.com", roles=["planox2/support"])
+    with visit.page(visit.log_in("sam@example.com"), "#/people") as page:
+        press(row_with(page, "sam@example.com"), "Change")
+        expect(page.get_by_label("New password")).to_be_visible()
 
 
 def presets(visit: Visit) -> None:

@@ -20,10 +20,12 @@ DESKTOP = (1280, 900)
 PHONE = (390, 844)
 
 
-class Visit:
-    def __init__(self, browser: Browser, server: Restorable, pictures: Path | None) -> None:
+class Screens:
+    """The pages of the gateway at `port`."""
+
+    def __init__(self, browser: Browser, port: int, pictures: Path | None) -> None:
         self.browser = browser
-        self.server = server
+        self.port = port
         self.pictures = pictures
         self.errors: list[str] = []
 
@@ -42,7 +44,7 @@ class Visit:
             context.close()
 
     def address(self, fragment: str) -> str:
-        return f"{self.server.url}/console/{fragment}"
+        return f"http://127.0.0.1:{self.port}/console/{fragment}"
 
     def look(self, page: Page, name: str) -> None:
         """The screen is accessible, and fits a phone."""
@@ -62,6 +64,14 @@ class Visit:
     def save(self, page: Page, name: str) -> None:
         if self.pictures:
             page.screenshot(path=self.pictures / f"admin-{name}.png")
+
+
+class Visit(Screens):
+    """The same for one server, with requests that check what the pages did."""
+
+    def __init__(self, browser: Browser, server: Restorable, pictures: Path | None) -> None:
+        super().__init__(browser, server.port, pictures)
+        self.server = server
 
     def ask(self, token: str, target: str, body: object = None) -> Answer:
         content = b"" if body is None else json.dumps(body).encode()

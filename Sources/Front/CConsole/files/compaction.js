@@ -7,6 +7,7 @@ import { make, plural, say } from "./dom.js";
 import { checkbox, field, formDialog, notes, radios, select, showFields } from "./forms.js";
 import { previewDialog } from "./preview.js";
 import { followCluster, uncheckedNodes } from "./settling.js";
+import { size } from "./space.js";
 
 /** @typedef {import("./api.js").Row} Row @typedef {import("./preview.js").Report} Report */
 
@@ -42,7 +43,7 @@ export function scheduleText({ policy, every_seconds: seconds, periods = [] }) {
 function policyFields(policy, forExpiry) {
   const [kind, count = "365"] = policy.split(":");
   const choice = radios("policy", "Policy", POLICIES, kind);
-  const days = field("days", "Days to keep, counted from the recording", count, { ...DAYS, required: true });
+  const days = field("days", "Days to keep after recording", count, { ...DAYS, required: true });
   const choose = (/** @type {string} */ value) => {
     showFields(days, value !== "latest");
     if (forExpiry) showFields(forExpiry, value === "expire");
@@ -64,8 +65,8 @@ async function dryRun(path, body, report, signal) {
   const removed = total.expired + total.compacted;
   const freed = total.before - total.after;
   return { removed, parts: [
-    make("p", { id: "preview" }, make("b", null, `${plural(removed, "revision")} would be removed now`), `: ${removalText(total.expired, total.compacted)}. `,
-      `${total.kept.toLocaleString("en")} would stay, administrative events included. `, freed > 0 && `That frees ${freed.toLocaleString("en")} of ${plural(total.before, "byte")} in the leader's segments.`),
+    make("p", { id: "preview" }, make("b", null, `${removed ? plural(removed, "revision") : "Nothing"} would be removed now`), removed ? `: ${removalText(total.expired, total.compacted)}. ` : ". ",
+      `${plural(total.kept, "revision")} would stay, administrative events included. `, removed > 0 && freed > 0 && `That frees ${size(freed)} of ${size(total.before)} in the leader's segments.`),
     notes(await previewWarnings(body.policy, signal), "warn"),
     notes(["Held events stay.", body.policy.startsWith("expire") && "Old logins, recorded reads and exports expire too, and are counted here.",
       total.erased > 0 && `The bytes of ${plural(total.erased, "erased revision")} leave the files anyway, and are not counted.`,
@@ -80,7 +81,7 @@ export function compactOnce(pageSignal) {
   return previewDialog("Compact once", policyFields("latest"), async (given, report, signal) => {
     const policy = readPolicy(given);
     const { removed, parts } = await dryRun("/v1/compactions", { policy, dry_run: true }, report, signal);
-    const lead = make("p", null, `Once, ${policyText(policy)} (${policy}). Applications' shorter periods do not apply.`);
+    const lead = make("p", null, `In this run, ${policyText(policy)} (${policy}).`, policy.startsWith("expire") && " Applications' shorter periods do not apply.");
     if (!removed) return { parts: [lead, ...parts] };
     return { parts: [lead, ...parts], action: {
       label: `Remove ${plural(removed, "revision")}`,
@@ -160,7 +161,8 @@ export async function changeSetting(pageSignal) {
     const change = make("dl", null, make("dt", null, "Now"), make("dd", null, scheduleText(current)), make("dt", null, "New"), make("dd", null, scheduleText(setting)));
     return { parts: [change, ...parts], action: {
       label: "Store the setting",
-      fields: [checkbox("agrees", `I understand that the first run begins at once and removes ${plural(removed, "revision")} for good, and that later runs remove more`, false, { required: true })],
+      fields: [checkbox("agrees", removed ? `I understand that the first run removes ${plural(removed, "revision")} at once and for good, and later runs more`
+        : "I understand that each run removes revisions for good, without asking again", false, { required: true })],
       run: async () => {
         await requireUnchanged(current);
         await ask("/v1/retention", { body: { ...setting, confirm: true } });

@@ -1,6 +1,6 @@
 // The cluster's own records that quote an erased text: which can be erased, and what keeps the text.
 
-import { Refusal, ask } from "./api.js";
+import { Refusal, ask, call } from "./api.js";
 import { plural } from "./dom.js";
 
 /**
@@ -17,6 +17,8 @@ import { plural } from "./dom.js";
 
 /** Records of one action that are named by their sequence. */
 const NAMED_LIMIT = 5;
+/** Users whose address is looked up. The others are named by their id. */
+const NAMED_USERS = 20;
 
 /**
  * Searches the records, and with a reason erases those that can be erased.
@@ -42,6 +44,10 @@ export async function searchRecords(query, reason, signal) {
     quotes.logIndex = Math.max(quotes.logIndex, page.log_index ?? 0);
     from = page.next;
   }
+  // The gateway names users by their ids, which the page People does not show.
+  for (const user of quotes.remaining.filter(({ kind }) => kind === "user").slice(0, NAMED_USERS)) {
+    user.name = await call("users/read", { id: user.name }, signal).then(({ email }) => email, () => user.name);
+  }
   return quotes;
 }
 
@@ -59,6 +65,7 @@ function holderText({ kind, name, application }) {
   const texts = {
     sink: `the sink ${name}: delete or update it with \`daybook sink\`, then erase again`,
     subscription: `the subscription ${name}${application ? ` of ${application}` : ""}: delete it with \`daybook subscription delete\`, then erase again`,
+    monitor: `the monitor ${name}: delete or change it on the page Monitors, then erase again`,
     "alert-rules": "the alert rules: change them, then erase again",
     role: `the name of the role ${application}/${name}, which cannot be erased`,
     user: `the user ${name}: delete the user on the page People, then erase again`,

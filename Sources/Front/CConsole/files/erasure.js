@@ -71,7 +71,8 @@ async function preview(given, report, signal) {
   const missing = listed.filter((id) => !events.has(id));
   const parts = [
     make("p", { id: "preview" }, make("b", null, plan.ids.length ? `${plural(plan.ids.length, "event")} would be erased` : "No event would be erased"),
-      !plan.ids.length ? "." : query ? `, with all revisions (${revisions.toLocaleString("en")} matching).` : `, with ${plural(revisions, "revision")}.`, records && ` The text is also erased from ${records}.`),
+      !plan.ids.length ? "." : query ? `, with all revisions (${revisions.toLocaleString("en")} matching).` : `, with ${plural(revisions, "revision")}.`, records && ` Also erased, whole: ${records}.`),
+    query && make("p", null, "Query: ", make("code", null, query)),
     idList("Events that would be erased", plan.ids, true), idList("Under a legal hold, and not erased", plan.held, true), idList("Not found, or erased already", missing, false),
     records && lineList("Administrative records that would be erased", quotes?.records.map((row) => `${whole(row.recorded_at)}: ${row.action} by ${row.written_by} (sequence ${row.sequence})`) ?? []),
     notes([...previewWarnings(plan, cluster, authority), ...keptRecords(plan, plan.held.length > 0), ...quotes ? remainingTexts(quotes) : []], "warn"),
@@ -80,6 +81,7 @@ async function preview(given, report, signal) {
   if (!plan.ids.length && !records) return { parts: [...parts, query && notes(["If earlier alert rules had the text, remove it from them with `daybook erase --query`."], "soft")] };
   return { action: confirmation(plan, texts), parts: [...parts, notes([
     "It cannot be undone, and nothing more can be recorded under these unique_ids.",
+    quotes?.canErase && !quotes.unchecked && !plan.held.length && "Earlier versions of the alert rules go too if they have the text. No preview lists them.",
     query ? "Events that begin to match after this preview are not erased." : "Only the events go. If an id is personal data, erase it from the cluster's own records with `daybook erase --search`.",
     OTHER_COPIES], "soft")] };
 }
@@ -103,7 +105,7 @@ function previewWarnings(plan, { compaction }, authority) {
   return [!authority.reachesAll("events/replay") && `Only the events of ${who().application} were searched.`,
     mayBeHeld && authority.reachesAll("events/replay") && !authority.reachesAll("audit_events_fmp/erase") && `This list may have events of other applications than ${who().application}. ${refusal}`,
     mayBeHeld && !may("holds/index") && compaction?.holds !== 0 && `You may not list legal holds, so this preview cannot tell which events are held. ${refusal}`,
-    mayBeHeld && compaction?.case_holds > 0 && `The cluster has ${plural(compaction.case_holds, "case hold")}, and this preview cannot tell which events that covers. ${refusal}`];
+    mayBeHeld && compaction?.case_holds > 0 && `The cluster has ${plural(compaction.case_holds, "case hold")}, and this preview cannot tell which events are covered. ${refusal}`];
 }
 
 /** @param {string} title @param {string[]} all @param {(line: string) => import("./dom.js").Child} [render] */
@@ -120,6 +122,7 @@ const idList = (title, ids, exist) => lineList(title, ids, (id) => (exist ? make
 /** @param {Plan} plan @param {string[]} texts that the query quotes @returns {import("./preview.js").Action} */
 function confirmation(plan, texts) {
   const count = plan.ids.length;
+  let warnedReason = "";
   return {
     label: count ? `Erase ${plural(count, "event")}` : "Erase the records",
     fields: [reasonField(), field("count", `To confirm, type the number of events: ${count}`, "", { required: true, inputmode: "numeric", autocomplete: "off" })],
@@ -127,7 +130,10 @@ function confirmation(plan, texts) {
       const reason = String(given.get("reason"));
       if (String(given.get("count")).replace(/[\s,]/g, "") !== String(count)) throw new Error(`That is not ${count}. Nothing was erased.`);
       const quoted = texts.find((text) => text.length > 2 && reason.toLowerCase().includes(text.toLowerCase()));
-      if (quoted) throw new Error(`The reason contains "${quoted}", which would stay in the log for good. Nothing was erased.`);
+      if (quoted && reason !== warnedReason) {
+        warnedReason = reason;
+        throw new Error(`The reason contains "${quoted}", which would stay in the log for good. Nothing was erased: change the reason, or confirm again.`);
+      }
       const result = await eraseEvents(plan, reason, report);
       if (!result.failure) await eraseRecords(plan, reason, result);
       // The dialog may be gone by now.
@@ -206,7 +212,7 @@ async function follow(plan, result, report, signal) {
   const files = make("div", { id: "files" });
   const hasRemoved = result.erased > 0 || result.records !== "";
   report(make("p", { id: "result" }, make("b", null, `${result.erased.toLocaleString("en")} of ${plural(plan.ids.length, "event")} erased`),
-    result.erased ? `: ${plural(result.revisions, "revision")} ${result.revisions === 1 ? "is" : "are"} hidden from all readers.` : ".", result.records && ` Also erased: ${result.records}.`),
+    result.erased ? `: ${plural(result.revisions, "revision")} ${result.revisions === 1 ? "is" : "are"} hidden.` : ".", result.records && ` Also erased: ${result.records}.`),
   result.failure && make("p", { class: "bad" }, result.failure), files,
   lineList("Refused, and not erased", result.refused), idList("Under a legal hold, and not erased", plan.held, true), notes(result.warnings, "warn"),
   hasRemoved && notes([OTHER_COPIES, "For a signed proof, run `daybook erase UNIQUE_ID --reason TEXT --receipt FILE`. Repeating an erasure is safe."], "soft"));
@@ -225,7 +231,7 @@ async function follow(plan, result, report, signal) {
     const isDone = index !== undefined && hasErased(cluster, state, index);
     const unchecked = uncheckedNodes(state, "the bytes");
     const gone = `What was erased is gone from the files of ${unchecked.length ? "the nodes that answer" : "every node"}${result.warnings.length ? ", but the text may remain elsewhere" : ""}.`;
-    update(isDone && !unchecked.length ? "good" : "", isDone ? gone : pending, [...isDone ? [] : state.waiting, ...unchecked]);
+    update(isDone && !unchecked.length && !result.warnings.length ? "good" : "", isDone ? gone : pending, [...isDone ? [] : state.waiting, ...unchecked]);
     return isDone;
   }, (message) => update("", "It is not known whether the bytes have left the files.", [message]), signal);
 }

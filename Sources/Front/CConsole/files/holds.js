@@ -43,7 +43,7 @@ export async function holdsSection(button, signal) {
   fill(SHOWN_HOLDS);
   return [sectionHead("Holds on events", button("holds/create", "Hold an event", () => holdEvent(""))), list,
     sectionHead("Holds for cases", button("holds/create", "Hold for a case", () => holdCase(signal))),
-    make("div", { id: "cases" }, table(["Case", "Covers", "Stored revisions", "Reason", "Since", ""], cases.map((/** @type {Row} */ hold) => [
+    make("div", { id: "cases" }, table(["Case", "Covers", "Revisions", "Reason", "Since", ""], cases.map((/** @type {Row} */ hold) => [
       hold.name, scopeText(hold), countCell(hold, signal), hold.reason, moment(hold.since),
       button("holds/delete", "Release", () => release("case-holds", hold.name, `Release the hold for case ${hold.name}?`, "its events"))]), "There is no hold for a case."))];
 }

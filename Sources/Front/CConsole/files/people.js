@@ -21,12 +21,12 @@ export async function showPeople(signal) {
   /** @param {string} permission @param {string} text @param {() => Promise<boolean>} act */
   const button = (permission, text, act) => may(permission) && make("button", { onclick: async () => { if (await act()) await showPeople(signal); } }, text);
   show("People", `${plural(users.length, "user")}, ${plural(tokens.length, "token")}${expired ? ` (${expired} expired)` : ""} and ${plural(roles.length, "role")}.`,
-    sectionHead("Users", button("users/create", "Add a user", () => editUser(null, roles, authority))),
+    sectionHead("Users", button("users/create", "Add a user", () => editUser(null, users, roles, authority))),
     table(["E-mail address", "Name", "Records", "Roles", ""], users.map((user) => [
       make("span", null, user.email, user.has_password === false && make("small", { class: "warn remark" }, "no password: cannot log in")),
       [user.first_name, user.last_name].filter(Boolean).join(" "), (user.records ?? []).join(", ") || make("span", { class: "warn" }, "none: may not log in"),
       [user.cluster_administrator ? "administers the cluster" : "", ...user.roles ?? []].filter(Boolean).join(", "),
-      make("span", { class: "actions" }, button("users/update", "Change", () => editUser(user, roles, authority)),
+      make("span", { class: "actions" }, button("users/update", "Change", () => editUser(user, users, roles, authority)),
         user.email !== who().email && button("users/delete", "Delete", () => deleteUser(user)))]), "There are none."),
     sectionHead("Tokens", button("tokens/create", "Make a token", () => makeToken(applications, authority))),
     table(["Name", "Application", "Permissions", "Reaches", "Made", "Expires", ""], tokens.map((token) => [

@@ -1,5 +1,6 @@
 // The dialog of everything that removes events: a form, the server's preview, a confirmation, and the result.
 
+import { Refusal } from "./api.js";
 import { make } from "./dom.js";
 import { actionForm, changeError, errorText, openDialog } from "./forms.js";
 
@@ -18,6 +19,12 @@ import { actionForm, changeError, errorText, openDialog } from "./forms.js";
 
 /** An older preview cannot be confirmed. */
 const PREVIEW_MINUTES = 10;
+
+/** @param {unknown} error */
+function previewError(error) {
+  if (error instanceof Refusal && error.queryError) return `The query is not valid: ${error.queryError.detail}`;
+  return `There is no complete preview, so nothing can be confirmed. ${errorText(error)}`;
+}
 
 /**
  * Resolves when the dialog has closed.
@@ -54,7 +61,7 @@ export async function previewDialog(title, fields, preview, pageSignal, startsAt
         await confirm(action, confirmation);
       }, changeError)
       : make("div", { class: "actions" }, backButton(), closeButton("Close")));
-  }, (error) => `The preview is incomplete, so nothing can be confirmed. ${errorText(error)}`);
+  }, previewError);
 
   stage.append(form);
   const { dialog, closed } = openDialog(title, [stage, status]);

@@ -77,7 +77,7 @@ export async function firstStepsKey() { return storageKey(`first-steps-${(await 
 /** Whether an administrator has come to a cluster without users, and has not declined to create one. */
 async function isFirstVisit() {
   if (!isKnown() || self.kind === "session" || !may("users/create") || !may("users/index")) return false;
-  if ((await settings()).demo === "true" || localStorage.getItem(await firstStepsKey())?.includes("user")) return false;
+  if ((await settings()).demo === "true" || new URLSearchParams(localStorage.getItem(await firstStepsKey()) ?? "").has("user")) return false;
   return call("users/index", { "page.size": 1 }).then((page) => page.results.length === 0, () => false);
 }
 

@@ -24,7 +24,7 @@ const PRESETS = [
   { value: "read", title: "Read and search", hint: "For reports and dashboards. It records nothing.", permissions: READ },
   { value: "both", title: "Post and read", hint: "For a sender that also looks events up.", permissions: [POST, ...READ] },
   { value: "admin", title: "Administer", hint: "Everything in the whole cluster, like the founding token.", permissions: ["*"] },
-  { value: "custom", title: "Custom", hint: "Choose single permissions.", permissions: [] },
+  { value: "custom", title: "Custom", hint: "Choose single permissions on events.", permissions: [] },
 ];
 
 /** @type {[string, string][]} */

@@ -4,6 +4,7 @@ import { call } from "./api.js";
 import { make, plural, say } from "./dom.js";
 import { checkbox, choices, field, formDialog } from "./forms.js";
 import { agreed } from "./lists.js";
+import { who } from "./session.js";
 
 /** @typedef {import("./api.js").Row} Row */
 
@@ -19,11 +20,22 @@ function describe(user) {
 }
 
 /**
- * @param {Row | null} user @param {Row[]} roles @param {import("./directory.js").Authority} authority
+ * An application's `*` gives and takes roles only. A role that names `users/update` changes the rest too.
+ * @param {Row[]} users @param {Row[]} roles
  */
-export function editUser(user, roles, authority) {
+function changesOnlyRoles(users, roles) {
+  const self = users.find((user) => user.email === who().email);
+  const held = roles.filter((role) => role.application === who().application && (self?.roles?.includes(`${role.application}/${role.slug}`) || self?.records?.includes(role.slug)))
+    .flatMap((role) => role.permissions);
+  return held.includes("*") && !held.includes("users/update") && !held.includes("users/*");
+}
+
+/**
+ * @param {Row | null} user @param {Row[]} users @param {Row[]} roles @param {import("./directory.js").Authority} authority
+ */
+export function editUser(user, users, roles, authority) {
   const names = roles.map((role) => `${role.application}/${role.slug}`);
-  const changesAll = !user || authority.reachesAll("users/update");
+  const changesAll = !user || authority.administersCluster || !changesOnlyRoles(users, roles);
   /**
    * The members that the form has.
    * @param {FormData} given @returns {Row}
@@ -36,7 +48,7 @@ export function editUser(user, roles, authority) {
   return formDialog(user ? `Change ${user.email}` : "Add a user", user ? "Change" : "Add", [
     changesAll ? [
       field("email", "E-mail address", user?.email, { type: "email", required: true }),
-      field("first_name", "First name", user?.first_name), field("last_name", "Last name", user?.last_name),
+      make("div", { class: "side-by-side" }, field("first_name", "First name", user?.first_name), field("last_name", "Last name", user?.last_name)),
       field("password", user ? "New password, if it is to change" : "First password, 8 characters or more", "", { type: "password", autocomplete: "new-password", minlength: 8 }),
       choices("records", "Records: each gives the role of its name in every application", RECORDS, user?.records),
     ] : make("p", { class: "soft" }, "Only an administrator of the cluster can change the address, the password and the records."),

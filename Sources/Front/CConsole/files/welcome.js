@@ -70,7 +70,7 @@ function userStep(setup, users) {
   if (administrator) {
     return { ...step, parts: [make("p", null, "Keep the founding token in a safe place: it lets you set a new password if you forget yours. Add colleagues on the page ", make("a", { href: "#/people" }, "People"), ".")] };
   }
-  return { ...step, parts: [make("p", null, "This user administers the whole cluster, so you need the founding token no more for daily work. You are logged in as the user at once."),
+  return { ...step, parts: [make("p", null, "This user administers the whole cluster, so that daily work needs no founding token. The console then logs you in as this user."),
     actionForm([field("email", "E-mail address", "", { type: "email", autocomplete: "username", required: true }),
       make("div", { class: "side-by-side" }, field("first_name", "First name"), field("last_name", "Last name"), newPasswordFields("Password"))],
     buttons(setup, "user", "Create the user"), async (given) => {
@@ -153,7 +153,7 @@ function awaitEvent(application, arrival, controller) {
   follow("application", (row) => { controller.abort(); showEvent(row, arrival); }, (text) => { state.textContent = text; });
   follow("not_application", (row) => {
     elsewhere.textContent = row.application ? `There is an event of ${row.application}, but none of ${application}.`
-      : `There is an event without an application, as an administrator token posts it. Users of ${application} do not see it: post with a token of ${application}.`;
+      : `There is an event without an application: it was posted with an administrator token. Users of ${application} do not see it: post with a token of ${application}.`;
   }, () => {});
 }
 
@@ -165,5 +165,6 @@ function showEvent(row, arrival) {
     make("div", { class: "actions" }, may("audit_events_fmp/index") && make("a", { class: "button", href: "#/scripts" }, "Show the scripts"),
       make("a", { class: "button", href: `#/event/${encodeURIComponent(row.unique_id)}` }, "Open the event"),
       may("users/create") && make("a", { class: "button", href: "#/people" }, "Add colleagues")));
+  arrival.scrollIntoView({ block: "nearest" });
   arrival.closest("details")?.querySelector("summary span")?.replaceWith(make("span", { class: "good" }, `${row.application} has events`));
 }
