@@ -1,5 +1,6 @@
 import JSON
 import Linux
+import Records
 
 /// `daybook token create | list | delete`.
 enum TokenCommand {
@@ -15,13 +16,15 @@ enum TokenCommand {
                     "events it can access: own (its application's) or all (default: as the role "
                         + "`application`)"),
                 .value(
+                    "expires", "WHEN", "a time, or how long it lasts, such as 90d (default: never)"),
+                .value(
                     "out", "FILE",
                     "write the secret to a new file with mode 0600 instead of printing it"), .json,
             ],
             examples: [
                 "daybook token create --application planoorder --name imports --out imports.token",
                 "daybook token create --application planox2 --permission audit_events_fmp/create",
-                "daybook token create --application planox2 --name reports --reach all",
+                "daybook token create --application planox2 --name reports --reach all --expires 90d",
                 "daybook token create --kind admin --name second --out second.token",
             ], run: create),
         Command(
@@ -57,6 +60,12 @@ enum TokenCommand {
                     + "`daybook token delete \(id)`"
             )
         }
+        guard arguments.value("expires") == nil || answer.member("expires_at", data) != nil else {
+            throw CommandFailure(
+                .refused,
+                "token \(id) was created without an expiry, because the gateway runs an older "
+                    + "release: revoke it with `daybook token delete \(id)`")
+        }
         try hand(over: String(secret.dropFirst().dropLast()), id: id, path, arguments)
         if arguments.value("kind") == "admin", arguments.all("permission").isEmpty {
             StandardStream.error.write(
@@ -72,7 +81,7 @@ enum TokenCommand {
             [
                 ("ID", "id"), ("KIND", "kind"), ("APPLICATION", "application"), ("NAME", "name"),
                 ("CREATED", "created_at"), ("MADE BY", "made_by"), ("REVOKED", "revoked_at"),
-                ("REACH", "reach"), ("PERMISSIONS", "permissions"),
+                ("REACH", "reach"), ("PERMISSIONS", "permissions"), ("EXPIRES", "expires_at"),
             ])
     }
 
@@ -101,12 +110,25 @@ enum TokenCommand {
         object.member("kind", kind, to: &body)
         if let application { object.member("application", application, to: &body) }
         if let name = arguments.value("name") { object.member("name", name, to: &body) }
+        if let text = arguments.value("expires") {
+            object.member("expires_at", try expiry(text), to: &body)
+        }
         if let reach = try Flag.reach(arguments) { object.member("reach", reach, to: &body) }
         if case let permissions = arguments.all("permission"), !permissions.isEmpty {
             object.member("permissions", permissions, to: &body)
         }
         object.close(to: &body)
         return body
+    }
+
+    /// A length of time counts from now. The gateway reads anything else as a time.
+    private static func expiry(_ text: String) throws(UsageError) -> String {
+        guard !text.isEmpty else { throw UsageError("--expires takes a time, or such as 90d") }
+        guard let seconds = try? ScheduleInterval.seconds(text, flag: "expires") else {
+            return text
+        }
+        let now: Int64 = Clock.wallMicroseconds() / 1_000_000
+        return RFC3339.text(Timestamp(microseconds: (now + Int64(seconds)) * 1_000_000))
     }
 
     /// Shows the secret, or writes it where it is not seen.

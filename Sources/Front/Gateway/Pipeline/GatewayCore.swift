@@ -229,6 +229,7 @@ package struct GatewayCore {
     ) throws(Refusal) -> Credential {
         let token: [UInt8] = try Authenticator.token(head, bytes, for: route, parameters)
         let credential: Credential = try authenticator.identify(token, at: time, state)
+        if let expiry = credential.expiresAt, expiry <= time.wall { throw .tokenExpired(expiry) }
         credentialID = credential.id
         if let source, !source.isExempt {
             try features.rateLimits.judge(token: credential.id, at: time.now)

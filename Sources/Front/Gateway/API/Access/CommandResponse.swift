@@ -46,6 +46,10 @@ package enum CommandResponse {
             NotificationJSON.append(notification, to: &output)
         } else if case .rules = reveal, let rules = state.directory?.mail.rules {
             MailJSON.append(rules, to: &output)
+        } else if case .created(let id) = reply, case .token(let text) = reveal,
+            let expiry = state.directory?.token(id)?.expiresAt
+        {
+            TokenJSON.appendCreated(id, text: text, expiresAt: expiry, to: &output)
         } else {
             var secret: String?
             if case .token(let text) = reveal { secret = text }

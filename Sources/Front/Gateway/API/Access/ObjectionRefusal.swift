@@ -39,6 +39,7 @@ extension Refusal {
         case .unknownNotification: self = Self.fault("id", .unknownID, "no such notification")
         case .unknownSubscription:
             self = Self.fault("name", .unknownID, "no such subscription or sink")
+        case .unknownMonitor: self = Self.fault("name", .unknownID, "no such monitor")
         case .malformed: self = Self.fault("rules", .unrecognized, "rules that can be read")
         case .needed:
             self = Self.fault("id", .notAllowed, "without it nothing could be deployed again")

@@ -44,7 +44,8 @@ struct Authenticator {
         guard let digest, ConstantTime.equal(state.hash.hash(token.secret), digest) else {
             throw Refusal(.invalidToken)
         }
-        let credential = Credential(authority, session: session, text: text)
+        var credential = Credential(authority, session: session, text: text)
+        credential.expiresAt = directory.token(token.id)?.expiresAt
         checkedTokens.remember(text, credential)
         return credential
     }

@@ -21,7 +21,9 @@ package enum Authorization {
     ) throws(Refusal) {
         if !isStale, state.isSilent(at: time.now) { throw .silence }
         switch state.directory?.standing(of: id, at: time.wall) {
-        case .expired: throw Refusal(.sessionExpired)
+        case .expired:
+            throw state.directory?.token(id)?.expiresAt.map(Refusal.tokenExpired)
+                ?? Refusal(.sessionExpired)
         case .usable: break
         case .unknown, nil: throw Refusal(.invalidToken)
         }
@@ -106,6 +108,10 @@ extension Refusal {
     /// An administrator decides when the user is let in.
     static let keptOut: Refusal = Refusal(
         .permissionDenied, "This user has no record. An administrator of the cluster gives one.")
+
+    static func tokenExpired(_ time: Timestamp) -> Refusal {
+        Refusal(.invalidToken, "The token expired at \(RFC3339.text(time)).")
+    }
 
     static func unknownApplication(_ kind: ParameterFault.Kind, _ detail: String) -> Refusal {
         Refusal(.invalidParam, faults: [ParameterFault("application", kind, detail)])

@@ -14,6 +14,8 @@ package struct Credential: Equatable, Sendable {
     let applicationBytes: [UInt8]
     /// The credential's id as records carry it.
     let writtenBy: [UInt8]
+    /// Of a token. It is here because checked credentials are cached.
+    var expiresAt: Timestamp?
 
     init(_ authority: Authority, session: SessionRow? = nil, text: [UInt8] = []) {
         self.authority = authority

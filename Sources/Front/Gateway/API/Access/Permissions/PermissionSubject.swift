@@ -28,7 +28,7 @@ struct PermissionSubject {
         }
         guard let who = request.query.text("who") else {
             guard let id = reader.authority.user else {
-                return try token(reader.id, application, reader, state)
+                return try token(reader.id, application, reader, at: now, state)
             }
             return try user(state.directory?.user(id), application, reader, at: now, state)
         }
@@ -40,11 +40,12 @@ struct PermissionSubject {
         if let id = UserID(who.span), let row = state.directory?.user(id) {
             return try user(row, application, reader, at: now, state)
         }
-        return try token(TokenID(who.span), application, reader, state)
+        return try token(TokenID(who.span), application, reader, at: now, state)
     }
 
     private static func token(
-        _ id: TokenID?, _ application: String?, _ reader: Credential, _ state: GatewayState
+        _ id: TokenID?, _ application: String?, _ reader: Credential, at now: Timestamp,
+        _ state: GatewayState
     ) throws(Refusal) -> PermissionSubject {
         if id != reader.id { try Authorization.authorize(reader.authority, ("tokens", "index")) }
         guard let id, let directory = state.directory, let row = directory.token(id),
@@ -57,7 +58,7 @@ struct PermissionSubject {
             directory.authority(of: id, application: application ?? "") ?? own
         return PermissionSubject(
             kind: .token, name: id.description, credential: Credential(authority),
-            isRevoked: row.revokedAt != nil)
+            isRevoked: directory.standing(of: id, at: now) != .usable)
     }
 
     private static func user(

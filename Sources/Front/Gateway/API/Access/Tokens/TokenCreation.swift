@@ -25,6 +25,7 @@ enum TokenCreation {
             readPermissions(&request.parameters, bytes, state)
             ?? (kind == .application ? role?.permissions ?? [] : ["*"])
         let reach: Reach? = AccessParameters.reach(&request.parameters, state)
+        let expiry: Timestamp? = try readExpiry(&request, state)
         request.parameters.readViews()
         try request.parameters.validate()
         guard permissions.allSatisfy(maker.authority.mayGrant) else {
@@ -36,6 +37,7 @@ enum TokenCreation {
         var row: TokenRow = TokenRow(
             id: id, kind: kind, application: application, name: name, permissions: permissions,
             secretDigest: state.hash.hash(entropy.secret), createdAt: .absent)
+        row.expiresAt = expiry
         if state.knowsOwners {
             row.reach = kind == .administrator ? .all : reach ?? role?.reach ?? .own
             row.maker = String(decoding: maker.writtenBy, as: UTF8.self)
@@ -47,6 +49,33 @@ enum TokenCreation {
             DirectoryPlan.command(
                 .createToken(row), subject: "\(id)", details: details, reveal: .token(text),
                 &request, bytes, state))
+    }
+
+    /// A token that expires can make only tokens that do not outlast it. Its expiry is their default.
+    private static func readExpiry(
+        _ request: inout Request, _ state: GatewayState
+    ) throws(Refusal) -> Timestamp? {
+        let limit: Timestamp? = state.directory?.token(request.credential.id)?.expiresAt
+        guard let text = request.parameters.text(.expiresAt) else { return limit }
+        guard state.logRules >= .v4 else {
+            throw Refusal(.notReady, "Tokens that expire need `daybook upgrade finish` first.")
+        }
+        let bytes: [UInt8] = Array(text.utf8)
+        let times: TimeReading = state.times(of: request.credential.application)
+        let expiry: Timestamp
+        do throws(TimeDefect) {
+            expiry = try times.moment(try WrittenTime(bytes.span, 0..<bytes.count))
+        } catch {
+            request.parameters.fault(.expiresAt, .notATime, error.detail(of: bytes))
+            return nil
+        }
+        if expiry <= request.time.wall {
+            request.parameters.fault(.expiresAt, .notAllowed, "a time in the future")
+        } else if let limit, expiry > limit {
+            let detail: String = "not after \(RFC3339.text(limit)), when its maker expires"
+            request.parameters.fault(.expiresAt, .notAllowed, detail)
+        }
+        return expiry
     }
 
     private static func readKind(_ parameters: inout ParameterReader) -> TokenKind {

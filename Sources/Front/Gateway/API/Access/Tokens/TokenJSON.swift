@@ -10,8 +10,20 @@ package enum TokenJSON {
             .required("application", .text()), .required("name", .text()),
             .required("permissions", .array(.text())), .required("reach", .reach),
             .optional("made_by", .text()), .optional("created_at", .time),
-            .optional("revoked_at", .time),
+            .optional("revoked_at", .time), .optional("expires_at", .time),
         ]))
+
+    /// The response about a new token that expires. A repeated request has made another `text`, which
+    /// is not the token's and is not shown.
+    static func appendCreated(
+        _ id: TokenID, text: String, expiresAt: Timestamp, to output: inout [UInt8]
+    ) {
+        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        object.member("id", id.description, to: &output)
+        if text.contains("_\(id)_") { object.member("token", text, to: &output) }
+        object.member("expires_at", RFC3339.text(expiresAt), to: &output)
+        object.close(to: &output)
+    }
 
     package static func append(_ row: TokenRow, to output: inout [UInt8]) {
         var object: JSONObjectWriter = JSONObjectWriter(to: &output)
@@ -27,6 +39,9 @@ package enum TokenJSON {
         }
         if let revokedAt = row.revokedAt {
             object.member("revoked_at", RFC3339.text(revokedAt), to: &output)
+        }
+        if let expiresAt = row.expiresAt {
+            object.member("expires_at", RFC3339.text(expiresAt), to: &output)
         }
         object.close(to: &output)
     }

@@ -9,8 +9,11 @@ enum TokenRoutes {
         compatible: "tokens", "create", summary: "Create a token; its secret is shown once",
         parameters: [
             .optional(.name, .name), .optional(.kind, .slug), .optional(.permissions, .texts),
-            .optional(.reach, .slug),
-        ], data: .object([.required("id", .id), .optional("token", .text())])
+            .optional(.reach, .slug), .optional(.expiresAt, .slug),
+        ],
+        data: .object([
+            .required("id", .id), .optional("token", .text()), .optional("expires_at", .time),
+        ])
     ) { request, bytes, state, _ throws(Refusal) in
         try TokenCreation.plan(&request, bytes, state)
     }
