@@ -52,6 +52,13 @@ import Testing
         #expect(text.selects([quotation]) == isErased)
     }
 
+    @Test(.timeLimit(.minutes(1))) func `deep nesting does not multiply the work`() throws {
+        var expression = try Self.expression("ada")
+        for _ in 0..<40 { expression = .all([expression, .term(.finished)]) }
+        let text = QuotedText(query: "ada", expression)
+        #expect(text.selects(["for ada"]) && !text.selects(["bob"]))
+    }
+
     @Test(arguments: [
         (#""mail":"pia@ex.org""#, "pia@ex.org", true), (#""cust": 99001"#, "99001", true),
         (#"notes."ivy@ex.org":*"#, "ivy@ex.org", true), ("77123 script:S", "liaison", false),

@@ -145,10 +145,11 @@ struct QuotedText: Sendable {
     private static func condition(for expression: QueryExpression) -> Condition? {
         switch expression {
         case .all(let operands):
-            let conditions: [Condition] = operands.compactMap { condition(for: $0) }
+            let found: [Condition?] = operands.map { condition(for: $0) }
+            let conditions: [Condition] = found.compactMap { $0 }
             guard !conditions.isEmpty else { return nil }
-            let values: [Condition] = operands.filter { condition(for: $0) == nil }
-                .map { texts(in: $0).filter { !$0.isEmpty } }.filter { !$0.isEmpty }
+            let values: [Condition] = zip(operands, found).filter { $0.1 == nil }
+                .map { texts(in: $0.0).filter { !$0.isEmpty } }.filter { !$0.isEmpty }
                 .map { .any($0.map(Condition.init(quoting:))) }
             return Condition.all(conditions + values)
         case .any(let operands):
