@@ -21,7 +21,9 @@ struct Table {
     /// have no room follow below, behind the first one again.
     func text(width: Int = StandardStream.output.terminalColumns ?? .max) -> String {
         let lines = [columns.map(\.title)] + rows
-        var widths = columns.indices.map { place in lines.map(\.[place].count).max() ?? 0 }
+        var widths = columns.indices.map { place in
+            lines.map { TerminalWidth.of($0[place]) }.max() ?? 0
+        }
         if columns.count > 1, widths.reduce(-2, { $0 + $1 + 2 }) > width {
             widths[0] = min(widths[0], max(width / 2, 1))
         }
@@ -45,7 +47,8 @@ struct Table {
         var text = ""
         for place in places {
             let cell = Self.shorten(cells[place], to: widths[place])
-            let padding = String(repeating: " ", count: widths[place] - cell.count)
+            let padding = String(
+                repeating: " ", count: max(widths[place] - TerminalWidth.of(cell), 0))
             text += (columns[place].alignment == .left ? cell + padding : padding + cell) + "  "
         }
         while text.last == " " { text.removeLast() }
@@ -53,6 +56,12 @@ struct Table {
     }
 
     static func shorten(_ text: String, to width: Int) -> String {
-        text.count <= width ? text : text.prefix(max(width - 1, 0)) + "…"
+        guard TerminalWidth.of(text) > width else { return text }
+        var room: Int = width - 1
+        let kept: Substring = text.prefix { character in
+            room -= TerminalWidth.of(character)
+            return room >= 0
+        }
+        return kept + "…"
     }
 }

@@ -77,6 +77,12 @@ enum ExportCommand {
             return .done
         }
         let format = try format(arguments.value("format"), path)
+        let suffix: String = path?.split(separator: ".").last?.lowercased() ?? ""
+        if ["xlsx", "xls", "ods"].contains(suffix) {
+            StandardStream.error.write(
+                "warning: this writes \(format.rawValue), not \(suffix), and a spreadsheet may "
+                    + "refuse the file under this name. Name it FILE.\(format.rawValue)\n")
+        }
         if query.revisions == nil, query.conditions.contains(where: { $0.name == "running" }) {
             StandardStream.error.write(
                 "note: this exports the start of every run, also of finished ones. For the runs "

@@ -135,7 +135,7 @@ struct ReplayQuery: Sendable {
         if let resource, !resources.contains(resource) {
             throw UsageError("--resource must be one of \(resources.joined(separator: ", "))")
         }
-        for text in arguments.all("filter") {
+        for text in RelativeFilter.all(in: arguments) {
             let filter = try FilterArgument(text)
             guard !conditions.contains(where: { $0.name == filter.name }) else {
                 throw UsageError("--filter \(filter.name) can be given only once")

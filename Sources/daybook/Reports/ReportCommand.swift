@@ -17,7 +17,7 @@ enum ReportCommand {
                 """,
             flags: Flag.connection + [
                 .query, .filter, .value("search", "TEXT", "only events that contain this text"),
-                .value("limit", "N", "number of rows, except for minutes to months (default: 20)"),
+                .value("limit", "N", "number of rows (default: 20; all for minutes to months)"),
                 .value(
                     "time-zone", "ZONE",
                     "time zone of rows, filters and the query (default: the application's)"),
@@ -72,12 +72,7 @@ enum ReportCommand {
             return .done
         }
         let data = try DirectoryCall.data(answer)
-        let rows =
-            kind.by == nil
-            ? answer.elements("buckets", data) : answer.onlyElements(of: "values", data)
-        StandardStream.output.write(
-            kind.by == nil
-                ? times(rows, answer) : values(rows, kind, answer, data, zone: zone(arguments)))
+        try printRows(kind, answer, data, arguments)
         // Beside older nodes a newer gateway refuses the parameter; an older one ignores it.
         if arguments.isSet("empty-buckets"), answer.member("failed", data) == nil {
             StandardStream.error.write(
@@ -95,6 +90,29 @@ enum ReportCommand {
                     + "with --filter recorded_since:TIME\n")
         }
         return .done
+    }
+
+    /// Prints the table, and says if it leaves rows out.
+    private static func printRows(
+        _ kind: Kind, _ answer: JSONAnswer, _ data: Int, _ arguments: Arguments
+    ) throws(UsageError) {
+        let limit: Int? = try arguments.number("limit", in: 1...1_000).map { Int($0) }
+        guard kind.by != nil else {
+            let all: [Int] = answer.elements("buckets", data)
+            let rows: [Int] = all.suffix(limit ?? all.count)
+            StandardStream.output.write(times(rows, answer))
+            guard rows.count < all.count else { return }
+            StandardStream.error.write("these are the last \(rows.count) of \(all.count) rows\n")
+            return
+        }
+        let rows: [Int] = answer.onlyElements(of: "values", data)
+        StandardStream.output.write(values(rows, kind, answer, data, zone: zone(arguments)))
+        let listed: Double = rows.reduce(0) { $0 + answer.amount("count", $1) }
+        let others: Double = answer.amount("count", data) - listed
+        guard rows.count >= limit ?? 20, others > 0, others < 1e17 else { return }
+        StandardStream.error.write(
+            "not listed: other values with \(Counted.text(Int(others), "event")); "
+                + "--limit takes up to 1000\n")
     }
 
     private static func request(
@@ -115,7 +133,7 @@ enum ReportCommand {
             object.member("filters_in_time_zone", true, to: &body)
         }
         if arguments.isSet("empty-buckets") { object.member("empty_buckets", true, to: &body) }
-        object.member("filters", arguments.all("filter"), to: &body)
+        object.member("filters", RelativeFilter.all(in: arguments), to: &body)
         object.close(to: &body)
         return HTTPRequest(
             method: "POST", target: "/api/v1/audit_events_fmp/counts",
@@ -196,7 +214,7 @@ enum ReportCommand {
             throw UsageError("`report recorded` does not support --query")
         }
         var query = ["buckets=\(try arguments.number("limit", in: 1...1_000) ?? 20)"]
-        for filter in arguments.all("filter") {
+        for filter in RelativeFilter.all(in: arguments) {
             let filter = try FilterArgument(filter)
             guard filter.name.hasPrefix("recorded_") else {
                 throw UsageError(

@@ -5,7 +5,7 @@ extension Flag {
     static let filter = Flag.repeated(
         "filter", "FILTER",
         "condition such as running, host_name:fms01, not_script_name:Test, "
-            + "recorded_since:TIME or longer_than:SECONDS; if repeated, all must match")
+            + "since:24h, recorded_since:TIME or longer_than:SECONDS; if repeated, all must match")
 
     /// `--query`, the same wherever events are selected.
     static let query: Flag = Flag.value(

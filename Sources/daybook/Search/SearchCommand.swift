@@ -40,6 +40,8 @@ enum SearchCommand {
     /// Rows of one request, and at most where nothing is said.
     static let pageSize: UInt64 = 1_000
     static let standardLimit: UInt64 = 50
+    /// Columns of the notes in the table. `--json` has all of them.
+    private static let notesWidth: Int = 80
 
     static func run(_ arguments: Arguments) throws -> ExitCode {
         let query = try SearchQuery(arguments)
@@ -86,6 +88,10 @@ enum SearchCommand {
         if query.after == nil || query.order == "asc" { expiry?.print() }
         if let after = query.after {
             StandardStream.error.write("there may be more: go on with --after \(after)\n")
+            // The cursor belongs to these times, which the next command would compute anew.
+            for (given, sent) in zip(arguments.all("filter"), query.filters) where given != sent {
+                StandardStream.error.write("  and with --filter \(sent) in place of \(given)\n")
+            }
         }
         return .done
     }
@@ -117,7 +123,7 @@ enum SearchCommand {
         Table([
             ("SEQUENCE", .right), ("UNIQUE ID", .left), ("REVISION", .right), ("STARTED", .left),
             ("LASTED", .right), ("OUTCOME", .left), ("SCRIPT", .left), ("HOST", .left),
-            ("FILE", .left), ("WRITTEN BY", .left),
+            ("FILE", .left), ("WRITTEN BY", .left), ("NOTES", .left),
         ])
     }
 
@@ -130,8 +136,18 @@ enum SearchCommand {
             EventTimes.lasted(row, answer), answer.text("outcome", row),
             answer.text("script_name", row),
             answer.text("host_name", row), answer.text("file_name", row),
-            answer.text(writer, row),
+            answer.text(writer, row), notes(row, answer),
         ]
+    }
+
+    /// The beginning of the notes, on one line.
+    private static func notes(_ row: Int, _ answer: JSONAnswer) -> String {
+        let notes: [String] = answer.elements("notes", row).prefix(notesWidth).map {
+            answer.document.string($0, from: answer.bytes.span) ?? answer.raw($0)
+        }
+        let words: [Substring] = notes.joined(separator: "; ").prefix(4 * notesWidth)
+            .split(whereSeparator: \.isWhitespace)
+        return words.isEmpty ? "-" : Table.shorten(words.joined(separator: " "), to: notesWidth)
     }
 }
 
@@ -155,7 +171,7 @@ struct SearchQuery: Equatable, Sendable {
         term = arguments.positional.first
         query = arguments.value("query") ?? ""
         attributes = arguments.all("attribute")
-        filters = arguments.all("filter")
+        filters = RelativeFilter.all(in: arguments)
         sort = arguments.value("sort")
         order = arguments.value("order") ?? order
         limit = try arguments.number("limit", in: 0...1_000_000_000) ?? limit

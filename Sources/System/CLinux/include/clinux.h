@@ -147,6 +147,9 @@ void daybook_crash_set_tag(uint64_t tag);
 /// `hook` runs before the log line if the calling thread crashes with a tag set; NULL for none.
 void daybook_crash_set_hook(void (*hook)(uint64_t tag, void *context), void *context);
 
+/// The columns that a Unicode scalar takes in a terminal; -1 if the C library does not know.
+int daybook_terminal_width(uint32_t scalar);
+
 // Tell ThreadSanitizer that a lock at `place` was taken or is about to be let go of. They do
 // nothing in any other build.
 void daybook_sanitizer_acquire(void *place);

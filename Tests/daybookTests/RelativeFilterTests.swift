@@ -1,0 +1,17 @@
+import Records
+import Testing
+
+@testable import daybook
+
+@Suite struct RelativeFilterTests {
+    @Test(arguments: [
+        ("since:24h", "since:2026-11-23T23:30:00"), ("until:-90m", "until:2026-11-24T22:00:00"),
+        ("recorded_since:today", "recorded_since:2026-11-25"),
+        ("since:yesterday", "since:2026-11-24"), ("script_name:24h", "script_name:24h"),
+        ("since:2026-01-02", "since:2026-01-02"), ("since:99999999999d", "since:99999999999d"),
+    ])
+    func `lengths of time and names of days become times`(filter: String, start: String) throws {
+        let now = try #require(RFC3339.timestamp("2026-11-24T23:30:00Z"))
+        #expect(RelativeFilter.resolve(filter, now: now, secondsAhead: 3_600).hasPrefix(start))
+    }
+}
