@@ -48,7 +48,9 @@ let groups: [String: [String]] = [
         "TreeFiles",
     ],
     "Cluster": ["Consensus", "Ledger", "PeerWire", "Reading", "Replica", "Restoration"],
-    "Front": ["CConsole", "ClusterClient", "Delivery", "ExportVerification", "Gateway"],
+    "Front": [
+        "CConsole", "ClusterClient", "Delivery", "ExportVerification", "Gateway", "Monitoring",
+    ],
     "Testing": ["BugZoo", "ModelCheck", "Simulation"],
 ]
 
@@ -80,7 +82,7 @@ let fuzzProgram: Target = program(
     imports: [
         "Bytes", "Columns", "Compression", "Consensus", "Crypto", "ExportVerification", "Gateway",
         "HTTPWire", "JSON",
-        "Ledger", "Maintenance", "PeerWire", "Reading", "Records", "Replica",
+        "Ledger", "Maintenance", "Monitoring", "PeerWire", "Reading", "Records", "Replica",
         "RevisionTables", "SegmentLog", "Simulation", "Tar", "Transparency",
     ])
 
@@ -187,16 +189,20 @@ let package = Package(
                 "BugZoo", "Bytes", "Crypto", "Ledger", "PeerWire", "Records", "Transparency",
             ]),
         module(
+            "Monitoring",
+            imports: ["Bytes", "Crypto", "JSON", "Ledger", "PeerWire", "Records"]),
+        module(
             "Delivery",
             imports: [
                 "BugZoo", "Bytes", "ClusterClient", "Crypto", "HTTPWire", "JSON", "Ledger",
+                "Monitoring",
                 "PeerWire", "Records",
             ]),
         module(
             "Gateway",
             imports: [
                 "BugZoo", "Bytes", "ClusterClient", "Compression", "Crypto", "Delivery", "HTTPWire",
-                "JSON", "Ledger", "PeerWire", "Records", "Tar", "Transparency",
+                "JSON", "Ledger", "Monitoring", "PeerWire", "Records", "Tar", "Transparency",
             ]),
         module(
             "ExportVerification",
@@ -210,8 +216,8 @@ let package = Package(
                 "Bytes", "Columns", "CConsole", "Compression", "Consensus", "Crypto",
                 "RevisionTables",
                 "ClusterClient", "Delivery", "Gateway", "HTTPWire",
-                "Ledger", "Linux", "Maintenance", "PeerWire", "Reading", "Records", "Replica",
-                "SegmentLog", "Transparency",
+                "Ledger", "Linux", "Maintenance", "Monitoring", "PeerWire", "Reading", "Records",
+                "Replica", "SegmentLog", "Transparency",
             ]),
         module("ModelCheck", imports: ["BugZoo", "Consensus", "Records"]),
         module(
@@ -231,7 +237,8 @@ let package = Package(
                 "Bytes", "Columns", "CCommit", "Consensus", "Crypto", "EventFiles",
                 "ExportVerification",
                 "ClusterClient", "Delivery", "RevisionTables",
-                "Gateway", "HTTPWire", "JSON", "Linux", "Maintenance", "Records", "Replica",
+                "Gateway", "HTTPWire", "JSON", "Linux", "Maintenance", "Monitoring", "Records",
+                "Replica",
                 "Restoration", "SegmentInspection", "SegmentLog", "Server", "Tar", "Transparency",
                 "TreeFiles",
             ]),
@@ -254,6 +261,8 @@ let package = Package(
         tests(of: "EventFiles", imports: ["Bytes", "Compression", "JSON"]),
         tests(of: "Records", imports: ["Bytes", "Crypto", "JSON"], resources: [.copy("Golden")]),
         tests(of: "Tar"),
+        tests(
+            of: "Monitoring", imports: ["Bytes", "Crypto", "JSON", "Ledger", "PeerWire", "Records"]),
         tests(of: "Transparency", imports: ["Bytes", "Crypto"]),
         tests(of: "HTTPWire", imports: ["Bytes"]),
         tests(
@@ -299,13 +308,14 @@ let package = Package(
         tests(
             of: "Delivery",
             imports: [
-                "Bytes", "ClusterClient", "HTTPWire", "JSON", "Ledger", "PeerWire", "Records",
+                "Bytes", "ClusterClient", "Crypto", "HTTPWire", "JSON", "Ledger", "Monitoring",
+                "PeerWire", "Records",
             ]),
         tests(
             of: "Gateway",
             imports: [
                 "Bytes", "ClusterClient", "Compression", "Crypto", "Delivery", "HTTPWire", "JSON",
-                "Ledger", "PeerWire", "Records", "Tar", "Transparency",
+                "Ledger", "Monitoring", "PeerWire", "Records", "Tar", "Transparency",
             ],
             resources: [.copy("Data")]),
         tests(
@@ -319,8 +329,8 @@ let package = Package(
         tests(
             of: "daybook",
             imports: [
-                "Bytes", "Delivery", "EventFiles", "HTTPWire", "JSON", "Linux", "Records",
-                "Replica", "SegmentInspection",
+                "Bytes", "Delivery", "EventFiles", "HTTPWire", "JSON", "Linux", "Monitoring",
+                "PeerWire", "Records", "Replica", "SegmentInspection",
             ]),
         tests(
             of: "Server",

@@ -16,6 +16,9 @@ extension GatewayServer {
         swap(&deliveries, &spareDeliveries)
         swap(&deliveries, &cluster.deliveries)
         for delivery in deliveries where !deliverToTail(delivery, now: now) {
+            if deliverToMonitors(delivery, now: now) || deliverToNotices(delivery, now: now) {
+                continue
+            }
             deliver(delivery, now: now)
         }
         deliveries.removeAll(keepingCapacity: true)

@@ -22,6 +22,11 @@ package enum CommandOutcomeResponse {
         {
             return problem
         }
+        if let response = MonitorResponse.response(
+            outcome, to: command, requestID: requestID, state)
+        {
+            return response
+        }
         switch outcome {
         case .done(let reply):
             return isNative

@@ -31,6 +31,12 @@ package enum SearchResponse {
             } catch {
                 return state.refuse(error, on: search.surface, requestID: requestID)
             }
+        case .computed(let report):
+            do throws(Refusal) {
+                return try report.response(horizon: search.horizon, requestID: requestID, state)
+            } catch {
+                return state.refuse(error, on: search.surface, requestID: requestID)
+            }
         case .volume(let volume): return VolumeResponse.response(volume, horizon: search.horizon)
         case nil: return page(of: search, requestID: requestID, now: now, state)
         }

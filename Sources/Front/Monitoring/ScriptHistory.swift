@@ -1,0 +1,30 @@
+package import PeerWire
+package import Records
+
+/// The recent runs of one script on one host.
+package struct HostHistory: Equatable, Sendable {
+    package let hostName: [UInt8]
+    /// The newest revision of each, in ascending order of starts and then of sequences. All have a start.
+    /// Between the first and the last none is missing.
+    package var runs: [CountedRun]
+    /// What the last run announced with `next_due`.
+    package var nextDue: Timestamp?
+
+    package init(hostName: [UInt8], runs: [CountedRun], nextDue: Timestamp? = nil) {
+        self.hostName = hostName
+        self.runs = runs
+        self.nextDue = nextDue
+    }
+}
+
+/// The recent runs of one script.
+package struct ScriptHistory: Equatable, Sendable {
+    package let key: ScriptKey
+    /// In ascending order of names. Each has a run.
+    package var hosts: [HostHistory]
+
+    package init(key: ScriptKey, hosts: [HostHistory]) {
+        self.key = key
+        self.hosts = hosts
+    }
+}

@@ -1,0 +1,50 @@
+import Monitoring
+import PeerWire
+import Records
+import Testing
+
+@testable import daybook
+
+@Suite struct SampleRunsTests {
+    /// Over a week, at changing times of day.
+    private static let origins = (0..<9).map { 1_798_000_000 + $0 * 68_531 }
+
+    @Test(arguments: origins)
+    func `the samples have one script with each problem`(origin: Int) throws {
+        let samples = SampleRuns(origin: origin)
+        let scripts = Dictionary(
+            grouping: samples.events(in: samples.firstSecond..<origin), by: \.script)
+        var problems: [String: [ScriptProblem]] = [:]
+        for (name, runs) in scripts {
+            let counted = runs.sorted { $0.start < $1.start }.enumerated().map { number, run in
+                CountedRun(
+                    sequence: Sequence(UInt64(number)),
+                    startedAt: Timestamp(microseconds: Int64(run.start) * 1_000_000),
+                    duration: run.stop.map { UInt64($0 - run.start) * 1_000_000 }
+                        ?? CountedRun.running, isFailed: run.error != nil)
+            }
+            let history = ScriptHistory(
+                key: ScriptKey(application: [], fileName: [], scriptName: []),
+                hosts: [HostHistory(hostName: [], runs: counted)])
+            let assessment = ScriptAssessment(
+                history, zone: try #require(TimeZones.utc["UTC"]),
+                now: Timestamp(microseconds: Int64(origin) * 1_000_000))
+            if !assessment.findings.isEmpty { problems[name] = assessment.findings.map(\.problem) }
+        }
+        #expect(
+            problems == [
+                "Sync web shop": [.failing], "Backup to NAS": [.overdue],
+                "Export to accounting": [.hung], "Rebuild search index": [.slower],
+            ])
+    }
+
+    @Test func `posting in steps finishes the same runs as posting at once`() {
+        let samples = SampleRuns(origin: Self.origins[0])
+        let (start, end) = (samples.origin, samples.origin + 86_400)
+        let stepwise = stride(from: start, to: end, by: 120).flatMap {
+            samples.events(in: $0..<$0 + 120)
+        }
+        let atOnce = samples.events(in: start..<end).filter { $0.stop != nil }
+        #expect(stepwise.filter { $0.stop != nil } == atOnce && atOnce.count > 100)
+    }
+}
