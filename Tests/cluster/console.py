@@ -10,15 +10,12 @@ import argparse
 import json
 import os
 import re
-import shutil
 import subprocess
 import sys
 import tempfile
-from collections.abc import Iterator
-from contextlib import contextmanager
 from pathlib import Path
 
-from playwright.sync_api import Browser, Page, expect, sync_playwright
+from playwright.sync_api import Browser, expect, sync_playwright
 from support import (
     console_access,
     console_exports,
@@ -28,6 +25,7 @@ from support import (
     console_states,
     harness,
 )
+from support.console_browser import Browsing, find_chromium
 from support.console_states import accessible, go_live
 from support.harness import BINARY, Cluster, Suite, until
 from support.ports import allocate
@@ -35,8 +33,10 @@ from support.wire import ask, bearer, equal, event, holds, json_lines
 
 PORT = allocate(20)
 URL = f"http://127.0.0.1:{PORT}/console/"
+EVENTS = f"{URL}#/events"
 PAGES = {
-    "events": "Running now",
+    "scripts": "Import orders",
+    "events": "No stop yet",
     "cluster": "Events are taken",
     "changes": "Who changed",
     "notifications": "There are none",
@@ -47,36 +47,16 @@ PAGES = {
 HOSTILE = "<img src=x onerror=document.title='bad'>"
 
 
-class Console:
-    """A browser, and what it says of errors."""
+class Console(Browsing):
+    """A browser, and the cluster that it shows."""
 
     def __init__(self, browser: Browser, cluster: Cluster, pictures: Path | None) -> None:
+        super().__init__(browser, pictures)
         self.url = URL
-        self.browser = browser
         self.cluster = cluster
-        self.pictures = pictures
-        self.errors: list[str] = []
-
-    @contextmanager
-    def page(self, token: str = "", **more: object) -> Iterator[Page]:
-        options = {"viewport": {"width": 1280, "height": 800}, "timezone_id": "Europe/Vienna", **more}
-        context = self.browser.new_context(**options)  # type: ignore[arg-type]
-        if token:
-            context.add_init_script(f"try {{ sessionStorage.token ??= '{token}' }} catch {{}}")
-        page = context.new_page()
-        page.set_default_timeout(60_000)
-        page.on("pageerror", lambda error: self.errors.append(str(error)))
-        try:
-            yield page
-        finally:
-            context.close()
 
     def append(self, *events: dict[str, object]) -> None:
         append(self.cluster, *events)
-
-    def take(self, page: Page, name: str) -> None:
-        if self.pictures:
-            page.screenshot(path=str(self.pictures / f"{name}.png"))
 
 
 def append(cluster: Cluster, *events: dict[str, object]) -> None:
@@ -119,16 +99,15 @@ def let_in(suite: Suite, console: Console) -> None:
         suite.check("people log in with address and password, and stay where they were when a session ends"),
         console.page() as page,
     ):
-        page.goto(URL)
+        page.goto(EVENTS)
         console.take(page, "login")
         page.get_by_label("E-mail address").fill("ana@example.com")
-        page.get_by_label("Application").fill("planox2")
         page.get_by_label("Password").fill("a-bad-password")
         page.get_by_role("button", name="Log in").click()
         expect(page.get_by_role("alert")).not_to_be_empty()
         page.get_by_label("Password").fill("a-good-password")
         page.get_by_role("button", name="Log in").click()
-        expect(page.get_by_role("link", name="Running now")).to_be_visible()
+        expect(page.get_by_role("link", name="No stop yet")).to_be_visible()
         held = page.evaluate("sessionStorage.token")
         answer = ask(
             PORT,
@@ -146,12 +125,12 @@ def let_in(suite: Suite, console: Console) -> None:
         page.get_by_role("button", name="Log in").click()
         expect(page.locator("tbody mark").first).to_have_text("Nightly")
     with suite.check("half an e-mail address does not block a login by token"), console.page() as page:
-        page.goto(URL)
+        page.goto(EVENTS)
         page.get_by_label("E-mail address").fill("ana")
         page.get_by_role("button", name="Use a token").click()
         page.get_by_label("Token").fill(console.cluster.admin_token)
         page.get_by_role("button", name="Log in").click()
-        expect(page.get_by_role("link", name="Running now")).to_be_visible()
+        expect(page.get_by_role("link", name="No stop yet")).to_be_visible()
 
 
 def search(suite: Suite, console: Console) -> None:
@@ -159,7 +138,7 @@ def search(suite: Suite, console: Console) -> None:
         suite.check("events are found, narrowed by a click, and followed"),
         console.page(console.cluster.token) as page,
     ):
-        page.goto(URL)
+        page.goto(EVENTS)
         expect(page.locator("#total")).to_have_text(" of 241")
         expect(page.get_by_role("heading", name="Updated in")).to_be_visible()
         expect(page.get_by_role("heading", name="Application")).to_have_count(0)
@@ -175,13 +154,13 @@ def search(suite: Suite, console: Console) -> None:
         expect(page.locator("#total")).to_have_text(" of 241")
         page.goto(f"{URL}#/events?query=no-such-thing")
         expect(page.get_by_text("Nothing matches.")).to_be_visible()
-        page.goto(f"{URL}#/events")
+        page.goto(EVENTS)
         expect(page.locator("#total")).to_have_text(" of 241")
         go_live(page)
         append(console.cluster, event("newest", script_name="Came just now"))
         expect(page.locator("tbody tr").first).to_contain_text("Came just now")
     with suite.check("an export holds what the search shows"), console.page(console.cluster.token) as page:
-        page.goto(URL)
+        page.goto(EVENTS)
         page.get_by_role("button", name="+ Filter").click()
         page.get_by_label("Events by", exact=True).select_option("Started")
         page.get_by_label("From").fill("2026-11-12T00:00")
@@ -197,7 +176,7 @@ def search(suite: Suite, console: Console) -> None:
         holds("48 rows" in lines[-1], lines[-1])
     with suite.check("an open page notices another release"), console.page(console.cluster.token) as page:
         page.clock.install()
-        page.goto(URL)
+        page.goto(EVENTS)
         expect(page.locator("tbody tr").first).to_be_visible()
         button = page.get_by_role("button", name="Daybook was updated: reload")
         page.clock.fast_forward(61_000)
@@ -212,14 +191,14 @@ def follow(suite: Suite, console: Console) -> None:
         suite.check("the live tail holds still while somebody reads"),
         console.page(console.cluster.token) as page,
     ):
-        page.goto(URL)
+        page.goto(EVENTS)
         expect(page.locator("tbody tr[tabindex]")).to_have_count(50)
         go_live(page)
         page.locator("tbody tr").nth(3).hover()
         append(
             console.cluster, *(event(f"many-{number}", script_name="One of many") for number in range(100))
         )
-        held = page.get_by_role("button", name="Held while you read: show 100 new events")
+        held = page.get_by_role("button", name="Paused while you read: show 100 new events")
         expect(held).to_be_visible()
         expect(page.locator("tbody")).not_to_contain_text("One of many")
         held.click()
@@ -238,7 +217,7 @@ def look(suite: Suite, console: Console) -> None:
     with suite.check("text of events stays text"), console.page(console.cluster.token) as page:
         page.goto(f"{URL}#/event/hostile")
         expect(page.get_by_role("heading", level=1)).to_contain_text(HOSTILE)
-        page.goto(f"{URL}#/events")
+        page.goto(EVENTS)
         expect(page.locator("tbody")).to_contain_text(HOSTILE)
         holds("bad" not in page.title(), page.title())
     with (
@@ -247,8 +226,8 @@ def look(suite: Suite, console: Console) -> None:
     ):
         page.goto(f"{URL}#/event/run-100")
         expect(page.get_by_role("heading", level=1)).to_contain_text("on fms-01 failed after")
-        expect(page.locator("#lead")).to_contain_text("usually takes")
-        expect(page.locator(".runs li")).to_have_count(30)
+        expect(page.locator("#lead")).to_contain_text("finished runs took")
+        expect(page.locator(".runs li")).to_have_count(17)
         expect(page.locator(".around [aria-current]")).to_have_count(1)
         expect(page.locator(".revisions thead th")).to_have_count(3)
         console.take(page, "event")
@@ -330,7 +309,7 @@ def walk(suite: Suite, console: Console) -> None:
             expect(page.locator("body")).to_contain_text(text)
             console.take(page, f"page-{name}")
             accessible(page, name)
-        page.goto(f"{URL}#/events")
+        page.goto(EVENTS)
         expect(page.locator("tbody tr[tabindex]").first).to_be_visible()
         page.keyboard.press("j")
         page.keyboard.press("Enter")
@@ -338,7 +317,7 @@ def walk(suite: Suite, console: Console) -> None:
     with suite.check("a telephone and a dark screen show the same"):
         telephone = {"viewport": {"width": 390, "height": 800}, "color_scheme": "dark"}
         with console.page(console.cluster.admin_token, **telephone) as page:
-            page.goto(URL)
+            page.goto(EVENTS)
             expect(page.locator("tbody tr").first).to_be_visible()
             for name, text in PAGES.items():
                 page.goto(f"{URL}#/{name}")
@@ -361,12 +340,12 @@ def fail(suite: Suite, console: Console) -> None:
     second = cluster.leader()
     with console.page(cluster.token) as page:
         with suite.check("without a majority the page says so, and shows what one node has"):
-            page.goto(URL)
+            page.goto(EVENTS)
             expect(page.locator("tbody tr[tabindex]").first).to_be_visible()
             cluster.kill(second)
             expect(page.locator("#outage")).to_contain_text("takes no events now")
             console.take(page, "no-majority-while-open")
-            page.get_by_role("link", name="Running now").click()
+            page.get_by_role("link", name="No stop yet").click()
             heading = page.get_by_role("heading", name="The cluster takes no events now")
             expect(heading).to_be_visible()
             console.take(page, "no-majority")
@@ -378,7 +357,7 @@ def fail(suite: Suite, console: Console) -> None:
             expect(page.locator("tbody tr[tabindex]").first).to_be_visible()
             console.take(page, "one-node")
             page.goto(f"{URL}#/event/run-100")
-            expect(page.locator(".runs li")).to_have_count(30)
+            expect(page.locator(".runs li")).to_have_count(17)
             expect(page.locator("#outage")).to_contain_text("may be missing")
             console.take(page, "one-node-event")
         with suite.check("a page that is opened only now shows what one node has, too"):
@@ -388,7 +367,7 @@ def fail(suite: Suite, console: Console) -> None:
             cluster.restart(second)
             expect(page.locator("#outage")).to_be_hidden()
             expect(page.get_by_role("heading", level=1)).to_contain_text("on fms-01 failed after")
-            page.goto(f"{URL}#/events")
+            page.goto(EVENTS)
             expect(page.locator("#total")).to_contain_text(" of ")
 
 
@@ -413,7 +392,7 @@ def main() -> int:
     options = parser.parse_args()
     suite = Suite()
     expect.set_options(timeout=60_000)
-    program = next((path for name in ("chromium", "google-chrome") if (path := shutil.which(name))), None)
+    program = find_chromium()
     if program is None:
         suite.skip("the console in a browser", "chromium is not installed")
         return int(suite.finish())
@@ -441,7 +420,7 @@ def main() -> int:
         console_queries.walk(suite, console)
         with suite.check("the page names all its modules, so that they load side by side"):
             files = Path(harness.ROOT, "Sources", "Front", "CConsole", "files")
-            named = set(re.findall(r'"BUILD/(\w+\.js)"', (files / "index.html").read_text()))
+            named = set(re.findall(r'"BUILD/([\w-]+\.js)"', (files / "index.html").read_text()))
             equal(named, {path.name for path in files.glob("*.js")}, "the modules")
         with suite.check("no page had an error"):
             equal(console.errors, [], "errors")

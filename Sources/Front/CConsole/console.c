@@ -6,20 +6,56 @@
 #define FILE_OF(identifier, file)                                                                                      \
     { file, identifier, sizeof identifier }
 
+static const unsigned char admin_css[] = {
+#embed "files/admin.css"
+};
 static const unsigned char api_js[] = {
 #embed "files/api.js"
 };
 static const unsigned char bars_js[] = {
 #embed "files/bars.js"
 };
+static const unsigned char change_subjects_js[] = {
+#embed "files/change-subjects.js"
+};
+static const unsigned char change_text_js[] = {
+#embed "files/change-text.js"
+};
+static const unsigned char changes_js[] = {
+#embed "files/changes.js"
+};
 static const unsigned char cluster_js[] = {
 #embed "files/cluster.js"
+};
+static const unsigned char compaction_preview_js[] = {
+#embed "files/compaction-preview.js"
+};
+static const unsigned char compaction_js[] = {
+#embed "files/compaction.js"
 };
 static const unsigned char completion_js[] = {
 #embed "files/completion.js"
 };
+static const unsigned char day_charts_js[] = {
+#embed "files/day-charts.js"
+};
+static const unsigned char directory_js[] = {
+#embed "files/directory.js"
+};
 static const unsigned char dom_js[] = {
 #embed "files/dom.js"
+};
+static const unsigned char earlier_runs_js[] = {
+#embed "files/earlier-runs.js"
+};
+static const unsigned char erasure_records_js[] = {
+#embed "files/erasure-records.js"
+};
+static const unsigned char erasure_search_js[] = {
+#embed "files/erasure-search.js"
+};
+static const unsigned char erasure_js[] = {
+#embed "files/erasure.js"
 };
 static const unsigned char event_js[] = {
 #embed "files/event.js"
@@ -30,20 +66,50 @@ static const unsigned char events_js[] = {
 static const unsigned char exports_js[] = {
 #embed "files/exports.js"
 };
+static const unsigned char facets_js[] = {
+#embed "files/facets.js"
+};
 static const unsigned char filter_js[] = {
 #embed "files/filter.js"
+};
+static const unsigned char forms_js[] = {
+#embed "files/forms.js"
 };
 static const unsigned char highlight_js[] = {
 #embed "files/highlight.js"
 };
+static const unsigned char holds_js[] = {
+#embed "files/holds.js"
+};
+static const unsigned char incidents_js[] = {
+#embed "files/incidents.js"
+};
 static const unsigned char index_html[] = {
 #embed "files/index.html"
+};
+static const unsigned char json_js[] = {
+#embed "files/json.js"
 };
 static const unsigned char lists_js[] = {
 #embed "files/lists.js"
 };
+static const unsigned char login_js[] = {
+#embed "files/login.js"
+};
 static const unsigned char main_js[] = {
 #embed "files/main.js"
+};
+static const unsigned char monitor_fields_js[] = {
+#embed "files/monitor-fields.js"
+};
+static const unsigned char monitor_form_js[] = {
+#embed "files/monitor-form.js"
+};
+static const unsigned char monitor_text_js[] = {
+#embed "files/monitor-text.js"
+};
+static const unsigned char monitors_js[] = {
+#embed "files/monitors.js"
 };
 static const unsigned char outage_js[] = {
 #embed "files/outage.js"
@@ -51,11 +117,20 @@ static const unsigned char outage_js[] = {
 static const unsigned char outcome_js[] = {
 #embed "files/outcome.js"
 };
+static const unsigned char overview_js[] = {
+#embed "files/overview.js"
+};
 static const unsigned char people_js[] = {
 #embed "files/people.js"
 };
 static const unsigned char period_js[] = {
 #embed "files/period.js"
+};
+static const unsigned char preview_js[] = {
+#embed "files/preview.js"
+};
+static const unsigned char problems_js[] = {
+#embed "files/problems.js"
 };
 static const unsigned char proof_js[] = {
 #embed "files/proof.js"
@@ -63,14 +138,47 @@ static const unsigned char proof_js[] = {
 static const unsigned char query_js[] = {
 #embed "files/query.js"
 };
+static const unsigned char refresh_js[] = {
+#embed "files/refresh.js"
+};
+static const unsigned char removal_js[] = {
+#embed "files/removal.js"
+};
+static const unsigned char results_js[] = {
+#embed "files/results.js"
+};
+static const unsigned char retention_js[] = {
+#embed "files/retention.js"
+};
 static const unsigned char rows_js[] = {
 #embed "files/rows.js"
+};
+static const unsigned char saved_js[] = {
+#embed "files/saved.js"
+};
+static const unsigned char script_data_js[] = {
+#embed "files/script-data.js"
+};
+static const unsigned char script_links_js[] = {
+#embed "files/script-links.js"
+};
+static const unsigned char script_js[] = {
+#embed "files/script.js"
+};
+static const unsigned char scripts_css[] = {
+#embed "files/scripts.css"
+};
+static const unsigned char scripts_js[] = {
+#embed "files/scripts.js"
 };
 static const unsigned char searchbox_js[] = {
 #embed "files/searchbox.js"
 };
 static const unsigned char session_js[] = {
 #embed "files/session.js"
+};
+static const unsigned char settling_js[] = {
+#embed "files/settling.js"
 };
 static const unsigned char space_js[] = {
 #embed "files/space.js"
@@ -84,42 +192,98 @@ static const unsigned char sums_js[] = {
 static const unsigned char syntax_js[] = {
 #embed "files/syntax.js"
 };
+static const unsigned char tabs_js[] = {
+#embed "files/tabs.js"
+};
 static const unsigned char tail_js[] = {
 #embed "files/tail.js"
 };
 static const unsigned char time_js[] = {
 #embed "files/time.js"
 };
+static const unsigned char tokens_js[] = {
+#embed "files/tokens.js"
+};
+static const unsigned char users_js[] = {
+#embed "files/users.js"
+};
+static const unsigned char visits_js[] = {
+#embed "files/visits.js"
+};
+static const unsigned char welcome_js[] = {
+#embed "files/welcome.js"
+};
 
 static const struct daybook_console_file files[] = {
+    FILE_OF(admin_css, "admin.css"),
     FILE_OF(api_js, "api.js"),
     FILE_OF(bars_js, "bars.js"),
+    FILE_OF(change_subjects_js, "change-subjects.js"),
+    FILE_OF(change_text_js, "change-text.js"),
+    FILE_OF(changes_js, "changes.js"),
     FILE_OF(cluster_js, "cluster.js"),
+    FILE_OF(compaction_preview_js, "compaction-preview.js"),
+    FILE_OF(compaction_js, "compaction.js"),
     FILE_OF(completion_js, "completion.js"),
+    FILE_OF(day_charts_js, "day-charts.js"),
+    FILE_OF(directory_js, "directory.js"),
     FILE_OF(dom_js, "dom.js"),
+    FILE_OF(earlier_runs_js, "earlier-runs.js"),
+    FILE_OF(erasure_records_js, "erasure-records.js"),
+    FILE_OF(erasure_search_js, "erasure-search.js"),
+    FILE_OF(erasure_js, "erasure.js"),
     FILE_OF(event_js, "event.js"),
     FILE_OF(events_js, "events.js"),
     FILE_OF(exports_js, "exports.js"),
+    FILE_OF(facets_js, "facets.js"),
     FILE_OF(filter_js, "filter.js"),
+    FILE_OF(forms_js, "forms.js"),
     FILE_OF(highlight_js, "highlight.js"),
+    FILE_OF(holds_js, "holds.js"),
+    FILE_OF(incidents_js, "incidents.js"),
     FILE_OF(index_html, "index.html"),
+    FILE_OF(json_js, "json.js"),
     FILE_OF(lists_js, "lists.js"),
+    FILE_OF(login_js, "login.js"),
     FILE_OF(main_js, "main.js"),
+    FILE_OF(monitor_fields_js, "monitor-fields.js"),
+    FILE_OF(monitor_form_js, "monitor-form.js"),
+    FILE_OF(monitor_text_js, "monitor-text.js"),
+    FILE_OF(monitors_js, "monitors.js"),
     FILE_OF(outage_js, "outage.js"),
     FILE_OF(outcome_js, "outcome.js"),
+    FILE_OF(overview_js, "overview.js"),
     FILE_OF(people_js, "people.js"),
     FILE_OF(period_js, "period.js"),
+    FILE_OF(preview_js, "preview.js"),
+    FILE_OF(problems_js, "problems.js"),
     FILE_OF(proof_js, "proof.js"),
     FILE_OF(query_js, "query.js"),
+    FILE_OF(refresh_js, "refresh.js"),
+    FILE_OF(removal_js, "removal.js"),
+    FILE_OF(results_js, "results.js"),
+    FILE_OF(retention_js, "retention.js"),
     FILE_OF(rows_js, "rows.js"),
+    FILE_OF(saved_js, "saved.js"),
+    FILE_OF(script_data_js, "script-data.js"),
+    FILE_OF(script_links_js, "script-links.js"),
+    FILE_OF(script_js, "script.js"),
+    FILE_OF(scripts_css, "scripts.css"),
+    FILE_OF(scripts_js, "scripts.js"),
     FILE_OF(searchbox_js, "searchbox.js"),
     FILE_OF(session_js, "session.js"),
+    FILE_OF(settling_js, "settling.js"),
     FILE_OF(space_js, "space.js"),
     FILE_OF(style_css, "style.css"),
     FILE_OF(sums_js, "sums.js"),
     FILE_OF(syntax_js, "syntax.js"),
+    FILE_OF(tabs_js, "tabs.js"),
     FILE_OF(tail_js, "tail.js"),
     FILE_OF(time_js, "time.js"),
+    FILE_OF(tokens_js, "tokens.js"),
+    FILE_OF(users_js, "users.js"),
+    FILE_OF(visits_js, "visits.js"),
+    FILE_OF(welcome_js, "welcome.js"),
 };
 
 const struct daybook_console_file *daybook_console_file_at(int place) {

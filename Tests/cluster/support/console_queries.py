@@ -5,15 +5,14 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Callable
-from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING
-from urllib.parse import urlencode
 
-from playwright.sync_api import Locator, Page, Route, expect
+from playwright.sync_api import Route, expect
 
+from support.console_browser import ROWS, Scene
 from support.console_exports import download
-from support.console_states import ROWS, accessible, go_live, look_for
+from support.console_states import accessible, go_live, look_for
 from support.harness import Suite
 from support.single_server import Server, serving
 from support.wire import equal, event, holds
@@ -33,31 +32,6 @@ NOTES: dict[str, list[object]] = {
     "order": [f"{PADDING}Order 48213 for Große Straße", {"parcel": LONG_NUMBER}],
 }
 OLDER_NODE = "The node that leads runs an older release, which does not know this query: upgrade it."
-
-
-@dataclass
-class Scene:
-    """A page of the server's console."""
-
-    page: Page
-    console: Console
-    server: Server
-
-    def open(self, *filters: str, path: str = "events", **parameters: str) -> None:
-        address = urlencode([*parameters.items(), *(("f", name) for name in filters)])
-        self.page.goto("about:blank")
-        self.page.goto(f"http://127.0.0.1:{self.server.port}/console/#/{path}?{address}")
-
-    def shows(self, *unique_ids: str) -> None:
-        expect(self.page.locator(ROWS)).to_have_count(len(unique_ids))
-        for unique_id in unique_ids:
-            expect(self.row(unique_id)).to_be_visible()
-
-    def row(self, unique_id: str) -> Locator:
-        return self.page.locator(f'{ROWS}[data-id="{unique_id}"]')
-
-    def take(self, name: str) -> None:
-        self.console.take(self.page, name)
 
 
 def run(unique_id: str, start: datetime, seconds: int, **more: object) -> object:
@@ -187,7 +161,7 @@ def outcomes(scene: Scene) -> None:
     expect(page.get_by_role("heading", level=1)).to_contain_text("failed after 30 s")
     expect(page.locator(".decided pre")).to_have_text("Fehler beim Import")
     expect(page.locator("dl")).to_contain_text(re.compile('Note 2 .* a guess.*{"outcome":"ok"}'))
-    expect(page.locator(".runs figcaption")).to_contain_text("2 failed")
+    expect(page.locator(".runs figcaption")).to_contain_text("1 failed")
     scene.take("outcome-event")
     scene.open(path="event/stated")
     expect(page.locator("dl")).to_contain_text("Note 2 states it")

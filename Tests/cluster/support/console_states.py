@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 from axe_playwright_python.sync_playwright import Axe
 from playwright.sync_api import Page, Route, expect
 
+from support.console_browser import ROWS
 from support.harness import Suite
 from support.wire import equal, event
 
@@ -17,7 +18,6 @@ if TYPE_CHECKING:
 
 SEARCH = "**/audit_events_fmp/index"
 STREAM = re.compile("follow=true")
-ROWS = "tbody:not(.old) tr[data-id]"
 
 
 def accessible(page: Page, name: str, within: str = "html") -> None:
@@ -39,7 +39,7 @@ def look_for(page: Page, text: str) -> None:
 
 def empty(suite: Suite, console: Console) -> None:
     with suite.check("an empty store says how to post an event"), console.page(console.cluster.token) as page:
-        page.goto(console.url)
+        page.goto(f"{console.url}#/events")
         expect(page.locator(".empty pre")).to_contain_text("Bearer $DAYBOOK_TOKEN")
         console.take(page, "empty")
 
@@ -210,7 +210,7 @@ def other_events(page: Page, console: Console) -> None:
     page.goto(f"{console.url}#/cluster")
     expect(page.locator(".tasks")).to_contain_text("Node 2 had other events than the majority from entry 0")
     expect(page.locator(".tasks")).to_contain_text("runbooks.md#a-node-had-other-events")
-    expect(page.locator("#health")).not_to_contain_text("All is well")
+    expect(page.locator("#health")).not_to_contain_text("healthy")
     expect(page.locator("main")).not_to_contain_text(cluster["cluster_id"])
     console.take(page, "cluster-differed")
     page.get_by_role("link", name="Skip to the content").press("Enter")
@@ -228,7 +228,7 @@ def full_disks(page: Page, console: Console) -> None:
     page.goto("about:blank")
     page.goto(f"{console.url}#/cluster")
     expect(page.get_by_role("heading", level=1)).to_have_text("No events are taken. The disks are full.")
-    expect(page.locator("#health")).to_contain_text("Takes no events")
+    expect(page.locator("#health")).to_contain_text("Cluster takes no events")
     console.take(page, "cluster-full")
 
 
@@ -245,7 +245,7 @@ def cut_links(page: Page, console: Console) -> None:
         page.goto(f"{console.url}#/cluster")
         expect(page.get_by_role("heading", level=1)).to_have_text(heading)
         expect(page.locator(".tasks")).to_contain_text(task)
-        expect(page.locator("#health")).not_to_contain_text("All is well")
+        expect(page.locator("#health")).not_to_contain_text("healthy")
         console.take(page, name)
 
     cluster.update(leader=1, serves=True, survives_node_loss=False, critical_nodes=[1])

@@ -6,7 +6,8 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from support.guides import guide
-from support.harness import is_ready, until
+from support.harness import until
+from support.wire import Closed, ask
 
 CONFIGURATION = """
 daemon off; worker_processes 1; pid {directory}/nginx.pid; error_log {directory}/error.log;
@@ -15,27 +16,35 @@ http {{
     access_log off;
     client_body_temp_path {directory}/body; proxy_temp_path {directory}/proxy;
     fastcgi_temp_path {directory}/f; uwsgi_temp_path {directory}/u; scgi_temp_path {directory}/s;
-    upstream daybook {{ server 127.0.0.1:{gateway}; keepalive 8; }}
+    upstream gateways {{ server 127.0.0.1:{gateway}; keepalive 8; }}
     server {{
         listen 127.0.0.1:{port};
-        location / {{
-            proxy_pass http://daybook;
-            {settings}
-        }}
+        {settings}
+        {location}
     }}
 }}
 """
+ROOT_LOCATION = "location / { proxy_pass http://gateways; }"
+
+
+def responds(port: int, prefix: str) -> bool:
+    with contextlib.suppress(OSError, Closed):
+        return bool(ask(port, "GET", f"{prefix}/health/ready").status == 200)
+    return False
 
 
 @contextlib.contextmanager
-def nginx(directory: Path, port: int, gateway: int) -> Iterator[None]:
-    """Forwards `port` to a ready gateway's port."""
+def nginx(directory: Path, port: int, gateway: int, under_sub_path: bool = False) -> Iterator[None]:
+    """Forwards `port`, or only its path /daybook/, to a ready gateway's port."""
+    location = guide("location /daybook/", "load-balancer") if under_sub_path else ROOT_LOCATION
     settings = guide("proxy_http_version", "load-balancer")
     path = directory / "nginx.conf"
-    path.write_text(CONFIGURATION.format(directory=directory, port=port, gateway=gateway, settings=settings))
+    values = {"directory": directory, "port": port, "gateway": gateway, "settings": settings}
+    path.write_text(CONFIGURATION.format(location=location, **values))
     with subprocess.Popen(["nginx", "-c", path, "-p", directory], stderr=subprocess.DEVNULL) as process:
         try:
-            until(lambda: is_ready(port), 60, "nginx responds")
+            prefix = "/daybook" if under_sub_path else ""
+            until(lambda: responds(port, prefix), 60, "nginx responds")
             yield
         finally:
             process.terminate()

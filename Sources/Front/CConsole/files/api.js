@@ -1,6 +1,9 @@
 // Requests to the gateway that the page came from. The token goes along in a header and nowhere else.
 
 import { find, make, say } from "./dom.js";
+import { elements, member } from "./json.js";
+import { Tabs } from "./tabs.js";
+import { rejectZone } from "./time.js";
 
 /** @typedef {Record<string, any>} Row */
 
@@ -13,6 +16,8 @@ export class Refusal extends Error {
    * @type {QueryError | undefined}
    */
   queryError;
+  /** The server's zone database lacks the request's `time_zone`. */
+  isZoneUnknown = false;
 
   /**
    * @param {number} status
@@ -39,6 +44,36 @@ export class Refusal extends Error {
  */
 export const session = { token: "", login: async () => {}, asksOneNode: false, heardAt: null };
 
+/** The gateway's address as the browser sees it, without a final slash. Behind a proxy it may have a path. */
+export function baseURL() { return new URL("..", location.href).href.replace(/\/$/, ""); }
+
+/**
+ * The key of a value in the browser's storage. Consoles under different paths of one host do not share theirs.
+ * @param {string} name
+ */
+export function storageKey(name) { return `${baseURL().slice(location.origin.length)}${name}`; }
+
+const tabs = new Tabs(storageKey("token"));
+await tabs.adoptToken();
+
+/**
+ * Logs out the other tabs that use this token.
+ * @param {string} token
+ */
+export function shareLogout(token) { tabs.logOut(token); }
+
+/** @type {Promise<Row> | null} */
+let knownSettings = null;
+
+/** What the gateway tells a page before a login. Empty if it cannot be read; the next call then tries again. */
+export function settings() {
+  knownSettings ??= fetch("settings.json").then((response) => (response.ok ? response.json() : Promise.reject(response))).catch(() => {
+    knownSettings = null;
+    return {};
+  });
+  return knownSettings;
+}
+
 let running = 0;
 /** The log that this page shows, from the first successful response. A restore makes another one. */
 let log = "";
@@ -57,7 +92,8 @@ function count(change) {
  * @returns {Promise<Response>}
  */
 export async function send(path, options = {}) {
-  const query = /** @type {Row | undefined} */ (options.body)?.q ?? new URL(path, location.href).searchParams.get("q");
+  const parameter = (/** @type {string} */ name) => /** @type {Row | undefined} */ (options.body)?.[name] ?? new URL(path, location.href).searchParams.get(name);
+  const query = parameter("q");
   count(1);
   try {
     for (let hasWaited = false; ;) {
@@ -67,13 +103,16 @@ export async function send(path, options = {}) {
       if (age) session.heardAt = new Date(Date.now() - Number(age) * 1000);
       if (response.ok) {
         log ||= response.headers.get("Daybook-Log") ?? "";
-        if (!query || response.headers.has("Daybook-Query-Time")) return response;
+        // Erasures by query send no such header, and older gateways lack their routes.
+        if (!query || path.startsWith("/v1/erasures/") || response.headers.has("Daybook-Query-Time")) return response;
         // Behind a load balancer, an older gateway may respond and ignore the query.
         await response.body?.cancel();
         throw new Refusal(503, "not-ready", "This gateway runs an older release, which does not know queries.");
       }
       const refusal = await readRefusal(response, query);
       if (refusal.code === "other-log") return stopAtOtherLog();
+      // Only a read is repeated in UTC. A form shows the refusal instead.
+      if (refusal.isZoneUnknown && (!options.body || path.endsWith("/counts"))) rejectZone(parameter("time_zone"));
       if (refusal.status === 401 && !options.signal?.aborted) {
         // Somebody else may have logged in meanwhile.
         if (session.token === token) await session.login();
@@ -95,7 +134,7 @@ export async function send(path, options = {}) {
  */
 function stopAtOtherLog() {
   if (!document.getElementById("other-log")) {
-    sessionStorage.removeItem("self");
+    sessionStorage.removeItem(storageKey("self"));
     const dialog = /** @type {HTMLDialogElement} */ (make("dialog", { "aria-labelledby": "other-log" },
       make("h1", { id: "other-log" }, "The log has changed"),
       make("p", null, "The cluster was restored, or this address now leads to a different one. Events on this page may no longer exist, and new ones are not shown."),
@@ -119,13 +158,13 @@ async function request(path, options, token) {
   if (options.body) headers["Content-Type"] = "application/json";
   const isStale = session.asksOneNode && path.startsWith("/v1/events");
   try {
-    return await fetch(isStale ? `${path}${path.includes("?") ? "&" : "?"}stale=true` : path, {
+    return await fetch(`${baseURL()}${path}${isStale ? `${path.includes("?") ? "&" : "?"}stale=true` : ""}`, {
       method: options.method ?? (options.body ? "POST" : "GET"), headers, signal: options.signal,
       body: options.body && JSON.stringify(options.body), cache: "no-store",
     });
   } catch (error) {
     if (options.signal?.aborted) throw error;
-    throw new Refusal(0, "unreachable", "The gateway does not answer.", "", 4);
+    throw new Refusal(0, "unreachable", "The server does not respond.", "", 4);
   }
 }
 
@@ -140,6 +179,7 @@ async function readRefusal(response, query) {
     message, body.request_id, patience);
   const error = body.errors?.find((/** @type {Row} */ fault) => fault.attr === "q");
   if (error) refusal.queryError = { ...error, query };
+  refusal.isZoneUnknown = Boolean(body.errors?.some((/** @type {Row} */ fault) => fault.attr === "time_zone"));
   return refusal;
 }
 
@@ -162,19 +202,10 @@ export async function call(route, body, signal) {
 }
 
 /**
- * A reviver that keeps numbers as they were written, where the browser can. Only `JSON.stringify` reads the result.
- * @param {string} _ @param {unknown} value @param {{ source: string }} [context]
+ * A row keeps its text in `source`, from which json.js reads the notes digit for digit.
+ * @param {string} source @returns {Row}
  */
-function keepDigits(_, value, context) {
-  return typeof value === "number" && context && String(value) !== context.source ? /** @type {Row} */ (JSON).rawJSON(context.source) : value;
-}
-
-/** @param {string} line @returns {Row} */
-function parseRow(line) {
-  const row = JSON.parse(line);
-  if (row.notes) row.notes = JSON.parse(line, keepDigits).notes;
-  return row;
-}
+function parseRow(source) { return { ...JSON.parse(source), source }; }
 
 /**
  * A page of a search. `queryTime` is the moment from which its relative times count.
@@ -183,9 +214,8 @@ function parseRow(line) {
 export async function search(body, signal) {
   const response = await send("/api/v1/audit_events_fmp/index", { body, signal });
   const text = await response.text();
-  const [{ data }, exact] = [JSON.parse(text), JSON.parse(text, keepDigits)];
-  data.results.forEach((/** @type {Row} */ row, /** @type {number} */ index) => { row.notes = exact.data.results[index].notes; });
-  return { ...data, queryTime: response.headers.get("Daybook-Query-Time") ?? undefined };
+  const results = elements(member(member(text, "data"), "results")).map(parseRow);
+  return { ...JSON.parse(text).data, results, queryTime: response.headers.get("Daybook-Query-Time") ?? undefined };
 }
 
 /**

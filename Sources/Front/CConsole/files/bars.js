@@ -40,7 +40,7 @@ function period({ start, end }) {
 
 /**
  * @param {Bar[]} buckets @param {string} thing that is counted @param {string} by what it stands where it does
- * @param {(from: Date, until: Date) => void} zoom
+ * @param {(start: number, end: number, event: MouseEvent) => void} zoom
  */
 export function draw(buckets, thing, by, zoom) {
   const bars = join(buckets);
@@ -50,7 +50,9 @@ export function draw(buckets, thing, by, zoom) {
   let first = -1;
   const items = bars.map((bar, place) => {
     const title = `${period(bar)}: ${plural(bar.count, thing)}${bar.failed ? `, ${bar.failed.toLocaleString("en")} failed` : ""}`;
-    const button = make("button", { type: "button", tabindex: place ? -1 : 0, title, "aria-label": title, onclick: () => zoom(new Date(bar.start), new Date(bar.end)) });
+    const button = make("button", { type: "button", tabindex: place ? -1 : 0, title, "aria-label": title,
+      // Only for the keyboard: the list handles pointers.
+      onclick: (/** @type {MouseEvent} */ event) => { if (!event.detail) zoom(bar.start, bar.end, event); } });
     button.style.height = `${Math.round((bar.count / highest) * 100)}%`;
     if (bar.failed) button.appendChild(make("i", { class: "failed" })).style.height = `${(bar.failed / bar.count) * 100}%`;
     if (!bar.count) button.classList.add("none");
@@ -76,7 +78,7 @@ export function draw(buckets, thing, by, zoom) {
     onpointerup: (/** @type {PointerEvent} */ event) => {
       const [from, until] = [Math.min(first, at(event)), Math.max(first, at(event))];
       end();
-      if (from >= 0) zoom(new Date(bars[from].start), new Date(bars[until].end));
+      if (from >= 0) zoom(bars[from].start, bars[until].end, event);
     },
     onpointercancel: end,
     onkeydown: (/** @type {KeyboardEvent} */ event) => {

@@ -1,6 +1,6 @@
 // The cluster: whether events are taken, and what somebody has to do, in sentences.
 
-import { ask, session } from "./api.js";
+import { ask, session, settings } from "./api.js";
 import { find, make, plural } from "./dom.js";
 import { doNotAnswer, notice, unreached } from "./outage.js";
 import { spaceSection } from "./space.js";
@@ -18,19 +18,20 @@ export function showHealth(cluster) {
   const open = tasks(cluster).length;
   const refuses = !cluster.serves || cluster.disks_full;
   const state = refuses ? "bad" : open ? "warn" : "good";
-  const text = cluster.unreached_leader && !cluster.serves ? "Leader not reached" : refuses ? "Takes no events" : silent.length ? doNotAnswer(silent) : open ? `${plural(open, "thing")} to look at` : "All is well";
+  const text = cluster.unreached_leader && !cluster.serves ? "Cluster: leader not reached" : refuses ? "Cluster takes no events" : silent.length ? doNotAnswer(silent)
+    : open ? `Cluster: ${plural(open, "warning")}` : "Cluster is healthy";
   find("health").replaceChildren(make("i", { class: `dot ${state}` }), make("span", null, text));
 }
 
 /** @param {AbortSignal} signal */
 export async function showCluster(signal) {
   document.title = "Cluster – Daybook";
-  const settings = await ask("/console/settings.json", { signal });
+  const { cluster: publicID } = await settings();
   const space = spaceSection(signal);
   for (let isFirst = true; ; isFirst = false) {
     // A command that is being selected stays.
     const isWanted = isFirst || (!document.hidden && getSelection()?.isCollapsed !== false);
-    if (isWanted && session.token) draw(await ask("/v1/cluster", { signal }), settings.cluster, space);
+    if (isWanted && session.token) draw(await ask("/v1/cluster", { signal }), publicID, space);
     await new Promise((done) => { setTimeout(done, 5000); });
     if (signal.aborted) return;
   }
@@ -47,12 +48,12 @@ function draw(cluster, publicID, space) {
     make("div", { class: "cards" }, cluster.nodes.map((/** @type {Row} */ node) => card(node, cluster))),
     make("section", null, make("h2", null, "What to do"), found.length
       ? make("ul", { class: "tasks" }, found.map((task) => make("li", null, make("i", { class: `dot ${task.state}` }),
-        make("span", null, task.text, task.command && [" Run ", make("code", null, task.command), "."], task.otherwise && [` ${task.otherwise[0]} `, make("code", null, task.otherwise[1]), "."], task.href && [" ", make("a", { href: task.href }, "Look at them")],
+        make("span", null, task.text, task.command && [" Run ", make("code", null, task.command), "."], task.otherwise && [` ${task.otherwise[0]} `, make("code", null, task.otherwise[1]), "."], task.href && [" ", make("a", { href: task.href }, "Show details")],
           task.runbook && make("small", null, `Runbook: docs/guides/runbooks.md#${task.runbook}`)))))
       : make("p", { class: "soft" }, "Nothing.")),
     cluster.retention ? make("section", null, make("h2", null, "Retention"), make("p", null, retention(cluster.retention))) : "",
     space.element,
-    make("p", { class: "soft foot" }, `Version ${cluster.version}, ${cluster.next_sequence.toLocaleString("en")} entries recorded. `,
+    make("p", { class: "soft foot" }, `Version ${cluster.version}, ${cluster.next_sequence.toLocaleString("en")} log entries (revisions of events, and changes). `,
       upkeep(cluster), publicID && make("small", null, `Public ID ${publicID}`)));
   if (space.element.contains(focused)) focused.focus({ preventScroll: true });
   showHealth(cluster);
@@ -78,7 +79,7 @@ function retention({ policy, every_seconds: seconds, source, period_count: perio
  */
 function upkeep({ compaction, upgrade }) {
   const { run, pending_erasures: erasures, holds, case_holds: cases } = compaction ?? {};
-  return [run && `A compaction has done ${run.done_segments} of ${plural(run.segments, "segment")}.`, erasures && `${plural(erasures, "erasure")} not yet in the files.`,
+  return [run && `A compaction has done ${run.done_segments} of ${plural(run.segments, "segment")}.`, erasures && `${plural(erasures, "erasure")} still to be removed from the files.`,
     holds && `${plural(holds, "hold")} in force.`, cases && `${plural(cases, "case hold")} in force.`,
     upgrade?.rules < upgrade?.newest_rules && upgrade.waits_for.length && `The upgrade waits: ${upgrade.waits_for.join("; ")}.`].filter(Boolean).join(" ");
 }
@@ -116,7 +117,7 @@ function cutPeers(node, cluster) {
  */
 function outlook(cluster) {
   if (!cluster.serves) return cluster.unreached_leader ? "Clients cannot post through this gateway. Gateways that reach the leader take events."
-    : "Clients keep their events and send them again. Start the nodes that do not answer.";
+    : "Clients must keep their events and send them again. Start the nodes that do not answer.";
   if (cluster.disks_full) return "What is recorded is safe and can be read. Events are taken again as soon as there is room.";
   if (cluster.nodes.length === 1) return "There is one node: while it is down, no events are taken.";
   if (cluster.survives_node_loss === false) return `If ${nodeList(cluster.critical_nodes, "or")} fails, no events are taken.`;
@@ -126,7 +127,7 @@ function outlook(cluster) {
 /** @param {Row} cluster @param {Row[]} silent */
 function sentence(cluster, silent) {
   if (!cluster.serves && cluster.unreached_leader) return `${unreached(cluster)}.`;
-  if (!cluster.serves) return `No events are taken. ${silent.length ? doNotAnswer(silent) : "No node leads"}.`;
+  if (!cluster.serves) return `No events are taken. ${silent.length ? doNotAnswer(silent) : "No node is the leader"}.`;
   if (cluster.disks_full) return "No events are taken. The disks are full.";
   const altered = cluster.nodes.find((/** @type {Row} */ node) => node.alteration);
   if (altered) return `Events are taken. The files of node ${altered.id} were altered.`;
@@ -154,7 +155,7 @@ function card(node, cluster) {
   const state = isBad || node.alteration ? "bad" : node.stalled || node.takeover || cutPeers(node, cluster).length || node.disk_low || node.disk_went_back || hasDiffered(node) ? "warn" : "good";
   return make("article", { class: `card ${isBad ? "bad" : ""}` },
     make("h2", null, make("i", { class: `dot ${state}` }), `Node ${node.id}`, make("small", null, role)),
-    !node.reachable && make("p", { class: "soft" }, isUnreached(node, cluster) ? "It runs: other nodes hear it." : cluster.serves ? "The others keep everything that it misses." : "What it holds is there when it runs again."),
+    !node.reachable && make("p", { class: "soft" }, isUnreached(node, cluster) ? "It runs: other nodes hear it." : cluster.serves ? "It catches up from the others when it is back." : "Its state is unknown."),
     node.reachable && [make("dl", null,
       make("dt", null, "Disk"), make("dd", { class: node.disk_low ? "bad" : "" }, `${gigabytes} GB free${node.days_left === undefined ? "" : node.days_left > 90 ? ", enough for months" : `, ${plural(node.days_left, "day")} left`}`,
         make("div", { class: "meter", title: "Disk used" }, meter)),
@@ -188,24 +189,24 @@ function tasks(cluster) {
     if (node.alteration) found.push({ state: "bad", text: `Node ${node.id} has altered files that are not repaired: ${node.alteration}.`, command: "daybook doctor", runbook: "altered-files" });
     if (hasDiffered(node)) found.push({ state: "warn", command: "daybook doctor", runbook: "a-node-had-other-events",
       text: `Node ${node.id} had other events than the majority from entry ${node.differed_from.toLocaleString("en")} on, and has replaced its log. What only this node had is gone. Its files were changed, or restored from another backup.` });
-    if (node.disk_went_back) found.push({ state: "bad", text: `The disk of node ${node.id} was set back to an earlier state: the node does not count.`, command: "daybook doctor", runbook: "a-disk-was-set-back" });
+    if (node.disk_went_back) found.push({ state: "bad", text: `The disk of node ${node.id} was set back to an earlier state, so the node does not count towards the majority.`, command: "daybook doctor", runbook: "a-disk-was-set-back" });
     if (node.disk_low) found.push({ state: "bad", text: `The disk of node ${node.id} is full: it takes no events.`, command: "daybook compact --dry-run", runbook: "a-full-disk" });
     if (node.damaged_entries && cluster.nodes.length === 1) found.push({ state: "bad", text: `Node ${node.id} has damaged entries, and no other node has a copy. Reading these events fails.`, command: "daybook doctor", runbook: "damaged-files" });
     else if (node.damaged_entries) found.push({ state: "warn", text: `Node ${node.id} repairs damaged entries from its peers.`, runbook: "damaged-files" });
     if (Math.abs(node.clock_ahead_ms ?? 0) >= 1000) found.push({ state: "warn", text: `The clock of node ${node.id} is wrong by ${Math.round(Math.abs(node.clock_ahead_ms) / 1000)} s.`, runbook: "a-wrong-clock" });
   }
   for (const sink of cluster.sinks ?? []) {
-    if (sink.skipped) found.push({ state: "warn", text: `The sink ${sink.name} has skipped events: daybook sink skipped ${sink.name}` });
+    if (sink.skipped) found.push({ state: "warn", text: `The sink ${sink.name} has skipped events.`, command: `daybook sink skipped ${sink.name}` });
     if (sink.state !== "delivering") found.push({ state: "warn", text: sink.state === "waiting" ? `No gateway delivers to the sink ${sink.name}.` : `The sink ${sink.name} is ${sink.state}${sink.reason ? `: ${sink.reason}` : ""}.`, href: "#/sinks", runbook: "a-sink-gets-no-events" });
   }
   if (cluster.retention?.suspended_by === "restore") found.push({ state: "warn", text: "Retention is suspended since the restore. Preview it, then confirm it.", command: "daybook retention set" });
-  if (cluster.retention?.held_back) found.push({ state: "warn", text: "Retention is held back, as after a clock jump or a downtime.", command: "daybook status" });
+  if (cluster.retention?.held_back) found.push({ state: "warn", text: "Retention is delayed. This happens after a clock jump or a long downtime.", command: "daybook status" });
   const mail = cluster.mail ?? {};
-  if (mail.owed) found.push({ state: "warn", text: `${plural(mail.owed, "mail")} could not be handed over since ${moment(mail.oldest_owed_at)}.`, href: "#/notifications", runbook: "mail-waits" });
-  if (mail.unread_notifications) found.push({ state: "warn", text: `${plural(mail.unread_notifications, "notification")} nobody has read.`, href: "#/notifications" });
+  if (mail.owed) found.push({ state: "warn", text: `${plural(mail.owed, "message")} waiting to be sent, the oldest since ${moment(mail.oldest_owed_at)}.`, href: "#/notifications", runbook: "mail-waits" });
+  if (mail.unread_notifications) found.push({ state: "warn", text: `${plural(mail.unread_notifications, "unread notification")}.`, href: "#/notifications" });
   for (const doubt of cluster.doubted_settings ?? []) found.push({ state: "warn", text: `${doubt.message}.`, command: doubt.command });
   if (cluster.serves && cluster.upgrade?.rules < cluster.upgrade?.newest_rules && !cluster.upgrade.waits_for.length) {
-    found.push({ state: "warn", text: "All programs are upgraded.", command: "daybook upgrade finish" });
+    found.push({ state: "warn", text: "All servers run the new release, but the upgrade is not finished.", command: "daybook upgrade finish" });
   }
   return found;
 }

@@ -1,49 +1,81 @@
-// One event: what happened in words, the last runs of its script, its revisions, and what else happened then.
+// One event: what happened in words, the runs before it, its revisions, and what else was recorded then.
 
-import { call, list, send, session } from "./api.js";
+import { baseURL, list, send } from "./api.js";
 import { copy, find, make, offer, plural } from "./dom.js";
-import { readOneNode } from "./outage.js";
-import { explainOutcome, isFailed, lacksOutcome } from "./outcome.js";
+import { compareWithEarlier, readEarlierRuns, runBars } from "./earlier-runs.js";
+import { backToEvents } from "./events.js";
+import { indented, noteSources, noteText } from "./json.js";
+import { explainOutcome, isFailed } from "./outcome.js";
 import { canCheck, check } from "./proof.js";
 import { address } from "./query.js";
+import { explainRemoval } from "./removal.js";
 import { eventAddress, isLost, took } from "./rows.js";
+import { scriptAddress } from "./script-links.js";
 import { may } from "./session.js";
 import { clock, duration, moment, whole } from "./time.js";
 
-/** @typedef {import("./api.js").Row} Row */
+/** @typedef {import("./api.js").Row} Row @typedef {import("./dom.js").Child} Child */
 
-const FIELDS = ["script_name", "host_name", "file_name", "start_time", "stop_time", "updated_in", "notes", "written_by_name", "application"];
-const NAMES = { script_name: "Script", host_name: "Host", file_name: "File", start_time: "Started", stop_time: "Stopped",
-  updated_in: "Updated in", notes: "Notes", written_by_name: "Written by", application: "Application" };
+/** The members by which revisions are compared, with their labels. */
+const COMPARED = { script_name: "Script", host_name: "Host", file_name: "File", start_time: "Started", stop_time: "Stopped",
+  updated_in: "Updated in", notes: "Notes", written_by: "Written by", application: "Application" };
+/** Columns of that comparison. */
+const COMPARED_REVISIONS = 4;
 
 /** @param {string} id @param {AbortSignal} signal */
 export async function showEvent(id, signal) {
   const path = `/v1/events/${encodeURIComponent(id)}`;
   const revisions = await list(may("audit_events_fmp/history") ? `${path}?history=true` : path, signal);
   const row = revisions[revisions.length - 1];
-  document.title = `${row.script_name ?? "An event"} – Daybook`;
+  document.title = `${row.script_name ?? "Removed event"} – Daybook`;
+  if (row.erased || row.compacted) return showRemoved(row, signal);
+  const lead = make("p", { class: "lead", id: "lead" }, row.start_time_utc && `It started on ${whole(row.start_time_utc)}.`, zoneDoubt(revisions[0]));
   const runs = make("div");
   const around = make("section");
-  find("main").replaceChildren(make("p", null, make("a", { href: "#/events" }, "← Events")),
-    row.erased ? make("h1", null, "This event was erased") : make("h1", null, heading(row)), make("p", { class: "lead", id: "lead" }, lead(row), zoneDoubt(revisions[0])),
-    runs, make("div", { class: "pair" }, make("section", null, make("h2", null, "What was sent"), sent(row), actions(row, path), proof(row)), around),
+  const canSearch = may("audit_events_fmp/index");
+  find("main").replaceChildren(make("p", { class: "crumbs" }, backToEvents(), canSearch && make("a", { href: scriptAddress(row) }, "History and trend of this script")),
+    make("h1", null, heading(row)), lead, runs,
+    make("div", { class: "pair" }, make("section", null, make("h2", null, "What was sent"), sent(row), actions(row, path), proof(row)), around),
     revisions.length > 1 ? compare(revisions) : "");
-  if (row.erased) return;
-  await Promise.all([lastRuns(row, runs, signal), may("events/replay") && neighbours(row, around, signal)]);
+  const drawRuns = (/** @type {Row[]} */ earlier) => {
+    if (!earlier.length) return;
+    lead.append(make("span", null, compareWithEarlier(row, earlier)));
+    runs.replaceChildren(runBars(row, earlier));
+  };
+  await Promise.all([canSearch && row.start_time_utc && readEarlierRuns(row, signal).then(drawRuns).catch(warnIn(runs, "Earlier runs", signal)),
+    may("events/replay") && neighbours(row, around, signal).catch(warnIn(around, "Neighbouring events", signal))]);
+}
+
+/**
+ * An error handler for a part of the page. The rest stays.
+ * @param {HTMLElement} element @param {string} what @param {AbortSignal} signal
+ */
+function warnIn(element, what, signal) {
+  return (/** @type {Error} */ error) => { if (!signal.aborted) element.append(make("p", { class: "warn" }, `${what} could not be loaded: ${error.message}`)); };
+}
+
+/** @param {Row} row @param {AbortSignal} signal */
+async function showRemoved(row, signal) {
+  const explanation = make("div", { class: "lead", id: "lead" });
+  /** @type {[string, Child | Child[]][]} */
+  const parts = [["Recorded", [whole(row.recorded_at), make("small", null, `entry ${row.sequence.toLocaleString("en")}`)]], ["Leaf hash", make("span", { class: "mono" }, row.leaf_hash)]];
+  if (row.unique_id) parts.unshift(["Unique ID", make("span", { class: "mono" }, row.unique_id)]);
+  find("main").replaceChildren(make("p", { class: "crumbs" }, backToEvents()), make("h1", null, row.erased ? "This event was erased" : "This event was removed"), explanation,
+    make("h2", null, "What remains"), definitions(parts));
+  await explainRemoval(row, signal).then((text) => explanation.append(text), warnIn(explanation, "The record of its removal", signal));
 }
 
 /** @param {Row} row */
 function heading(row) {
   const what = `${row.script_name} on ${row.host_name}`;
-  if (isFailed(row)) return row.stop_time ? `${what} failed after ${took(row)}` : `${what} failed`;
-  if (row.stop_time) return `${what} took ${took(row)}`;
-  return isLost(row) ? `${what} never said that it stopped` : `${what} is running`;
+  const hasDuration = row.duration_seconds !== undefined;
+  if (isFailed(row)) return hasDuration ? `${what} failed after ${took(row)}` : `${what} failed`;
+  if (row.stop_time) return hasDuration ? `${what} took ${took(row)}` : `${what} finished`;
+  return isLost(row) ? `${what} has not reported a stop` : `${what} is running`;
 }
 
-/** @param {Row} row */
-function lead(row) {
-  return row.start_time_utc ? `It began ${whole(row.start_time_utc)}.` : "";
-}
+/** @param {[string, Child | Child[]][]} parts */
+function definitions(parts) { return make("dl", null, parts.flatMap(([name, value]) => [make("dt", null, name), make("dd", null, value)])); }
 
 /**
  * A start without a zone that is whole half hours from when it was recorded was probably read by the wrong clocks.
@@ -60,36 +92,36 @@ function zoneDoubt(first) {
 /** @param {Row} row */
 function sent(row) {
   /** @param {string} name @param {string} shown */
-  const only = (name, shown) => make("a", { href: address({ text: "", filters: [`${name}:${row[name]}`] }), title: "Show only these" }, shown);
+  const only = (name, shown) => make("a", { href: address({ text: "", filters: [`${name}:${row[name]}`] }), title: "Show the events with this value" }, shown || "(none)");
   /** @param {string} name @param {string} utc */
-  const time = (name, utc) => (row[name] ? [utc ? whole(utc) : row[name], utc && make("small", null, `sent as ${row[name]}`)] : [make("span", { class: "bad" }, "not yet")]);
+  const time = (name, utc) => (row[name] ? [utc ? whole(utc) : row[name], utc && make("small", null, `sent as ${row[name]}`)] : [make("span", { class: "bad" }, "not reported")]);
+  /** @type {[string, Child | Child[]][]} */
   const parts = [["Unique ID", make("span", { class: "mono" }, row.unique_id)], ["Script", only("script_name", row.script_name)],
     ["Host", only("host_name", row.host_name)], ["File", only("file_name", row.file_name)],
     ["Started", time("start_time", row.start_time_utc)], ["Stopped", time("stop_time", row.stop_time_utc)],
     ["Recorded", [whole(row.recorded_at), make("small", null, `entry ${row.sequence.toLocaleString("en")}, revision ${row.revision}, by ${row.written_by_name ?? row.written_by}${row.application ? ` for ${row.application}` : ""}`)]]];
   if (row.updated_in) parts.push(["Updated in", row.updated_in]);
-  if (row.script_name !== undefined) parts.push(["Outcome", /** @type {any} */ (explainOutcome(row))]);
-  if (row.notes) parts.push(["Notes", notes(row)]);
-  return make("dl", null, parts.flatMap(([name, value]) => [make("dt", null, String(name)), make("dd", null, /** @type {any} */ (value))]));
+  parts.push(["Outcome", explainOutcome(row)]);
+  if (row.notes?.length) parts.push(["Notes", notes(row)]);
+  return definitions(parts);
 }
 
-/**
- * Texts with their line breaks, everything else as JSON.
- * @param {Row} row
- */
+/** @param {Row} row */
 function notes(row) {
-  return /** @type {unknown[]} */ (row.notes).flatMap((value, index) => {
-    const note = make("pre", { tabindex: 0 }, typeof value === "string" ? value : JSON.stringify(value, null, 2));
+  return noteSources(row).map((source, index) => {
+    const note = make("pre", { tabindex: 0 }, noteText(source));
     return index === row.outcome_note ? make("div", { class: `decided ${row.outcome}` }, make("small", null, `Note ${index + 1} decided the outcome`), note) : note;
   });
 }
 
 /** @param {Row} row @param {string} path */
 function actions(row, path) {
-  const curl = `curl -H "Authorization: Bearer $DAYBOOK_TOKEN" '${location.origin}${path}'`;
+  const curl = `curl -H "Authorization: Bearer $DAYBOOK_TOKEN" '${`${baseURL()}${path}`.replaceAll("'", "%27")}'`;
   return make("div", { class: "actions" }, make("button", { onclick: () => copy(location.href, "Link") }, "Copy link"),
-    make("button", { onclick: () => copy(JSON.stringify(row, null, 2), "JSON") }, "Copy JSON"),
-    make("button", { onclick: () => copy(curl, "Command") }, "Copy as curl"));
+    make("button", { onclick: () => copy(indented(row.source), "JSON") }, "Copy JSON"),
+    make("button", { onclick: () => copy(curl, "Command") }, "Copy as curl"),
+    may("holds/create") && make("a", { class: "button", href: `#/retention?hold=${encodeURIComponent(row.unique_id)}` }, "Put on hold …"),
+    may("audit_events_fmp/erase") && make("a", { class: "button", href: `#/retention?erase=${encodeURIComponent(row.unique_id)}` }, "Erase …"));
 }
 
 /**
@@ -102,8 +134,8 @@ function proof(row) {
     button.toggleAttribute("disabled", true);
     try {
       const [text, key] = await Promise.all([`/tlog/proof?sequence=${row.sequence}`, "/tlog/vkey"].map(async (path) => (await send(path)).text()));
-      const said = canCheck() ? `Its leaf hash is in the signed log of ${plural(await check(text, key, row.leaf_hash), "event")}, by the key that this gateway names. To check its content too, export it as a tar. `
-        : "Browsers check proofs by HTTPS alone. Save it, and check it with daybook verify. ";
+      const said = canCheck() ? `Its leaf hash is in the signed log of ${plural(await check(text, key, row.leaf_hash), "log entry")}, signed with the key that this server publishes. To check its content too, export it as a tar. `
+        : "The browser can check a proof only over HTTPS. Save it, and check it with daybook verify. ";
       result.replaceChildren(said, make("button", { onclick: () => offer(`event-${row.sequence}.tlog-proof`, [text]) }, "Save the proof"));
     } catch (error) {
       result.textContent = error instanceof Error ? error.message : String(error);
@@ -115,63 +147,37 @@ function proof(row) {
 }
 
 /** @param {Row} row @param {HTMLElement} place @param {AbortSignal} signal */
-async function lastRuns(row, place, signal) {
-  const filters = [`script_name:${row.script_name}`, `host_name:${row.host_name}`];
-  const read = session.asksOneNode ? readOneNode({ text: "", filters }, new Set(), signal)
-    : call("audit_events_fmp/index", { filters, "page.size": 30, "sort.by": "recorded_at", "sort.order": "desc", "page.seconds": 5, view: "list" }, signal);
-  const found = (await read).results.slice(0, 30).reverse();
-  if (found.length < 2) return;
-  const lengths = found.filter((/** @type {Row} */ run) => run.duration_seconds !== undefined).map((/** @type {Row} */ run) => run.duration_seconds).sort((/** @type {number} */ a, /** @type {number} */ b) => a - b);
-  const longest = Math.max(...lengths, 0.001);
-  const usual = lengths[Math.floor(lengths.length / 2)];
-  if (usual !== undefined) find("lead").append(` It usually takes ${duration(usual)}.`);
-  const open = found.filter((/** @type {Row} */ run) => !run.stop_time).length;
-  const failures = found.filter(isFailed).length;
-  find("lead").append(...sinceWhen(found, found.findIndex((/** @type {Row} */ run) => run.unique_id === row.unique_id)));
-  place.replaceChildren(make("figure", { class: "runs" }, make("ol", { "aria-label": "Last runs of the script" }, found.map((/** @type {Row} */ run) => {
-    const text = `${moment(run.start_time_utc ?? run.recorded_at)}: ${took(run)}${isFailed(run) ? ", failed" : ""}`;
-    const bar = make("a", { href: eventAddress(run.unique_id), class: !run.stop_time ? "open" : isFailed(run) ? "failed" : "", title: text, "aria-label": text,
-      "aria-current": run.unique_id === row.unique_id ? "true" : null });
-    if (run.stop_time) bar.style.height = `${Math.round(((run.duration_seconds ?? 0) / longest) * 100)}%`;
-    return make("li", null, bar);
-  })), make("figcaption", null, make("span", null, `The last ${found.length} runs on ${row.host_name}, the longest ${duration(longest)}`),
-    make("span", null, [failures && `${failures} failed`, open ? `${open} without a stop` : !failures && "All of them stopped", found.some(lacksOutcome) && "outcomes unknown"].filter(Boolean).join(", ")))));
-}
-
-/**
- * Since when runs have failed, one after the other up to this one.
- * @param {Row[]} runs from the oldest on @param {number} place
- */
-function sinceWhen(runs, place) {
-  let first = place;
-  while (first >= 0 && isFailed(runs[first])) first -= 1;
-  const count = place - first;
-  if (count < 1) return [];
-  const since = moment(runs[first + 1].start_time_utc ?? runs[first + 1].recorded_at);
-  return count === 1 ? [" It ", make("b", null, "failed"), first < 0 ? "." : "; the run before did not."]
-    : [" It ", make("b", null, "failed"), `, like each run since ${since}${first < 0 ? " or longer" : ""}: ${count} in a row.`];
-}
-
-/** @param {Row} row @param {HTMLElement} place @param {AbortSignal} signal */
 async function neighbours(row, place, signal) {
   const found = await list(`/v1/events?from=${Math.max(row.sequence - 10, 0)}&until=${row.sequence + 11}`, signal);
-  place.append(make("h2", null, "What else happened then"), make("ol", { class: "around" }, found.filter((other) => other.unique_id).map((other) => make("li", null,
+  place.append(make("h2", null, "Recorded before and after it"), make("ol", { class: "around" }, found.filter((other) => other.unique_id).map((other) => make("li", null,
     make("a", { href: eventAddress(other.unique_id), "aria-current": other.sequence === row.sequence ? "true" : null },
       make("time", null, clock(other.recorded_at)), make("span", null, other.compacted ? other.unique_id : `${other.script_name} on ${other.host_name}`),
-      make("span", null, isFailed(other) && make("span", { class: "badge" }, "failed"), other.compacted ? "compacted" : other.stop_time ? took(other) : "began"))))));
+      make("span", null, isFailed(other) && make("span", { class: "badge" }, "failed"), other.compacted ? "compacted" : other.stop_time ? took(other) : "started"))))));
 }
 
 /**
- * Side by side, with what differs in front of one's eyes.
+ * A member of a revision as text. Notes that are texts keep their quotes, so that "1" and 1 differ.
+ * @param {Row} row @param {string} name @returns {string}
+ */
+function memberText(row, name) {
+  if (name === "notes") return noteSources(row).map(indented).join("\n");
+  return (name === "written_by" ? row.written_by_name : undefined) ?? row[name] ?? "";
+}
+
+/**
+ * The last revisions side by side, with the members that differ. Removed ones have no column.
  * @param {Row[]} revisions
  */
 function compare(revisions) {
-  const shown = revisions.slice(-4).map((row) => /** @type {Row} */ ({ written_by_name: row.written_by, ...row }));
-  /** @param {Row} row @param {string} name */
-  const text = (row, name) => (row[name] === undefined ? "" : typeof row[name] === "string" ? row[name] : JSON.stringify(row[name], null, 1));
-  const fields = FIELDS.filter((name) => name === "written_by_name" || shown.some((row) => text(row, name) !== text(shown[0], name)));
-  return make("section", null, make("h2", null, revisions.length > 4 ? `What differs between the last 4 of ${revisions.length} revisions` : "What differs between its revisions"),
+  const kept = revisions.filter((row) => !row.compacted && !row.erased);
+  const shown = kept.slice(-COMPARED_REVISIONS);
+  const removed = revisions.length - kept.length;
+  const note = removed > 0 && make("p", { id: "removed-revisions", class: "soft" }, `A compaction removed the content of ${plural(removed, "earlier revision")}.`);
+  if (shown.length < 2) return make("section", null, make("h2", null, "Revisions"), note);
+  const fields = Object.entries(COMPARED).filter(([name]) => name === "written_by" || shown.some((row) => memberText(row, name) !== memberText(shown[0], name)));
+  const cells = (/** @type {string} */ name) => shown.map((row) => memberText(row, name))
+    .map((text, index, all) => make("td", { class: `wrap ${text === all[index - 1] ? "same" : ""}` }, text));
+  return make("section", null, make("h2", null, kept.length > shown.length ? `What differs between the last ${shown.length} of ${revisions.length} revisions` : "What differs between its revisions"), note,
     make("table", { class: "revisions" }, make("thead", null, make("tr", null, make("th", null, "Field"), shown.map((row) => make("th", null, `Revision ${row.revision}, ${moment(row.recorded_at)}`)))),
-      make("tbody", null, fields.map((name) => make("tr", null, make("th", null, NAMES[/** @type {keyof typeof NAMES} */ (name)]),
-        shown.map((row, place) => make("td", { class: `wrap ${place && text(row, name) === text(shown[place - 1], name) ? "same" : ""}` }, text(row, name))))))));
+      make("tbody", null, fields.map(([name, label]) => make("tr", null, make("th", null, label), cells(name))))));
 }

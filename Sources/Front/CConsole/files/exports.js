@@ -49,10 +49,10 @@ export async function showExport(parameters, signal) {
   const isNarrowed = Boolean(query.text) || conditions.length > 0;
   // No period is added to what was on the screen.
   const isOfSearch = String(parameters) !== "";
-  const from = /** @type {HTMLInputElement} */ (make("input", { type: "datetime-local", id: "from", value: isOfSearch ? "" : toField(monthAgo).slice(0, 16) }));
-  const until = /** @type {HTMLInputElement} */ (make("input", { type: "datetime-local", id: "until" }));
+  const from = /** @type {HTMLInputElement} */ (make("input", { type: "datetime-local", max: "9999-12-31T23:59", id: "from", value: isOfSearch ? "" : toField(monthAgo).slice(0, 16) }));
+  const until = /** @type {HTMLInputElement} */ (make("input", { type: "datetime-local", max: "9999-12-31T23:59", id: "until" }));
   const format = /** @type {HTMLSelectElement} */ (make("select", { id: "format" },
-    make("option", { value: "csv" }, "Spreadsheet (CSV)"), make("option", { value: "ndjson" }, "JSON, a line each"), make("option", { value: "json" }, "JSON, one document"),
+    make("option", { value: "csv" }, "Spreadsheet (CSV)"), make("option", { value: "ndjson" }, "JSON, one event per line"), make("option", { value: "json" }, "JSON, one document"),
     make("option", { value: "tar" }, "With proof that they are unchanged (tar)"),
     who().may_export_complete && make("option", { value: "complete", disabled: isNarrowed }, `With proof that none is missing (${isNarrowed ? "needs a search by time alone" : "tar"})`)));
   const isTar = () => format.value in PROVES;
@@ -108,7 +108,7 @@ export async function showExport(parameters, signal) {
       asked.set("format", ending);
       if (isComplete) asked.set("complete", "true");
       if (revisions.value !== "all") asked.set("revisions", revisions.value);
-      if (ending === "tar") status.textContent = "Waiting until the period is signed, up to a minute.";
+      if (ending === "tar") status.textContent = "Waiting until the period is signed. This takes up to a minute.";
       const response = await send(`/v1/export?${asked}`, { signal, headers: { Prefer: "wait=90" } });
       // Behind a load balancer, an older gateway may answer and ignore the parameter.
       if (isComplete && !response.headers.has("Daybook-Complete")) throw new Error("This gateway runs an older release, which makes no complete exports.");
@@ -126,14 +126,14 @@ export async function showExport(parameters, signal) {
     }
   };
   find("main").replaceChildren(make("h1", null, "Export"),
-    make("p", { class: "lead" }, `${query.text || query.filters.length ? "What this search finds" : "Everything that was recorded in a period"}, as a file. That you took it is recorded, too.`,
-      !query.text && !query.filters.length && [" For less, search in ", make("a", { href: "#/events" }, "Events"), " and choose ", make("b", null, "Export these"), " there."]),
+    make("p", { class: "lead" }, `${query.text || query.filters.length ? "What this search finds" : "Everything that was recorded in a period"}, as a file. Each export is recorded in the log.`,
+      !query.text && !query.filters.length && [" To export only some events, search in ", make("a", { href: "#/events" }, "Events"), " and choose ", make("b", null, "Export these"), " there."]),
     make("p", { class: "query" }, query.text && make("span", { class: "chip fixed" }, make("span", null, `query: ${query.text}`)),
       hasPeriod && make("span", { class: "chip fixed" }, period), conditions.map((filter) => chip(query, filter)), (query.text || query.filters.length > 0) && make("a", { href: address(query) }, "Back to these events")),
-    make("form", { class: "fields", onsubmit: run }, !hasPeriod && [make("label", { for: "from" }, "Recorded from"), from, make("label", { for: "until" }, "until"), until],
+    make("form", { class: "fields", onsubmit: run }, !hasPeriod && [make("label", { for: "from" }, "Recorded from"), from, make("label", { for: "until" }, "Recorded before"), until],
       make("label", { for: "format" }, "As"), format, proves,
       make("label", { for: "revisions" }, "Rows"), revisions,
-      make("p", { class: "wide soft" }, `${hasPeriod ? "" : `The period is by the clocks of ${zoneName()}. `}The file has times in UTC.`), status, missing, make("div", { class: "wide" }, button)));
+      make("p", { class: "wide soft" }, `${hasPeriod ? "" : `The period is in the time zone ${zoneName()}. `}The file has times in UTC.`), status, missing, make("div", { class: "wide" }, button)));
   await estimate().catch((error) => {
     if (!(error instanceof Refusal) || !error.isFromOlderRelease) throw error;
     status.textContent = error.message;
@@ -160,7 +160,7 @@ function readTotals(end, format) {
 
 /** @param {Totals} totals */
 function describeMissing({ left_out: counts, expired, isCut }) {
-  if (isCut) return "The file is incomplete: a spreadsheet has no more rows. Export shorter periods, or as JSON.";
+  if (isCut) return "The file is incomplete: it has reached the row limit of a spreadsheet. Export shorter periods, or as JSON.";
   if (!counts) return "Servers of an older release made this file, and did not count removed revisions.";
   const kinds = Object.entries(counts).filter(([, count]) => count > 0).map(([kind, count]) => plural(count, `${kind} revision`));
   if (expired && !kinds.length) return "The file may be incomplete: events of its period may have expired.";

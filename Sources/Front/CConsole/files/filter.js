@@ -1,7 +1,7 @@
 // The dialog that adds a filter.
 
 import { make } from "./dom.js";
-import { adding, address } from "./query.js";
+import { adding, address, withTypedText } from "./query.js";
 import { fromField, today } from "./time.js";
 
 /** @typedef {import("./query.js").Query} Query */
@@ -18,13 +18,13 @@ export function askForFilter(query, kind = "script_name") {
   const draw = () => {
     const isFlag = ["running", "finished"].includes(name.value);
     place.replaceChildren(.../** @type {Node[]} */ (isFlag ? [] : isPeriod() ? [
-      make("label", { for: "filter-from" }, "From"), make("input", { type: "datetime-local", id: "filter-from", value: `${today()}T00:00` }),
-      make("label", { for: "filter-until" }, "Before"), make("input", { type: "datetime-local", id: "filter-until" }),
+      make("label", { for: "filter-from" }, "From"), make("input", { type: "datetime-local", max: "9999-12-31T23:59", id: "filter-from", value: `${today()}T00:00` }),
+      make("label", { for: "filter-until" }, "Before"), make("input", { type: "datetime-local", max: "9999-12-31T23:59", id: "filter-until" }),
     ] : name.value === "longer_than" ? [
       make("label", { for: "filter-value" }, "Seconds"), make("input", { type: "number", min: 0, id: "filter-value", required: true }),
     ] : [
       make("label", { for: "filter-value" }, "Value"), make("input", { id: "filter-value", required: true }),
-      make("label", { for: "filter-not" }, make("input", { type: "checkbox", id: "filter-not" }), " all but these"),
+      make("label", { for: "filter-not" }, make("input", { type: "checkbox", id: "filter-not" }), " Exclude this value"),
     ]));
   };
   name.value = kind;
@@ -39,7 +39,7 @@ export function askForFilter(query, kind = "script_name") {
   };
   const add = (/** @type {Event} */ event) => {
     event.preventDefault();
-    const target = address(chosen().reduce(adding, query));
+    const target = address(chosen().reduce(adding, withTypedText(query)));
     dialog.close();
     location.hash = target;
   };

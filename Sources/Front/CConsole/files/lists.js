@@ -1,8 +1,8 @@
-// Pages that are lists: changes, notifications, sinks.
+// Pages that are lists: notifications and sinks. Other pages use its table, heading and question too.
 
-import { ask, call, list } from "./api.js";
-import { find, make, plural, say } from "./dom.js";
-import { moment, whole } from "./time.js";
+import { ask, call } from "./api.js";
+import { find, make, say } from "./dom.js";
+import { moment } from "./time.js";
 
 /** @typedef {import("./api.js").Row} Row @typedef {import("./dom.js").Child} Child */
 
@@ -21,92 +21,29 @@ export function show(title, lead, ...parts) {
   find("main").replaceChildren(make("h1", null, title), make("p", { class: "lead" }, lead), .../** @type {Node[]} */ (parts.filter(Boolean)));
 }
 
-/**
- * Administrative events, the newest first.
- * @param {AbortSignal} signal
- */
-export async function showChanges(signal) {
-  const rows = await list("/v1/events?resource=administration&newest=300", signal);
-  show("Changes", "Who changed permissions, users, settings or members, who removed events, and who exported them.",
-    table(["When", "Who", "What", "Of what", "Details"], rows.reverse().map((row) => [
-      make("span", { title: whole(row.recorded_at) }, moment(row.recorded_at)), row.written_by_name ?? row.written_by,
-      row.action, row.subject, make("span", { class: "soft" }, describe(row.action, row.details ?? {})),
-    ]), "Nobody has changed anything yet."));
-}
-
-/** @param {string} action @param {Row} details */
-function describe(action, details) {
-  if (action === "nodes/repair" || action === "nodes/alarm") return alterations(details, action === "nodes/repair");
-  return action === "audit_events_fmp/remove" ? removal(details) : facts(details);
-}
-
-/**
- * What a node found in its own files, with both hashes of the first differences.
- * @param {Row} details @param {boolean} isRepaired
- */
-function alterations({ node, count, differences = [] }, isRepaired) {
-  /** @type {Record<string, string>} */
-  const kinds = {
-    content: "edited event", removed: "hidden event", metadata: "edited unsigned fields of event", tree: "edited hash of event",
-    segment: "edited segment from event", damaged: "damaged segment from event", unrecorded: "unrecorded removals from event", archive: "archive unlike a peer's from event",
-  };
-  const shown = differences.slice(0, 3).map((/** @type {Row} */ one) => `${kinds[one.kind] ?? one.kind} ${one.sequence} (hash ${one.found.slice(0, 12)} instead of ${one.expected.slice(0, 12)})`);
-  const rest = count > shown.length ? `, and ${count - shown.length} more` : "";
-  return `Node ${node} ${isRepaired ? "repaired its files" : "cannot repair its files"}: ${shown.join(", ")}${rest}.`;
-}
-
-/**
- * A removal record in words. Its digests are of use only to verifiers.
- * @param {Row} details
- */
-function removal({ cause, time_bound: bound, ranges = [] }) {
-  if (!ranges.length) return "Finished recording earlier removals.";
-  /** @type {Record<string, string>} */
-  const causes = {
-    latest: "Removed earlier revisions",
-    "newer-than": `Removed events recorded before ${bound && whole(bound)}`,
-    expire: `Expired events recorded before ${bound && whole(bound)}, or before an application's own bound`,
-    erasure: "Removed the content of erased events",
-    "before-upgrade": "Recorded removals from before the upgrade",
-    restored: "Recorded the removals of the restored log",
-    "outputs-lost": "Recorded removals again after compactions were undone",
-  };
-  const last = ranges[ranges.length - 1];
-  return `${causes[cause] ?? `Removed events (${cause})`}, in ${plural(ranges.length, "segment")} between sequences ${ranges[0].first} and ${last.first + last.count - 1}.`;
-}
-
-/**
- * What was said of a change, without what says nothing.
- * @param {Row} details
- */
-function facts(details) {
-  return Object.entries(details).filter(([, value]) => value !== false && value !== "" && value?.length !== 0)
-    .map(([name, value]) => `${name.replaceAll("_", " ")}: ${[value].flat().map((part) => (typeof part === "object" ? JSON.stringify(part) : part)).join(", ")}`).join(" · ");
-}
-
 /** @param {AbortSignal} signal */
 export async function showNotifications(signal) {
-  const rows = (await call("notifications/index", { "page.size": 200, "sort.by": "created_at", "sort.order": "desc" }, signal)).results;
+  const { results: rows, next } = await call("notifications/index", { "page.size": 200, "sort.by": "created_at", "sort.order": "desc" }, signal);
   const read = async (/** @type {Row} */ row) => {
     await call("notifications/read", { id: row.id });
     await showNotifications(signal);
   };
-  show("Notifications", "Mail that failed, sinks that do not get their events, and settings that are probably wrong.",
+  show("Notifications", "Messages that could not be sent, sinks that do not get their events, and settings that are probably wrong.",
     table(["Since", "What", "Why", "For", ""], rows.map((/** @type {Row} */ row) => [
       moment(row.created_at), row.message, row.reason, row.sink ?? row.subscription ?? row.recipient,
       row.read_at ? "read" : make("button", { onclick: () => read(row) }, "Mark as read"),
-    ]), "There are none."));
+    ]), "There are none."), next && make("p", { class: "soft foot" }, `These are the newest ${rows.length}.`));
 }
 
 /** @param {AbortSignal} signal */
 export async function showSinks(signal) {
   const { sinks } = await ask("/v1/sinks", { signal });
   const act = async (/** @type {Row} */ sink, /** @type {string} */ action) => {
-    const words = { pause: `Deliver nothing to ${sink.name} until somebody resumes it? What is recorded meanwhile is delivered then.`, resume: "", test: "" };
+    const words = { pause: `Pause ${sink.name}? Events that are recorded meanwhile are delivered when it is resumed.`, resume: "", test: "" };
     if (words[/** @type {keyof typeof words} */ (action)] && !await agreed(words[/** @type {keyof typeof words} */ (action)], "Pause")) return;
     await ask(`/v1/sinks/${sink.name}/${action}`, { method: "POST" });
-    const tested = sink.kind === "syslog" ? "Sent a test event. Syslog has no acknowledgement: look for it on the server" : `${sink.name} took a test event`;
-    say(action === "test" ? tested : "Done");
+    const tested = sink.kind === "syslog" ? "Sent a test event. Syslog has no acknowledgement: look for it on the server" : `${sink.name} accepted a test event`;
+    say(action === "test" ? tested : `${sink.name} is ${action}d`);
     await showSinks(signal);
   };
   show("Sinks", "Systems that events are delivered to: Splunk, OpenTelemetry, webhooks, chat, syslog.",

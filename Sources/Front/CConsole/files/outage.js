@@ -9,7 +9,9 @@ import { clock } from "./time.js";
 /** @typedef {import("./api.js").Row} Row @typedef {import("./query.js").Query} Query */
 
 /** Pages that one node can show by itself. */
-const SHOWN_BY_ONE = /^$|^#\/(events?|changes)\b/;
+const SHOWN_BY_ONE = /^#\/(events?|changes)\b/;
+/** Pages that need a majority, and in whose place one node can show the events. */
+const REPLACED_BY_EVENTS = /^(#\/?)?$|^#\/scripts?\b/;
 
 /** Revisions of events. */
 const READ_AT_ONCE = 200;
@@ -41,6 +43,7 @@ export function notice(cluster) {
 
 function askOneNode() {
   session.asksOneNode = true;
+  if (!SHOWN_BY_ONE.test(location.hash)) history.pushState(null, "", "#/events");
   redraw();
   tell();
 }
@@ -54,7 +57,7 @@ export function tell() {
   const since = session.heardAt ? ` since ${clock(session.heardAt)}` : "";
   const text = session.asksOneNode
     ? [make("b", null, "You see what one node has."), ` What was recorded${since} may be missing. ${headline()}.`]
-    : [make("b", null, `${headline()}.`), " What you see was read before."];
+    : [make("b", null, `${headline()}.`), " This page was loaded before that."];
   // A screen reader says it again when it changes, and only then.
   const wanted = text.map((part) => (typeof part === "string" ? part : part.textContent)).join("");
   if (place.firstElementChild?.textContent !== wanted) place.replaceChildren(make("span", null, text), make("a", { href: "#/cluster" }, "Look at the nodes"));
@@ -75,11 +78,11 @@ function headline() { return `${down?.unreached_leader ? "This gateway" : "The c
 export function outage() {
   const nodes = down?.nodes ?? [];
   const silent = nodes.filter((/** @type {Row} */ node) => !node.reachable);
-  const why = down?.unreached_leader ? `${unreached(down)}.` : !silent.length ? "No node leads." : `${doNotAnswer(silent)}, and ${Math.floor(nodes.length / 2) + 1} of ${nodes.length} must run.`;
-  const canShow = SHOWN_BY_ONE.test(location.hash) && !session.asksOneNode && may("events/replay");
+  const why = down?.unreached_leader ? `${unreached(down)}.` : !silent.length ? "No node is the leader." : `${doNotAnswer(silent)}, and ${Math.floor(nodes.length / 2) + 1} of ${nodes.length} must run.`;
+  const canShow = (REPLACED_BY_EVENTS.test(location.hash) || (SHOWN_BY_ONE.test(location.hash) && !session.asksOneNode)) && may("events/replay");
   return make("div", { class: "empty outage" }, make("h1", null, headline()),
-    make("p", null, `${why} Clients keep their events and send them again.`),
-    make("p", null, "This page comes by itself as soon as the cluster answers."),
+    make("p", null, `${why} Clients must keep their events and send them again.`),
+    make("p", null, "This page reloads as soon as the cluster responds."),
     make("p", { class: "actions" }, canShow && make("button", { class: "main", onclick: askOneNode }, "Show what one node has"),
       make("a", { class: "button", href: "#/cluster" }, "Look at the nodes")));
 }

@@ -10,8 +10,8 @@ import { make } from "./dom.js";
  */
 const REASONS = {
   stated: "states it",
-  member: "has a member that reports a failure",
-  text: "has a word for an error, so this is a guess",
+  member: "has a JSON member that reports a failure",
+  text: "contains a word for an error, so this is a guess",
 };
 
 /** @param {Row} row */

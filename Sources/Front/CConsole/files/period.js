@@ -2,7 +2,7 @@
 
 import { make } from "./dom.js";
 import { askForFilter } from "./filter.js";
-import { adding, address } from "./query.js";
+import { adding, address, withTypedText } from "./query.js";
 import { clock, day, fromField, moment, today } from "./time.js";
 
 /** @typedef {import("./query.js").Query} Query */
@@ -24,7 +24,7 @@ function periods() {
   const [year, month] = now.split("-").map(Number);
   const first = (/** @type {number} */ ago) => date(Date.UTC(year, month - 1 - ago, 1));
   const name = new Intl.DateTimeFormat("en-GB", { month: "long", year: "numeric", timeZone: "UTC" });
-  return [["Today", now, ""], ["Since last evening", `${before(1)}T18:00`, ""], ["Yesterday", before(1), now], ["Last 7 days", before(6), ""], ["Last 30 days", before(29), ""],
+  return [["Today", now, ""], ["Since yesterday 18:00", `${before(1)}T18:00`, ""], ["Yesterday", before(1), now], ["Last 7 days", before(6), ""], ["Last 30 days", before(29), ""],
     ...Array.from({ length: MONTHS }, (_, ago) => /** @type {[string, string, string]} */ ([name.format(new Date(first(ago))), first(ago), first(ago - 1)]))];
 }
 
@@ -55,26 +55,41 @@ export function periodWords(edges) {
   return edges[0].startsWith("recorded") ? `recorded ${words}` : words;
 }
 
+/**
+ * The filters that a period of the list has now; none for an unknown name.
+ * @param {string} name
+ */
+export function periodFilters(name) {
+  const [, from, until] = periods().find(([other]) => other === name) ?? [];
+  return [...(from ? [`since:${edge(from)}`] : []), ...(until ? [`until:${edge(until)}`] : [])];
+}
+
+/**
+ * The name of the query's period, if it is in the list.
+ * @param {Query} query
+ */
+export function periodName(query) {
+  const edges = query.filters.filter(isEdge);
+  return periods().find(([, from, until]) => edges.length === (until ? 2 : 1) && edges.includes(`since:${edge(from)}`)
+    && (!until || edges.includes(`until:${edge(until)}`)))?.[0];
+}
+
 /** @param {Query} query */
 export function periodChoice(query) {
   const edges = query.filters.filter(isEdge);
   const rest = { text: query.text, filters: query.filters.filter((filter) => !isEdge(filter)) };
-  const known = periods();
-  const chosen = known.findIndex(([, from, until]) => edges.length === (until ? 2 : 1) && edges.includes(`since:${edge(from)}`)
-    && (!until || edges.includes(`until:${edge(until)}`)));
-  const option = (/** @type {string} */ text, /** @type {string | number} */ value, isChosen = false) => make("option", { value, selected: isChosen }, text);
+  const chosen = periodName(query);
+  const option = (/** @type {string} */ text, /** @type {string} */ value, isChosen = false) => make("option", { value, selected: isChosen }, text);
   const select = /** @type {HTMLSelectElement} */ (make("select", { "aria-label": "Time", class: edges.length ? "chosen" : "" },
-    option("Any time", ""), edges.length && chosen < 0 && option(periodWords(edges), "same", true),
-    known.map(([name], place) => option(name, place, place === chosen)), option("Other …", "other")));
+    option("Any time", ""), edges.length > 0 && !chosen && option(periodWords(edges), "same", true),
+    periods().map(([name]) => option(name, name, name === chosen)), option("Other …", "other")));
   const shown = select.value;
   select.onchange = () => {
     if (select.value === "other") {
       select.value = shown;
       askForFilter(query, "");
     } else if (select.value !== "same") {
-      const [, from, until] = known[Number(select.value)] ?? [];
-      const filters = select.value === "" ? [] : [`since:${edge(from)}`, ...(until ? [`until:${edge(until)}`] : [])];
-      location.hash = address(filters.reduce(adding, rest));
+      location.hash = address(periodFilters(select.value).reduce(adding, withTypedText(rest)));
     }
   };
   return select;

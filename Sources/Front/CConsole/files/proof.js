@@ -56,6 +56,6 @@ export async function check(proof, verifier, leafHash) {
   const hex = [...leaf].map((byte) => byte.toString(16).padStart(2, "0")).join("");
   const found = await root(leaf, Number(index.slice(6)), Number(size), path.map(bytes));
   if (hex !== leafHash || !found || !equal(found, bytes(digest))) throw new Error("The hashes do not lead to the signed root.");
-  if (!await isSigned(note, verifier)) throw new Error("The signature is not the log's.");
+  if (!await isSigned(note, verifier)) throw new Error("The signature does not match the log's key.");
   return Number(size);
 }

@@ -64,6 +64,7 @@ export function words(filter) {
   if (filter === "running") return "no stop yet";
   if (filter === "finished") return "finished";
   const colon = filter.indexOf(":");
+  if (colon < 0) return filter;
   let name = filter.slice(0, colon);
   const value = filter.slice(colon + 1);
   const isNot = name.startsWith("not_");
@@ -73,13 +74,22 @@ export function words(filter) {
 }
 
 /**
+ * The query with the text that is in the search box now, which may not have been searched for yet.
+ * @param {Query} query @returns {Query}
+ */
+export function withTypedText(query) {
+  const box = document.getElementById("search");
+  return box instanceof HTMLInputElement ? { text: box.value.trim(), filters: query.filters } : query;
+}
+
+/**
  * A chip with a button that takes the filter away.
  * @param {Query} query @param {string} filter
  */
 export function chip(query, filter) {
   const text = words(filter);
   return make("span", { class: filter.startsWith("not_") ? "chip not" : "chip", title: text }, make("span", null, text),
-    make("button", { type: "button", "aria-label": `Remove ${text}`, onclick: () => { location.hash = address(removing(query, filter)); } }, "×"));
+    make("button", { type: "button", "aria-label": `Remove ${text}`, onclick: () => { location.hash = address(removing(withTypedText(query), filter)); } }, "×"));
 }
 
 /**

@@ -2,10 +2,12 @@
 
 import { make } from "./dom.js";
 import { excerpt, marked, matches, needles } from "./highlight.js";
+import { noteLine, noteSources } from "./json.js";
 import { isFailed, outcomeReason } from "./outcome.js";
 import { address, isByStart } from "./query.js";
 import { may } from "./session.js";
 import { duration, moment, whole } from "./time.js";
+import { follow } from "./visits.js";
 
 /** @typedef {import("./api.js").Row} Row @typedef {import("./query.js").Query} Query */
 
@@ -17,7 +19,7 @@ export function eventAddress(id) { return `#/event/${encodeURIComponent(id)}`; }
 /** @param {Row} row */
 export function took(row) {
   if (row.duration_seconds !== undefined) return duration(row.duration_seconds);
-  if (row.stop_time) return "?";
+  if (row.stop_time) return "unknown";
   return isLost(row) ? "no stop" : "running";
 }
 
@@ -34,8 +36,7 @@ export function isLost(row) {
  * @param {Row} row @param {Record<string, string[]>} wanted
  */
 function notesLine(row, wanted) {
-  /** @type {string[]} */
-  const notes = (row.notes ?? []).map((/** @type {unknown} */ note) => (typeof note === "string" ? note : JSON.stringify(note)));
+  const notes = noteSources(row).map(noteLine);
   const offset = notes.slice(0, isFailed(row) ? row.outcome_note : 0).reduce((sum, note) => sum + note.length + SEPARATOR.length, 0);
   // It has no column.
   const updatedIn = matches(row.updated_in ?? "", wanted.updated_in).length ? ["updated in ", ...marked(row.updated_in, wanted.updated_in), notes.length > 0 && SEPARATOR] : [];
@@ -52,23 +53,26 @@ function isLate(row) { return Date.parse(row.recorded_at) - Date.parse(row.stop_
 export function eventRow(row, query) {
   const wanted = needles(query);
   const isFiltered = query.text !== "" || query.filters.length > 0;
-  const open = () => { location.hash = eventAddress(row.unique_id); };
+  const open = (/** @type {MouseEvent} */ event) => {
+    // A link in the row is left to the browser.
+    if (event.button < 2 && !/** @type {Element} */ (event.target).closest("a")) follow(eventAddress(row.unique_id), event);
+  };
   const isGone = row.erased || row.compacted;
   return make("tr", {
     class: isFailed(row) ? "failed" : null, "data-id": row.unique_id, "data-recorded": row.recorded_at, "data-sequence": row.sequence,
-    "data-late": !isByStart(query) && isLate(row), tabindex: isGone ? null : 0, onclick: isGone ? null : open,
-    onkeydown: (/** @type {KeyboardEvent} */ event) => { if (event.key === "Enter") open(); },
+    "data-late": !isByStart(query) && isLate(row), tabindex: isGone ? null : 0, onclick: isGone ? null : open, onauxclick: isGone ? null : open,
+    onkeydown: (/** @type {KeyboardEvent} */ event) => { if (event.key === "Enter" && event.target === event.currentTarget && !isGone) location.hash = eventAddress(row.unique_id); },
   },
   make("td", { class: "time", title: `Recorded ${whole(row.recorded_at)}` }, moment((isByStart(query) && row.start_time_utc) || row.recorded_at)),
-  make("td", { class: "time started" }, row.start_time_utc && moment(row.start_time_utc)),
-  make("td", { class: "script", title: row.script_name }, isGone ? make("i", { class: "soft" }, row.erased ? "erased" : "compacted") : marked(row.script_name, wanted.script_name)),
+  make("td", { class: "time started", title: row.start_time_utc && whole(row.start_time_utc) }, row.start_time_utc && moment(row.start_time_utc)),
+  make("td", { class: "script", title: row.script_name }, isGone ? make("i", { class: "soft" }, row.erased ? "erased" : "compacted")
+    : make("a", { href: eventAddress(row.unique_id), tabindex: -1 }, marked(row.script_name, wanted.script_name))),
   make("td", { class: "host" }, marked(row.host_name ?? "", wanted.host_name)),
   make("td", { class: "file" }, marked(row.file_name ?? "", wanted.file_name)),
   make("td", { class: `took number ${!isGone && isLost(row) ? "bad" : ""}` }, isGone ? "" : took(row)),
   make("td", { class: "notes soft" }, isFailed(row) && make("span", { class: "badge", title: outcomeReason(row) }, "failed"), notesLine(row, wanted)),
   make("td", { class: "near" }, isFiltered && may("events/replay") && make("a", {
     href: `${address(query)}&around=${row.sequence}`, tabindex: -1, "aria-label": "Neighbours", title: "What was recorded before and after (n)",
-    onclick: (/** @type {Event} */ event) => event.stopPropagation(),
   }, "±10")));
 }
 

@@ -12,7 +12,7 @@ const PARTS = [["Segments", "segment_bytes"], ["Index", "index_bytes"], ["Tree",
 const BYTES_PER_EVENT = 94;
 
 /** @param {number} bytes */
-function size(bytes) {
+export function size(bytes) {
   const unit = Math.min(Math.floor(Math.log10(Math.max(bytes, 1)) / 3), 4);
   return unit ? `${(bytes / 1000 ** unit).toFixed(1)} ${["kB", "MB", "GB", "TB"][unit - 1]}` : `${bytes} B`;
 }
@@ -90,7 +90,7 @@ export function spaceSection(signal) {
     days.defaultValue = status.retention?.policy?.split(":")[1] ?? days.defaultValue;
     const nodes = status.nodes.filter((/** @type {Row} */ node) => node.reachable && node.space);
     usage.replaceChildren(nodes.length
-      ? table(["Node", ...PARTS.map(([title]) => title), "Added a day"], nodes.map((/** @type {Row} */ { id, space }) => [`${id}`, ...PARTS.map(([, name]) => size(space[name])), growth(space)]))
+      ? table(["Node", ...PARTS.map(([title]) => title), "Growth per day"], nodes.map((/** @type {Row} */ { id, space }) => [`${id}`, ...PARTS.map(([, name]) => size(space[name])), growth(space)]))
       : make("p", { class: "soft" }, "No node reports its files."));
   }
   return { element, update };

@@ -4,7 +4,7 @@
 import { Refusal, ask, call, list } from "./api.js";
 import { bodyParameters } from "./query.js";
 import { may, who } from "./session.js";
-import { currentZone } from "./time.js";
+import { EARLIEST, LATEST, currentZone } from "./time.js";
 
 /** @typedef {import("./query.js").Query} Query @typedef {import("./api.js").Row} Row @typedef {import("./bars.js").Bar} Bar */
 /**
@@ -13,8 +13,8 @@ import { currentZone } from "./time.js";
  */
 
 export const FACETS = { script_name: "Script", host_name: "Host", file_name: "File", application: "Application", updated_in: "Updated in" };
-/** Values of each. */
-const VALUES = 8;
+/** The most frequent values of each that can be listed. */
+const VALUES = 100;
 /** Events that are counted unasked: some tenths of a second. */
 const COUNTED = 10000;
 const [MINUTE, HOUR, DAY] = [60000, 3600000, 86400000];
@@ -58,6 +58,12 @@ function span(query, first, last) {
 }
 
 /**
+ * A bucket's edge can lie outside the years 1 to 9999.
+ * @param {string} time @param {number} fallback
+ */
+function readTime(time, fallback) { return isNaN(Date.parse(time)) ? fallback : Date.parse(time); }
+
+/**
  * Bars that select what they count, also at the edges of the period.
  * @param {Query} query @param {Row[]} buckets @param {boolean} isWhole otherwise, empty buckets at the ends were not counted
  * @returns {Bar[]}
@@ -66,7 +72,7 @@ function toBars(query, buckets, isWhole) {
   const [since, until] = [bound(query, "since"), bound(query, "until")];
   const used = buckets.map((bucket) => bucket.count > 0);
   return (isWhole ? buckets : buckets.slice(used.indexOf(true), used.lastIndexOf(true) + 1)).map(({ start, end, count, failed }) => ({
-    start: since > Date.parse(start) ? since : Date.parse(start), end: until < Date.parse(end) ? until : Date.parse(end), count, failed,
+    start: Math.max(readTime(start, EARLIEST), isNaN(since) ? EARLIEST : since), end: Math.min(readTime(end, LATEST + 1), isNaN(until) ? LATEST + 1 : until), count, failed,
   }));
 }
 
@@ -75,7 +81,7 @@ function toBars(query, buckets, isWhole) {
  * @param {unknown} error
  */
 function withoutBuckets(error) {
-  if (!(error instanceof Refusal) || (error.status !== 400 && !error.isFromOlderRelease)) throw error;
+  if (!(error instanceof Refusal) || error.isZoneUnknown || (error.status !== 400 && !error.isFromOlderRelease)) throw error;
   return null;
 }
 
@@ -105,7 +111,7 @@ export async function count(query, { rows, isAll }, seconds, signal, since) {
   let buckets = sums.buckets ?? [];
   const endsEarly = isWhole && Date.parse(buckets.at(-1)?.end) < until;
   if (!sums.searched && (every !== guessed || endsEarly)) {
-    const again = await request(bucketing(every), [`until:${new Date(until).toISOString()}`]).catch(withoutBuckets);
+    const again = await request(bucketing(every), until > LATEST ? [] : [`until:${new Date(until).toISOString()}`]).catch(withoutBuckets);
     if (again && !again.searched) buckets = again.buckets ?? [];
   }
   return { ...sums, bars: toBars(query, buckets, isWhole), since };

@@ -4,10 +4,9 @@ import { Refusal, ask, lines } from "./api.js";
 import { make, plural, say } from "./dom.js";
 import { laterRevisions, replayParameters } from "./query.js";
 import { eventRow } from "./rows.js";
-import { clock } from "./time.js";
 
 /** @typedef {import("./query.js").Query} Query @typedef {import("./api.js").Row} Row */
-/** @typedef {{ body: HTMLElement, status: HTMLElement, trimmed: () => void }} Places `trimmed`: the last rows were taken away */
+/** @typedef {import("./results.js").Results} Results */
 
 /** Rows that stay in the document. Those behind them are searched for. */
 const ROWS = 200;
@@ -22,8 +21,35 @@ const MANY = 15;
 /** Events whose newest revision is remembered, because the two streams of a search can overtake each other. */
 const REVISED = 5000;
 
-/** @param {Query} query @param {Places} places @param {AbortSignal} page */
-export function liveButton(query, places, page) {
+/** Events that are remembered to count each once. A later revision of an older one counts as an update. */
+const COUNTED = 100000;
+
+/** Counts events, not their revisions: the start and the stop of a run are one new event. */
+class Tally {
+  added = 0;
+  updated = 0;
+  revisions = 0;
+  /** @type {Set<string>} */
+  #seen = new Set();
+
+  /** @param {Row} row */
+  add(row) {
+    this.revisions += 1;
+    if (this.#seen.has(row.unique_id)) return;
+    if (row.revision === 1) this.added += 1; else this.updated += 1;
+    this.#seen.add(row.unique_id);
+    if (this.#seen.size > COUNTED) this.#seen.delete(this.#seen.values().next().value ?? "");
+  }
+
+  /** A stream that begins or resumes skips all but the last `ROWS` revisions. */
+  get text() {
+    const parts = [(this.added || !this.updated) && plural(this.added, "new event"), this.updated && plural(this.updated, "updated event")];
+    return `${this.revisions >= ROWS ? "At least " : ""}${parts.filter(Boolean).join(" and ")}`;
+  }
+}
+
+/** @param {Query} query @param {Results} results @param {AbortSignal} page */
+export function liveButton(query, results, page) {
   const button = make("button", { type: "button", class: "live", disabled: true, "aria-pressed": "false" }, make("i", { class: "dot" }), "Live");
   /** @type {AbortController | null} */
   let stream = null;
@@ -41,11 +67,11 @@ export function liveButton(query, places, page) {
     const broken = make("span", { class: "warn", role: "status", hidden: true });
     signal.addEventListener("abort", () => broken.remove());
     const tell = (/** @type {string} */ text) => {
-      if (!broken.isConnected) places.status.querySelector(".grow")?.before(broken);
+      if (!broken.isConnected) results.status.querySelector(".grow")?.before(broken);
       broken.hidden = !text;
       broken.textContent = text;
     };
-    followAll(query, places, tell, signal).catch((error) => {
+    followAll(query, results, tell, signal).catch((error) => {
       if (signal.aborted) return;
       say(error.message);
       stop();
@@ -57,13 +83,13 @@ export function liveButton(query, places, page) {
 
 /**
  * Follows the search, and beside it the revisions that take its rows away.
- * @param {Query} query @param {Places} places @param {(trouble: string) => void} tell @param {AbortSignal} signal
+ * @param {Query} query @param {Results} results @param {(trouble: string) => void} tell @param {AbortSignal} signal
  */
-async function followAll(query, places, tell, signal) {
+async function followAll(query, results, tell, signal) {
   const wider = laterRevisions(query);
   // What came since the search comes first. After the newest that runs there may be any number that are over.
-  const newest = !wider && places.body.querySelector("tr")?.dataset.sequence;
-  const { take, supersede } = show(query, places, signal);
+  const newest = !wider && results.body.querySelector("tr")?.dataset.sequence;
+  const { take, supersede } = show(query, results, signal);
   const next = newest ? Number(newest) + 1 : (await ask("/v1/cluster", { signal })).next_sequence;
   await Promise.all([follow(query, next, { take, tell }, signal), wider && follow(wider, next, { take: supersede, tell }, signal)]);
 }
@@ -79,18 +105,19 @@ function isRead(body) {
 
 /**
  * Draws what it is given, many rows at once.
- * @param {Query} query @param {Places} places @param {AbortSignal} signal
+ * @param {Query} query @param {Results} results @param {AbortSignal} signal
  * @returns {Record<"take" | "supersede", (row: Row) => void>} `supersede` removes the earlier revisions of a row
  */
-function show(query, { body, status, trimmed }, signal) {
+function show(query, results, signal) {
+  const { body, status } = results;
   /** @type {Row[]} */
   let waiting = [];
   /** @type {Map<string, number>} */
   const revised = new Map();
   let hasStale = false;
-  let [fresh, held, total, timer, last] = [0, 0, 0, 0, 0];
-  const began = clock(new Date());
-  const text = make("span", null, "New events come on top");
+  let [fresh, released, timer, last] = [0, 0, 0, 0];
+  const tally = new Tally();
+  const text = make("span", null, "New events appear at the top");
   const notice = make("button", { class: "main", hidden: true });
   // Another page of rows writes the status anew.
   const attach = () => { if (!text.isConnected) status.firstElementChild?.replaceWith(text, notice); };
@@ -99,16 +126,15 @@ function show(query, { body, status, trimmed }, signal) {
   // Nobody wants a count read aloud twice a second.
   status.removeAttribute("role");
   const release = () => {
-    total += held;
-    held = 0;
+    released = tally.added;
     notice.hidden = true;
     attach();
-    text.textContent = `${plural(total, "new event")} since ${began}`;
+    text.textContent = tally.text;
     const limit = fresh > MANY ? ROWS_IN_HASTE : ROWS;
     const end = body.querySelector("tr[data-id]:last-child");
     put(waiting, query, body, limit);
     waiting = [];
-    if (end && !end.isConnected) trimmed();
+    results.changed(Boolean(end && !end.isConnected));
     for (const row of body.querySelectorAll("tr")) if ((revised.get(row.dataset.id ?? "") ?? 0) > Number(row.dataset.sequence)) row.remove();
     hasStale = false;
   };
@@ -120,7 +146,7 @@ function show(query, { body, status, trimmed }, signal) {
     if (!waiting.length && hasStale) plan();
     if (!waiting.length) return;
     attach();
-    notice.textContent = `Held while you read: show ${plural(held, "new event")}`;
+    notice.textContent = `Paused while you read: show ${tally.added > released ? plural(tally.added - released, "new event") : "updates"}`;
     notice.hidden = false;
     plan();
   };
@@ -132,7 +158,7 @@ function show(query, { body, status, trimmed }, signal) {
   const take = (/** @type {Row} */ row) => {
     waiting.push(row);
     if (waiting.length >= 2 * ROWS) waiting = waiting.slice(-ROWS);
-    held += 1;
+    tally.add(row);
     fresh += 1;
     plan();
   };

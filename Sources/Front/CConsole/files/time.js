@@ -1,19 +1,48 @@
 // Times are shown by the clocks of one zone at a time, and the header always says which.
 
-const LOCAL = Intl.DateTimeFormat().resolvedOptions().timeZone;
-let zone = localStorage.getItem("zone") === "UTC" ? "UTC" : LOCAL;
+/**
+ * Names that browsers still report, with those that replaced them. Some systems install only the new ones.
+ * @type {Record<string, string>}
+ */
+const RENAMED = {
+  "Africa/Asmera": "Africa/Asmara", "America/Buenos_Aires": "America/Argentina/Buenos_Aires", "America/Catamarca": "America/Argentina/Catamarca",
+  "America/Coral_Harbour": "America/Atikokan", "America/Cordoba": "America/Argentina/Cordoba", "America/Godthab": "America/Nuuk",
+  "America/Indianapolis": "America/Indiana/Indianapolis", "America/Jujuy": "America/Argentina/Jujuy", "America/Louisville": "America/Kentucky/Louisville",
+  "America/Mendoza": "America/Argentina/Mendoza", "Asia/Calcutta": "Asia/Kolkata", "Asia/Katmandu": "Asia/Kathmandu", "Asia/Rangoon": "Asia/Yangon",
+  "Asia/Saigon": "Asia/Ho_Chi_Minh", "Atlantic/Faeroe": "Atlantic/Faroe", "Europe/Kiev": "Europe/Kyiv", "Pacific/Enderbury": "Pacific/Kanton",
+  "Pacific/Ponape": "Pacific/Pohnpei", "Pacific/Truk": "Pacific/Chuuk",
+};
+/** The times that the API takes: years 1 to 9999. */
+export const [EARLIEST, LATEST] = [Date.parse("0001-01-01T00:00:00Z"), Date.parse("9999-12-31T23:59:59.999Z")];
+const DAY = 86400000;
 
-export function currentZone() { return zone; }
+const LOCAL = Intl.DateTimeFormat().resolvedOptions().timeZone ?? "UTC";
+let zone = localStorage.getItem("zone") === "UTC" || LOCAL === "Etc/Unknown" ? "UTC" : LOCAL;
+/** The browser's zone, if the server does not know it. */
+let rejected = "";
+
+/** The zone that is shown, by the name that the server knows. */
+export function currentZone() { return RENAMED[zone] ?? zone; }
 
 export function switchZone() {
-  zone = zone === "UTC" ? LOCAL : "UTC";
-  localStorage.setItem("zone", zone === "UTC" ? "UTC" : "local");
+  zone = zone === "UTC" && !rejected && LOCAL !== "Etc/Unknown" ? LOCAL : "UTC";
+  localStorage.setItem("zone", zone === "UTC" && !rejected ? "UTC" : "local");
+}
+
+/**
+ * Changes to UTC if the server has refused the zone that is shown, and tells the page with the event `zonerejected`.
+ * @param {string | null} name
+ */
+export function rejectZone(name) {
+  if (zone === "UTC" || name !== currentZone()) return;
+  [rejected, zone] = [name, "UTC"];
+  dispatchEvent(new CustomEvent("zonerejected", { detail: name }));
 }
 
 /** What the header says, such as "Vienna, UTC+1". */
 export function zoneName() {
   if (zone === "UTC") return "UTC";
-  return `${zone.split("/").pop()?.replaceAll("_", " ")}, ${offsetName(new Date())}`;
+  return `${currentZone().split("/").pop()?.replaceAll("_", " ")}, ${offsetName(new Date())}`;
 }
 
 /**
@@ -35,11 +64,21 @@ const formats = new Map();
 function format(time, options) {
   const date = new Date(time);
   if (isNaN(date.getTime())) return String(time);
-  const name = `${zone} ${Object.entries(options)}`;
-  const known = formats.get(name) ?? new Intl.DateTimeFormat("en-GB", { timeZone: zone, ...options });
+  const timeZone = isAtLimit(date) ? "UTC" : zone;
+  const name = `${timeZone} ${Object.entries(options)}`;
+  const known = formats.get(name) ?? new Intl.DateTimeFormat("en-GB", { timeZone, ...options });
   formats.set(name, known);
   return known.format(date);
 }
+
+/**
+ * Whether a zone's clocks could put the time outside the years 1 to 9999. It is then shown in UTC.
+ * @param {string | Date} time
+ */
+function isAtLimit(time) { return new Date(time).getTime() < EARLIEST + DAY || new Date(time).getTime() > LATEST - DAY; }
+
+/** @param {string | Date} time */
+function zoneSuffix(time) { return zone !== "UTC" && isAtLimit(time) ? " UTC" : ""; }
 
 /** @param {string | Date} time */
 export function clock(time) {
@@ -48,7 +87,8 @@ export function clock(time) {
 
 /** @param {string | Date} time */
 export function day(time) {
-  return format(time, { day: "numeric", month: "short", year: "numeric" });
+  // The year 26 must not read as 2026.
+  return format(time, { day: "numeric", month: "short", year: "numeric" }).replace(/ \d{1,3}$/, (/** @type {string} */ year) => ` ${year.trim().padStart(4, "0")}`);
 }
 
 /**
@@ -59,17 +99,18 @@ export function moment(time) {
   const now = new Date();
   if (day(time) === day(now)) return clock(time);
   const isThisYear = format(time, { year: "numeric" }) === format(now, { year: "numeric" });
-  return `${isThisYear ? format(time, { day: "numeric", month: "short" }) : day(time)}, ${clock(time).slice(0, 5)}`;
+  return `${isThisYear ? format(time, { day: "numeric", month: "short" }) : day(time)}, ${clock(time).slice(0, 5)}${zoneSuffix(time)}`;
 }
 
 /** @param {string | Date} time */
-export function whole(time) { return `${day(time)}, ${clock(time)}`; }
+export function whole(time) { return `${day(time)}, ${clock(time)}${zoneSuffix(time)}`; }
 
 /**
  * How long something took, with as many digits as people read.
- * @param {number} seconds
+ * @param {number} seconds @returns {string}
  */
 export function duration(seconds) {
+  if (seconds < 0) return `−${duration(-seconds)}`;
   if (seconds < 0.95) return `${Math.round(seconds * 1000)} ms`;
   if (seconds < 10) return `${seconds.toFixed(1)} s`;
   if (seconds < 120) return `${Math.round(seconds)} s`;
@@ -85,11 +126,15 @@ export function duration(seconds) {
  * @param {string} time
  */
 export function toField(time) {
-  const parts = new Intl.DateTimeFormat("sv-SE", {
-    timeZone: zone, dateStyle: "short", timeStyle: "medium",
-  }).format(new Date(time));
-  return parts.replace(" ", "T");
+  const date = new Date(time);
+  return toISO(date.getTime() + offset(date)).slice(0, 19);
 }
+
+/**
+ * The nearest time that the API takes.
+ * @param {number} milliseconds
+ */
+export function toISO(milliseconds) { return new Date(Math.min(Math.max(milliseconds, EARLIEST), LATEST)).toISOString(); }
 
 /** The day by the clocks of the zone that is shown, such as "2026-11-02". */
 export function today() { return toField(new Date().toISOString()).slice(0, 10); }
@@ -103,10 +148,14 @@ export function fromField(field) {
   // What the clocks of the zone are ahead: asked for twice, because they may have been put forward in between.
   let ahead = offset(shown);
   ahead = offset(new Date(shown.getTime() - ahead));
-  return new Date(shown.getTime() - ahead).toISOString();
+  return toISO(shown.getTime() - ahead);
 }
 
-/** @param {Date} date */
+/**
+ * Milliseconds by which the zone's clocks are ahead of UTC.
+ * @param {Date} date
+ */
 function offset(date) {
-  return new Date(`${toField(date.toISOString())}Z`).getTime() - Math.floor(date.getTime() / 1000) * 1000;
+  const [, sign, hours = 0, minutes = 0, seconds = 0] = /GMT([+\-−])(\d+):(\d+)(?::(\d+))?/.exec(format(date, { timeZoneName: "longOffset" })) ?? [];
+  return (sign === "+" ? 1000 : -1000) * (Number(hours) * 3600 + Number(minutes) * 60 + Number(seconds));
 }

@@ -9,6 +9,8 @@ import JSON
 /// never loads half of this one.
 package struct Console: Sendable {
     private static let path = "/console/"
+    /// Relative, so that a redirect stays under a proxy's sub-path.
+    private static let location: String = "console/"
     /// Text of events is text: nothing that it holds can become a script, and nothing is loaded from elsewhere.
     private static let policy =
         "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; "
@@ -50,7 +52,7 @@ package struct Console: Sendable {
         answers["\(Self.path)settings.json"] = Self.answer(
             "application/json; charset=utf-8", json, isKept: false)
         answers["/console"] = Response(
-            status: 308, contentType: nil, body: [], headers: [("Location", Self.path)])
+            status: 308, contentType: nil, body: [], headers: [("Location", Self.location)])
     }
 
     private static func answer(_ type: StaticString, _ bytes: [UInt8], isKept: Bool) -> Response {
@@ -65,9 +67,22 @@ package struct Console: Sendable {
 
     /// The file that is asked for; nil for paths of others, and for what is none of its files.
     func answer(_ head: HTTPHead, _ bytes: Span<UInt8>) -> Response? {
-        guard head.method == .get || head.method == .head, head.path.count >= 8,
-            bytes[head.path.lowerBound + 1] == UInt8(ascii: "c"), !answers.isEmpty
-        else { return nil }
+        guard head.method == .get || head.method == .head, !answers.isEmpty else { return nil }
+        if head.path.count == 1 { return Self.redirectFromRoot(head, bytes) }
+        guard head.path.count >= 8, bytes[head.path.lowerBound + 1] == UInt8(ascii: "c") else {
+            return nil
+        }
         return answers[String(decoding: bytes.copy(head.path), as: UTF8.self)]
+    }
+
+    /// Sends browsers to the console. Programs get the 404 of any unknown path, so that a health check of
+    /// `/` does not pass while the cluster is down.
+    private static func redirectFromRoot(_ head: HTTPHead, _ bytes: Span<UInt8>) -> Response? {
+        guard bytes.copy(head.path) == [UInt8(ascii: "/")],
+            head.list("accept", in: bytes).contains(where: { $0.hasPrefix("text/html") })
+        else { return nil }
+        return Response(
+            status: 302, contentType: nil, body: [],
+            headers: [("Location", location), ("Cache-Control", "no-store")])
     }
 }

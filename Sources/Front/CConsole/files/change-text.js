@@ -1,0 +1,99 @@
+// Administrative records in words.
+
+import { plural } from "./dom.js";
+import { ruleText } from "./monitor-text.js";
+import { PROBLEMS } from "./problems.js";
+import { whole } from "./time.js";
+
+/** @typedef {import("./api.js").Row} Row */
+
+/** Logins and recorded reads, which change nothing. */
+const ROUTINE = /^sessions\/create$|\/(index|read|history|replay)$/;
+
+/** @type {Record<string, string>} */
+const ACTIONS = {
+  "sessions/create": "Logged in", "sessions/delete": "Ended a session", "users/change_password": "Changed a password", "users/client_register": "Registered a client",
+  "audit_events_fmp/erase": "Erased an event", "audit_events_fmp/remove": "Removed events", "audit_events_fmp/index": "Searched events",
+  "audit_events_fmp/read": "Read an event", "audit_events_fmp/history": "Read an event", "events/replay": "Replayed events", "events/export": "Exported events",
+  "holds/create": "Placed a hold", "holds/delete": "Released a hold", "case_holds/create": "Placed a case hold", "case_holds/delete": "Released a case hold",
+  "compactions/create": "Started a compaction", "retention/set": "Set the retention schedule", "retention/clear": "Cleared the retention schedule",
+  "scripts/dismiss": "Dismissed a problem", "scripts/undismiss": "Undid a dismissal", "alerts/update": "Changed the alert rules",
+  "notifications/read": "Marked a notification as read", "cluster/settings": "Changed settings", "cluster/backup": "Started a backup",
+  "nodes/repair": "Repaired altered files", "nodes/alarm": "Found altered files",
+};
+/** @type {Record<string, string>} */
+const THINGS = { users: "a user", tokens: "a token", roles: "a role", applications: "an application", monitors: "a monitor", sinks: "a sink", subscriptions: "a subscription", members: "a member" };
+/** @type {Record<string, string>} */
+const VERBS = { create: "Created", update: "Changed", delete: "Deleted", revoke: "Revoked", mute: "Muted", unmute: "Unmuted", test: "Tested", pause: "Paused", resume: "Resumed", promote: "Promoted" };
+
+/** @param {Row} record */
+export function isRoutine({ action }) { return ROUTINE.test(action) && action !== "notifications/read"; }
+
+/**
+ * Such as "Created a user"; empty for an action that this release has no words for.
+ * @param {string} action
+ */
+export function actionText(action) {
+  const [resource, verb] = action.split("/");
+  return ACTIONS[action] ?? (THINGS[resource] && VERBS[verb] ? `${VERBS[verb]} ${THINGS[resource]}` : "");
+}
+
+/** @param {Row} record */
+export function detailsText({ action, details = {} }) {
+  if (action === "nodes/repair" || action === "nodes/alarm") return alterations(details, action === "nodes/repair");
+  if (action === "audit_events_fmp/remove") return removal(details);
+  if (action === "monitors/mute" && details.until) return `Until ${whole(details.until)}.`;
+  if (action.startsWith("monitors/") && details.per) {
+    const { application, query, failed_query, targets, from, reminder_seconds, include_notes } = details;
+    return `${ruleText(details)} ${facts({ application, query, failed_query, targets, from, reminder_seconds, include_notes })}`;
+  }
+  if (action.startsWith("scripts/") && details.problem) {
+    const label = PROBLEMS[/** @type {keyof typeof PROBLEMS} */ (details.problem)]?.label ?? details.problem;
+    return `“${label}”${details.sequence === undefined ? "" : `, as of the run in entry ${details.sequence.toLocaleString("en")}`}.`;
+  }
+  return facts(details);
+}
+
+/**
+ * What a node found in its own files, with both hashes of the first differences.
+ * @param {Row} details @param {boolean} isRepaired
+ */
+function alterations({ node, count, differences = [] }, isRepaired) {
+  /** @type {Record<string, string>} */
+  const kinds = {
+    content: "edited event", removed: "hidden event", metadata: "edited unsigned fields of event", tree: "edited hash of event",
+    segment: "edited segment from event", damaged: "damaged segment from event", unrecorded: "unrecorded removals from event", archive: "archive unlike a peer's from event",
+  };
+  const shown = differences.slice(0, 3).map((/** @type {Row} */ one) => `${kinds[one.kind] ?? one.kind} ${one.sequence} (hash ${one.found.slice(0, 12)} instead of ${one.expected.slice(0, 12)})`);
+  const rest = count > shown.length ? `, and ${count - shown.length} more` : "";
+  return `Node ${node} ${isRepaired ? "repaired its files" : "cannot repair its files"}: ${shown.join(", ")}${rest}.`;
+}
+
+/**
+ * A removal record in words. Its digests are of use only to verifiers.
+ * @param {Row} details
+ */
+function removal({ cause, time_bound: bound, ranges = [] }) {
+  if (!ranges.length) return "Finished recording earlier removals.";
+  /** @type {Record<string, string>} */
+  const causes = {
+    latest: "Removed earlier revisions",
+    "newer-than": `Removed events recorded before ${bound && whole(bound)}`,
+    expire: `Expired events recorded before ${bound && whole(bound)}, or before an application's own bound`,
+    erasure: "Removed the content of erased events",
+    "before-upgrade": "Recorded removals from before the upgrade",
+    restored: "Recorded the removals of the restored log",
+    "outputs-lost": "Recorded removals again after compactions were undone",
+  };
+  const last = ranges[ranges.length - 1];
+  return `${causes[cause] ?? `Removed events (${cause})`}, in ${plural(ranges.length, "segment")} between sequences ${ranges[0].first} and ${last.first + last.count - 1}.`;
+}
+
+/**
+ * What was said of a change, without what says nothing.
+ * @param {Row} details
+ */
+function facts(details) {
+  return Object.entries(details).filter(([, value]) => value !== false && value !== "" && value?.length !== 0)
+    .map(([name, value]) => `${name.replaceAll("_", " ")}: ${[value].flat().map((part) => (typeof part === "object" ? JSON.stringify(part) : part)).join(", ")}`).join(" · ");
+}

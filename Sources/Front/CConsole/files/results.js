@@ -1,0 +1,172 @@
+// The rows of a search, page by page, with the line above them that counts them.
+
+import { baseURL, search } from "./api.js";
+import { copy, make, plural } from "./dom.js";
+import { readOneNode } from "./outage.js";
+import { lacksOutcome } from "./outcome.js";
+import { isEdge, lastDays, periodWords } from "./period.js";
+import { adding, address, bodyParameters, isByStart, removing, words } from "./query.js";
+import { eventRow, eventTable } from "./rows.js";
+import { may, who } from "./session.js";
+import { whole } from "./time.js";
+import { currentVisit } from "./visits.js";
+
+/** @typedef {import("./query.js").Query} Query @typedef {import("./api.js").Row} Row */
+
+/** Rows of the first page, which should come soon, of a further page, and of the largest that the server returns. */
+const [FIRST_PAGE, NEXT_PAGE, LARGEST_PAGE] = [50, 200, 1000];
+/** A search that ran out of time is continued so often, while it has found fewer than `FEW_ROWS`. */
+const [CONTINUATIONS, FEW_ROWS] = [5, 20];
+
+export class Results {
+  /** The rows of the previous search stay, dimmed, until the first page arrives. */
+  body = make("tbody", { class: "old", "aria-busy": "true", inert: true }, [...document.querySelectorAll(".rows tr[data-id]")]);
+  status = make("div", { class: "bar", role: "status" });
+  #more = make("div", { class: "actions" });
+  #total = make("span", { id: "total" });
+  #visit = currentVisit();
+  /** @type {{ count: number, isExact: boolean } | null} */
+  #counted = null;
+  /**
+   * The last page's response.
+   * @type {Row}
+   */
+  #page = {};
+  #query;
+  #signal;
+
+  /** @param {Query} query @param {AbortSignal} signal */
+  constructor(query, signal) {
+    this.#query = query;
+    this.#signal = signal;
+    this.element = make("section", null, this.status, eventTable(this.body, query), this.#more);
+  }
+
+  /** Loads the first rows; after Back, as many as were shown before. */
+  loadFirst() { return this.#load(this.#query, Math.max(FIRST_PAGE, this.#visit.rows)); }
+
+  /** @param {number} count of all events that match @param {boolean} isExact otherwise there may be more */
+  setTotal(count, isExact) {
+    this.#counted = { count, isExact };
+    this.#drawTotal();
+  }
+
+  /**
+   * The live tail has changed the rows, so the total is no longer known.
+   * @param {boolean} isTrimmed it removed the last ones: they are searched for again on request
+   */
+  changed(isTrimmed) {
+    this.#counted = null;
+    if (!isTrimmed) return;
+    this.#offerMore("Show more", () => {
+      const last = /** @type {HTMLElement} */ (this.body.lastElementChild).dataset.recorded;
+      return this.#load({ ...adding(this.#query, `recorded_until:${last}`), time: this.#query.time }, FIRST_PAGE);
+    });
+  }
+
+  /**
+   * Appends rows from one node, without a majority, and returns them.
+   * @param {Set<string>} seen @param {number} [before]
+   */
+  async loadFromOneNode(seen, before) {
+    const { results, next } = await readOneNode(this.#query, seen, this.#signal, before);
+    this.#append(results);
+    this.body.removeAttribute("aria-busy");
+    const shown = this.body.children.length;
+    this.status.replaceChildren(make("span", null, make("b", null, plural(shown, "event")), next === undefined ? "" : " and more", this.#order));
+    if (next === undefined) this.#more.replaceChildren(); else this.#offerMore("Show more", () => this.loadFromOneNode(seen, next));
+    if (!shown && next === undefined) this.#drawEmpty();
+    return results;
+  }
+
+  /** @param {Query} query @param {number} wanted rows @param {string} [cursor] */
+  async #load(query, wanted, cursor) {
+    /** @type {Row[]} */
+    const rows = [];
+    this.#more.hidden = true;
+    this.body.setAttribute("aria-busy", "true");
+    try {
+      for (let timeouts = 0, next = cursor; timeouts < CONTINUATIONS;) {
+        const size = Math.min(wanted - rows.length, LARGEST_PAGE);
+        this.#page = await search({ ...bodyParameters(query), "page.size": size, "sort.by": "recorded_at", "sort.order": "desc", "page.seconds": 5, "page.after": next }, this.#signal);
+        query.time ??= this.#page.queryTime;
+        this.#append(this.#page.results);
+        rows.push(...this.#page.results);
+        next = this.#page.next;
+        if (!next || rows.length >= wanted || (!this.#page.complete && this.body.children.length >= FEW_ROWS)) break;
+        if (!this.#page.complete) timeouts += 1;
+      }
+    } finally {
+      this.#more.hidden = false;
+      this.body.removeAttribute("aria-busy");
+    }
+    this.#visit.rows = this.body.children.length;
+    this.#drawStatus(query);
+    return { rows, isAll: !this.#page.next };
+  }
+
+  /** @param {Row[]} rows */
+  #append(rows) {
+    if (this.body.inert) this.body.replaceChildren();
+    this.body.inert = false;
+    this.body.classList.remove("old");
+    if (rows.some(lacksOutcome)) document.getElementById("older")?.removeAttribute("hidden");
+    this.body.append(...rows.map((row) => eventRow(row, this.#query)));
+  }
+
+  /** @param {Query} query that the last page's cursor belongs to */
+  #drawStatus(query) {
+    const { next, complete, searched, expired } = this.#page;
+    const shown = this.body.children.length;
+    const progress = searched ? `, searched ${Math.floor((searched.events / searched.of) * 100)}% of the log` : "";
+    this.#drawTotal();
+    this.status.replaceChildren(make("span", null, make("b", null, plural(shown, "event")), this.#total, progress, this.#order),
+      make("span", { class: "grow" }), make("button", { class: "link", onclick: () => copy(location.href, "Link") }, "Copy link"),
+      shown && may("events/export") ? make("a", { href: this.#query.text || this.#query.filters.length ? address(this.#query, "export") : "#/export?all" }, "Export these") : "");
+    if (next) this.#offerMore(complete ? "Show more" : "Search further", () => this.#load(query, NEXT_PAGE, next));
+    else this.#more.replaceChildren(expired ? make("p", { class: "soft" }, `Events recorded through ${whole(expired.recorded_through)} may have expired.`) : "");
+    if (!shown && !next) this.#drawEmpty();
+  }
+
+  /** Rows that show their start times are not sorted by them. */
+  get #order() { return isByStart(this.#query) ? ", last recorded first" : ", newest first"; }
+
+  #drawTotal() {
+    const { count = 0, isExact = false } = this.#counted ?? {};
+    const shown = this.body.children.length;
+    const isKnown = isExact ? count >= shown : count > shown;
+    this.#total.textContent = !this.#page.next ? "" : isKnown ? ` of ${isExact ? "" : "at least "}${count.toLocaleString("en")}` : this.#page.complete ? " and more" : " so far";
+  }
+
+  /** @param {string} label @param {() => Promise<unknown>} onclick */
+  #offerMore(label, onclick) { this.#more.replaceChildren(make("button", { onclick }, label)); }
+
+  #drawEmpty() {
+    const query = this.#query;
+    this.body.append(make("tr", null, make("td", { colspan: 7 }, query.text || query.filters.length ? noMatch(query) : noEvents())));
+  }
+}
+
+/**
+ * Offers wider searches.
+ * @param {Query} query
+ */
+function noMatch(query) {
+  const [edges, others] = [query.filters.filter(isEdge), query.filters.filter((filter) => !isEdge(filter))];
+  const link = (/** @type {string} */ text, /** @type {Query} */ wider) => make("a", { class: "button", href: address(wider) }, text);
+  return make("div", { class: "empty" }, make("p", null, "Nothing matches."),
+    edges.some((filter) => filter.startsWith("recorded_")) && make("p", null, "Earlier revisions, removed events and administrative changes of this period are not listed."),
+    make("p", { class: "actions" }, query.text && link(`Without “${query.text}”`, { ...query, text: "" }), others.map((filter) => link(`Without “${words(filter)}”`, removing(query, filter))),
+      edges.length > 0 && [link(`Without “${periodWords(edges)}”`, { ...query, filters: others }), link("In the last 30 days", { ...query, filters: [...others, lastDays(30)] })]),
+    make("p", null, make("a", { href: "#/events" }, "Show all events")));
+}
+
+/** Events may also have been removed, or belong to another application. */
+function noEvents() {
+  const title = make("p", null, who().application ? "There are no events that you can see." : "There are no events.");
+  // An event that is posted with an administrator's token has no application, so colleagues would not see it.
+  if (may("tokens/create")) return make("div", { class: "empty" }, title, make("p", { class: "actions" }, make("a", { class: "button", href: "#/welcome" }, "Connect a script")));
+  const event = `{"unique_id":"first","script_name":"Hello","host_name":"me","file_name":"none","start_time":"${new Date().toISOString()}"}`;
+  return make("div", { class: "empty" }, title, make("p", null, "Post one with your application's token:"),
+    make("pre", null, `curl -H "Authorization: Bearer $DAYBOOK_TOKEN" -H 'Content-Type: application/json' \\\n  -d '${event}' \\\n  ${baseURL()}/api/v1/audit_events_fmp/create`));
+}
