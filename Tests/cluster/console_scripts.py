@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import argparse
 import re
-import shutil
 import statistics
 import sys
 from datetime import UTC, date, datetime, timedelta
@@ -19,6 +18,7 @@ from zoneinfo import ZoneInfo
 
 from playwright.sync_api import Locator, Page, Route, expect, sync_playwright
 from support.chat_services import Hook
+from support.console_browser import find_chromium
 from support.console_histories import (
     DEAD,
     FAILING,
@@ -92,7 +92,7 @@ def first_screen(suite: Suite, site: Site) -> None:
             link = rows.nth(2).get_by_role("link", name="Open the run")
             expect(link).to_have_attribute("href", f"#/event/{hung.unique_id}")
             expect(rows.nth(2).locator("time")).to_have_count(1)
-            site.review(page, "scripts")
+            site.review(page, "scripts", "light", "dark")
         with suite.check("counts, the search and the application filter the scripts"):
             names = page.locator("#scripts .who a")
             page.locator("#count-overdue").click()
@@ -113,7 +113,7 @@ def first_screen(suite: Suite, site: Site) -> None:
             page.get_by_role("button", name=f"Dismiss: {DEAD.name}").click()
             expect(page.locator("#count-overdue b")).to_have_text("0")
             page.get_by_text("1 dismissed problem").click()
-            site.review(page, "scripts-dismissed")
+            site.review(page, "scripts-dismissed", "light")
             page.get_by_role("button", name="Undo", exact=True).click()
             expect(page.locator("#count-overdue b")).to_have_text("1")
             page.locator("main").focus()
@@ -207,7 +207,7 @@ def one_script(suite: Suite, site: Site) -> None:
             site.open(page, FAILING.address)
             cells = page.locator("#failures tbody td:nth-child(-n+2)")
             expect(cells).to_have_text([LOCKED, "3", MARKUP, "2"])
-            site.review(page, "script-failing")
+            site.review(page, "script-failing", "light", "dark")
         with suite.check("a script that does not exist says so"):
             page.goto(site.url + Script("No such thing").address)
             expect(page.get_by_role("heading", level=1)).to_have_text("This script was not found")
@@ -229,7 +229,7 @@ def gaps(suite: Suite, site: Site) -> None:
         expect(page.locator("main")).to_contain_text("Not all runs could be read")
         expect(page.locator("main")).to_contain_text("1 Jan 2020, 13:00:00 may have expired")
         expect(page.locator("#no-problems")).to_have_count(0)
-        site.review(page, "scripts-incomplete")
+        site.review(page, "scripts-incomplete", "light")
         replace(page, days=[{"date": "?", "runs": 1, "failures": 0}])
         site.open(page, FAILING.address)
         expect(page.locator("main")).to_contain_text("This chart could not be drawn")
@@ -237,7 +237,7 @@ def gaps(suite: Suite, site: Site) -> None:
         page.unroute(REPORT)
         page.route(REPORT, without_zone)
         page.goto(f"{site.url}#/scripts")
-        expect(page.locator("main")).to_contain_text("does not know the time zone Europe/Vienna")
+        expect(page.locator("body")).to_contain_text("does not know your time zone, Europe/Vienna")
         expect(page.locator("#problems tr")).to_have_count(4)
         page.route(
             REPORT, lambda route: route.fulfill(status=503, json={"detail": "A node runs an older release."})
@@ -256,12 +256,12 @@ def create_monitor(site: Site, page: Page) -> None:
     expect(dialog.locator("#preview-count")).to_contain_text("of 1 script")
     expect(dialog).to_contain_text("nobody is told")
     dialog.get_by_label("Chat target pager").select_option("json")
-    site.review(page, "monitor-form")
+    site.review(page, "monitor-form", "light", "dark")
     dialog.get_by_role("textbox", name="Cron expression").fill("0 25 * * *")
     expect(dialog.locator("#monitor-cause")).to_contain_text("hour")
     dialog.get_by_role("button", name="Create").click()
     expect(dialog.get_by_role("alert")).to_contain_text("hour")
-    site.review(page, "monitor-refused")
+    site.review(page, "monitor-refused", "light")
     dialog.get_by_role("textbox", name="Cron expression").fill(f"0 {hour} * * *")
     dialog.get_by_label("Report when runs get much slower").uncheck()
     dialog.get_by_role("button", name="Create").click()
@@ -328,7 +328,7 @@ def monitors(suite: Suite, site: Site, hook: Hook) -> None:
             until(lambda: site.server.call("GET", "/v1/incidents")["open"], 60, "an incident opens", 0.2)
             page.reload()
             expect(page.locator("#open-incidents")).to_be_visible()
-            site.review(page, "monitors")
+            site.review(page, "monitors", "light", "dark")
             row.get_by_role("button", name="Delete").click()
             page.get_by_role("dialog").get_by_role("button", name="Delete").click()
             expect(page.locator("#monitors .who b")).to_have_text(["all-scripts"])
@@ -342,16 +342,19 @@ def monitors(suite: Suite, site: Site, hook: Hook) -> None:
 
 
 def reader(suite: Suite, site: Site) -> None:
+    def token(permission: str, **members: str) -> str:
+        body = {"name": "reader", "permissions": [permission], **members}
+        return str(site.server.call("POST", "/api/v1/tokens/create", body)["data"]["token"])
+
     with suite.check("a reader sees one application, and no button that would be refused"):
-        rights = {"application": "planox2", "permissions": ["audit_events_fmp/index", "monitors/index"]}
-        made = site.server.call("POST", "/api/v1/tokens/create", {"kind": "app", "name": "reader", **rights})
-        with site.page(token=made["data"]["token"]) as page:
+        with site.page(token=token("audit_events_fmp/index", kind="app", application="planox2")) as page:
             site.open(page, "#/scripts")
             own = {run.script for run in site.runs if run.script.application == "planox2"}
             expect(page.locator("#scripts tbody tr")).to_have_count(len(own))
             expect(page.locator("main button")).to_have_count(0)
             site.open(page, FAILING.address)
             expect(page.locator("main button")).to_have_count(0)
+        with site.page(token=token("monitors/index", kind="admin")) as page:
             page.goto(f"{site.url}#/monitors")
             expect(page.locator("#monitors")).to_be_visible()
             expect(page.locator("main button")).to_have_count(0)
@@ -383,7 +386,7 @@ def main() -> int:
     options = parser.parse_args()
     suite = Suite()
     expect.set_options(timeout=60_000)
-    program = next((path for name in ("chromium", "google-chrome") if (path := shutil.which(name))), None)
+    program = find_chromium()
     if program is None:
         suite.skip("the pages of scripts in a browser", "chromium is not installed")
         return int(suite.finish())

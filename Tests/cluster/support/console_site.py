@@ -61,8 +61,9 @@ class Site:
         expect(page.locator(".page-head h1")).to_be_visible()
         return datetime.fromisoformat(response.value.json()["as_of"])
 
-    def review(self, page: Page, name: str) -> None:
-        """The screen is accessible in both colour schemes, and fits a phone."""
+    def review(self, page: Page, name: str, *audited: str) -> None:
+        """Checks that the screen fits a phone, and runs axe, which is slow, in the `audited` looks."""
+        has_dialog = page.get_by_role("dialog").count() > 0
         for look, size, scheme in (
             ("dark", DESKTOP, "dark"),
             ("phone", PHONE, "light"),
@@ -71,12 +72,11 @@ class Site:
             page.set_viewport_size(size)
             page.emulate_media(color_scheme="dark" if scheme == "dark" else "light")
             if self.pictures:
-                is_whole = not page.get_by_role("dialog").count()
-                page.screenshot(path=self.pictures / f"{name}-{look}.png", full_page=is_whole)
+                page.screenshot(path=self.pictures / f"{name}-{look}.png", full_page=not has_dialog)
             excess = "boxes => boxes.filter(box => box.scrollWidth > box.clientWidth).map(box => box.tagName)"
             equal(page.locator("html, dialog").evaluate_all(excess), [], f"too wide in {name}, {look}")
-            if size == DESKTOP:
-                accessible(page, f"{name}, {look}")
+            if look in audited:
+                accessible(page, f"{name}, {look}", "dialog" if has_dialog else "main")
 
 
 @contextmanager

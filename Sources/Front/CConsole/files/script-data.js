@@ -7,23 +7,12 @@ import { currentZone, whole } from "./time.js";
 /** @typedef {import("./api.js").Row} Row */
 
 /**
- * Reads a report whose days are those of the header's zone, or of the server's choice if it lacks that zone.
+ * Reads a report whose days are those of the header's zone. If the server lacks it, `send` has the page drawn again in UTC.
  * @param {string} path @param {Record<string, string>} parameters @param {AbortSignal} signal
- * @returns {Promise<Row>} with `unknown_zone` in the second case
  */
-export async function readReport(path, parameters, signal) {
-  const zone = currentZone();
-  try {
-    return await ask(`${path}?${queryString({ ...parameters, time_zone: zone })}`, { signal });
-  } catch (error) {
-    if (!(error instanceof Refusal) || error.status !== 400 || !error.message.includes("time_zone")) throw error;
-    return { ...await ask(`${path}?${queryString(parameters)}`, { signal }), unknown_zone: zone };
-  }
-}
-
-/** @param {Record<string, string>} parameters */
-function queryString(parameters) {
-  return Object.entries(parameters).map(([name, value]) => `${name}=${encodeURIComponent(value)}`).join("&");
+export function readReport(path, parameters, signal) {
+  const query = Object.entries({ ...parameters, time_zone: currentZone() }).map(([name, value]) => `${name}=${encodeURIComponent(value)}`);
+  return ask(`${path}?${query.join("&")}`, { signal });
 }
 
 /**
@@ -50,7 +39,6 @@ export function notice(text) { return make("p", { class: "banner notice" }, text
 export function gapNotices(report) {
   return [
     !report.complete && notice("Not all runs could be read. Numbers may be too low, and problems may be missing or mistaken."),
-    report.unknown_zone && notice(`The server does not know the time zone ${report.unknown_zone}. Days are counted in ${report.time_zone}.`),
     report.expired && make("p", { class: "soft expired" }, `Events recorded through ${whole(report.expired.recorded_through)} may have expired, and are then not counted.`),
   ];
 }
