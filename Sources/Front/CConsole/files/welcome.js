@@ -33,15 +33,15 @@ const DATE_ORDERS = [["mdy", "11/24/2026: month first"], ["dmy", "24/11/2026: da
 const secrets = new Map();
 let waiting = new AbortController();
 
-/** @param {URLSearchParams} parameters @param {AbortSignal} signal */
-export async function showWelcome(parameters, signal) {
+/** @param {URLSearchParams} _ @param {AbortSignal} signal */
+export async function showWelcome(_, signal) {
   const [users, tokens, applications, key] = await Promise.all([listAll("users", signal), listAll("tokens", signal), readApplications(signal), firstStepsKey()]);
   const notes = Object.fromEntries(new URLSearchParams(localStorage.getItem(key) ?? ""));
   const application = applications.options.some(([slug]) => slug === notes.application) ? notes.application : applications.usual;
   /** @type {Setup} */
   const setup = { applications, application, notes, advance: async (more) => {
     localStorage.setItem(key, String(new URLSearchParams({ ...notes, ...more })));
-    await showWelcome(parameters, signal);
+    await showWelcome(new URLSearchParams(), signal);
     /** @type {HTMLElement | null} */ (document.querySelector(".steps [open] summary"))?.focus();
   } };
   const arrival = make("div", { id: "arrival", role: "status" });
