@@ -30,6 +30,8 @@ VALUES = {
     "CURSOR": TEXTS + ["A" * 32, "_" * 32],
     "NAMES": TEXTS + [",", "=", "::", "unique_id=,=notes"],
     "COMMAND": ["", "exit 255"],
+    "DURATION": [*TEXTS, "s", "1h1d", *(f"{number}{unit}" for number in INTEGERS for unit in "sd")],
+    "EXPRESSION": [*TEXTS, "* * * *", "0 0 30 2 *", "*/0 * * * *", f"0-{2**64} * * * *", "@"],
     "ADDRESS[/BITS]": ADDRESSES + [f"127.0.0.1/{bits}" for bits in (-1, 0, 33, 2**63 - 1)] + ["::1/129"],
 }
 NUMBER_PLACEHOLDERS = {"N", "N|off", "SEQ", "SEQUENCE", "SECONDS", "DAYS", "ID", "NODE", "FILE|FIRST-INDEX"}
@@ -73,6 +75,9 @@ def good_arguments(box):
         "can": (["planox2/client", "audit_events_fmp/index"], {}),
         "alert check": (["/dev/null"], {}),
         "sink create": (["sink", f"http://{box.address}"], {"--kind": "webhook"}),
+        "scripts dismiss": (["Nightly"], {}),
+        **{f"monitor {verb}": (["known"], {}) for verb in ("show", "mute", "unmute", "test", "preview")},
+        "monitor update": (["known"], {"--failures": "2"}),
         "hold add": (["held"], {"--reason": "case"}),
         "erase": ([], {"--reason": "request", "--search": "absent", "--at-most": "1"}),
         "backup": (["backup"], {}),
@@ -186,10 +191,11 @@ def main():
                 "a signed backup",
                 pause=0.2,
             )
+            box.run("monitor", "create", "known").expect(0)
             good = good_arguments(box)
             for name, operands, flags in listed:
-                # `config` reads the flags of the servers by their own code.
-                if name in SERVERS or name.startswith("config "):
+                # `config` reads the flags of the servers by their own code. `demo` is a server too.
+                if name in (*SERVERS, "demo") or name.startswith("config "):
                     continue
                 if results := [(name, result) for result in sweep_command(box, name, operands, flags, good)]:
                     with suite.check(name):

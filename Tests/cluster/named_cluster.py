@@ -148,6 +148,7 @@ def notices(suite: Suite, user: User) -> None:
         "sink update none --no-search",
         "sink resume none --from 0",
         "sink dismiss none",
+        "monitor delete none",
         "member add 1 --address 127.0.0.1:7401",
         "member move 9 --address 127.0.0.1:7401",
         "member promote 9",

@@ -23,6 +23,7 @@ READS = [
     *("GET /v1/events", "GET /v1/events/{unique_id}", "GET /v1/volume"),
 ]
 SESSION_ROUTES = ("/api/v1/users/client_register", "/api/v1/users/change_password", "/api/v1/sessions/read")
+CREATIONS = ("/create", "/v1/sinks", "/v1/subscriptions", "/v1/case-holds", "/v1/monitors")
 LOGIN = {"email": "ada@example.com", "password": "a good password", "application": "planox2"}
 # The statuses from 500 that the reference documents for a well-formed request, by their text.
 DOCUMENTED = (b"The node does not answer.", b"is not signed yet", b"this gateway has no --sink-secrets")
@@ -45,6 +46,7 @@ class Sweep:
         server.call("POST", "/v1/subscriptions", {"name": "unread", "from": 0})
         self.lease = server.call("GET", "/v1/subscriptions/known/events")["lease"]
         server.call("POST", "/v1/sinks", self.valid(self.operations["POST /v1/sinks"]) | {"name": "known"})
+        server.call("POST", "/v1/monitors", {"name": "known", "cron": "0 3 * * *", "targets": ["json:known"]})
         server.call("POST", "/api/v1/roles/create", {"slug": "known", "application": "planox2"})
         server.call("POST", "/api/v1/applications/create", {"slug": "known"})
         server.call("POST", "/v1/case-holds", {"name": "known", "reason": "r", "script_name": "held"})
@@ -68,7 +70,7 @@ class Sweep:
     def valid(self, operation: Operation) -> Values:
         """Values with which the request reaches the node, where it can."""
         fresh = f"new{next(self.numbers)}"
-        is_new = operation.path.endswith(("/create", "/v1/sinks", "/v1/subscriptions", "/v1/case-holds"))
+        is_new = operation.path.endswith(CREATIONS)
         is_deletion = operation.method == "DELETE" and not operation.path.endswith("/skipped")
         is_removal = is_deletion or operation.path.endswith(("/delete", "/revoke"))
         name = fresh if is_new or is_removal else "known"
@@ -79,7 +81,7 @@ class Sweep:
             "service": "notifications", "route": "alerts/read", "record_reads": False, "sequence": 1,
             "kind": "webhook", "node": 2, "address": self.address, "tile": "0/000",
             "search.term": "nobody@example.com", "unique_ids": ["0-8", "0-9"], "q": "nobody",
-            "policy": "expire:36500", "every_seconds": 86_400,
+            "policy": "expire:36500", "every_seconds": 86_400, "problem": "failing", "until": TIMES[4],
         }
         wanted = [*operation.required, "application"]
         if operation.path == "/api/v1/sessions/create":
@@ -87,6 +89,11 @@ class Sweep:
         elif "/sinks" in operation.path:
             values["address"] = f"http://{self.address}"
             wanted.append("address")
+        elif "/v1/monitor" in operation.path and "cron" in operation.schemas:
+            values |= {"cron": "30 2 * * 1-5", "time_zone": "Pacific/Kiritimati"}
+            wanted += ["cron", "time_zone"]
+        elif operation.path == "/v1/scripts/detail":
+            wanted += ["file_name", "script_name"]
         elif "/subscriptions/" in operation.path and not is_removal:
             values["lease"] = self.lease
             wanted.append("lease")
@@ -206,6 +213,11 @@ def combinations(suite: Suite, sweep: Sweep) -> None:
         moments = {"q": queries, "query_time": ["1970-01-01T00:00:00Z", TIMES[4]]}
         for name in (SEARCH, COUNTS, "GET /v1/events", "GET /v1/export"):
             sweep.run(sweep.operations[name].combinations({}, moments))
+    with suite.check("monitors with each kind of schedule, at the bounds of their numbers"):
+        seconds = [0, 1, 400 * 86_400]
+        numbers_in_range = {"grace_seconds": seconds, "max_duration_seconds": seconds, "misses": [1, 1000]}
+        for schedule in ({"cron": "0 0 29 2 *"}, {"interval_seconds": seconds[2]}, {"observed_schedule": True}):
+            sweep.run(sweep.operations["POST /v1/monitor-previews"].combinations(schedule, numbers_in_range))
     with suite.check("edited cursors"):
         sweep.run(cursor_requests(sweep))
     with suite.check("headers"):

@@ -93,6 +93,7 @@ def changes(box: Sandbox) -> list[Command]:
         ("hold", "add", "--case", "a case", "--script", NAME, "--reason", NAME),
         ("token", "create", "--application", "planox2", "--out", f"{NAME}.token"),
         ("sink", "create", "sink", f"http://{box.address}", "--kind", "webhook", "--search", NAME),
+        ("monitor", "create", "monitor", "--query", '"' + NAME.replace('"', '""') + '"'),
         ("alert", "check", "rules"),
         ("alert", "set", "rules"),
         ("export", "-o", f"{NAME}.csv"),
@@ -111,6 +112,7 @@ READS: list[Command] = [
     ("hold", "list"),
     ("hold", "list", "--cases"),
     ("alert", "show"),
+    ("monitor", "show", "monitor"),
     ("erase", "--search", MARK, "--dry-run"),
 ]
 STREAMS: list[Command] = [
@@ -126,6 +128,8 @@ OTHERS: list[Command] = [
     ("role", "create", "planox2/auditor", "--name", NAME),
     ("application", "update", "planox2", "--name", NAME),
     *((noun, "list") for noun in ("user", "token", "role", "application", "sink", "subscription")),
+    *(("monitor", "list"), ("monitor", "preview", "--all-scripts"), ("incidents",), ("scripts",)),
+    ("scripts", "dismiss", NAME),
     ("can", f"{NAME}@example.com"),
     ("user", "delete", f"{NAME}@example.com"),
     ("append", "unknown.ndjson", "--application", "planox2"),

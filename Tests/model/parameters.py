@@ -15,6 +15,7 @@ from world import EVENTS
 
 LAST_SEQUENCE = 2**62 - 1
 GROUPS = ("script_name", "host_name", "file_name", "application", "updated_in")
+PROBLEMS = ("failing", "overdue", "hung", "slower")
 ZONES = (
     "UTC",
     "Europe/Vienna",
@@ -149,6 +150,25 @@ PARAMETERS = {
         "recorded_since": condition("recorded_since"),
         "recorded_until": condition("recorded_until"),
         "buckets": number((1, 2, 7), 1, 1000),
+    },
+    "/v1/scripts": {
+        "search": Parameter(values.term),
+        "application": condition("application"),
+        "problem": one_of(*PROBLEMS),
+        "time_zone": one_of(*ZONES),
+        "days": at_least(1, (1, 14, 35)),
+        "limit": at_least(1, (1, 2, 100)),
+        "offset": at_least(0, (0, 1, 5)),
+        "format": one_of("json", "prometheus"),
+    },
+    "/v1/scripts/detail": {name: condition(name) for name in ("application", "file_name", "script_name")}
+    | {"time_zone": one_of(*ZONES), "days": at_least(1, (1, 14, 70))},
+    "/v1/monitors/{name}": {"name": any_of("unknown", "é/1", "x" * 256)},
+    "/v1/incidents": {
+        "state": one_of("open", "closed", "all"),
+        "monitor": any_of("", "unknown", "x" * 256),
+        "limit": number((1, 2, 100), 1, 1000),
+        "before": SEQUENCE,
     },
     "/v1/holds": {"after": UNIQUE_ID},
     "/v1/case-holds/{name}": {"name": any_of("unknown", "é/1", "x" * 256), "from": SEQUENCE},

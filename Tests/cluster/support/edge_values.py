@@ -91,7 +91,9 @@ class Operation:
 
     def add_members(self, schema: Values) -> None:
         self.schemas |= schema.get("properties", {})
-        self.places |= dict.fromkeys(schema.get("properties", {}), "body")
+        # A name that the path has too goes there.
+        in_path = {name: place for name, place in self.places.items() if place == "path"}
+        self.places |= dict.fromkeys(schema.get("properties", {}), "body") | in_path
         self.required += [name for name in schema.get("required", []) if name != "token"]
 
     def request(self, values: Values, label: str) -> Request:
