@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 def refuse(page: Page, console: Console, receiver: receivers.Receiver) -> None:
     row = page.get_by_role("row").filter(has_text="siem")
     row.get_by_role("button", name="Test").click()
-    expect(page.locator("body")).to_contain_text("siem took a test event")
+    expect(page.locator("body")).to_contain_text("siem accepted a test event")
     receiver.answer = lambda _: 401
     row.get_by_role("button", name="Test").click()
     expect(page.locator("body")).to_contain_text("HTTP 401")
