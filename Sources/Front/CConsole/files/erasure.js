@@ -71,7 +71,7 @@ async function preview(given, report, signal) {
   const missing = listed.filter((id) => !events.has(id));
   const parts = [
     make("p", { id: "preview" }, make("b", null, plan.ids.length ? `${plural(plan.ids.length, "event")} would be erased` : "No event would be erased"),
-      !plan.ids.length ? "." : query ? `, with all revisions (${revisions.toLocaleString("en")} matching).` : `, with ${plural(revisions, "revision")}.`, records && ` Also erased, whole: ${records}.`),
+      !plan.ids.length ? "." : query ? `, with all revisions (${revisions.toLocaleString("en")} matching).` : `, with ${plural(revisions, "revision")}.`, records && ` This would also erase ${records}.`),
     query && make("p", null, "Query: ", make("code", null, query)),
     idList("Events that would be erased", plan.ids, true), idList("Under a legal hold, and not erased", plan.held, true), idList("Not found, or erased already", missing, false),
     records && lineList("Administrative records that would be erased", quotes?.records.map((row) => `${whole(row.recorded_at)}: ${row.action} by ${row.written_by} (sequence ${row.sequence})`) ?? []),

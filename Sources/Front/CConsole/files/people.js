@@ -16,7 +16,8 @@ import { deleteUser, editUser } from "./users.js";
 export async function showPeople(signal) {
   const [users, allTokens, roles, applications, authority] = await Promise.all([
     listAll("users", signal), listAll("tokens", signal), listAll("roles", signal), readApplications(signal), readAuthority(signal)]);
-  const tokens = allTokens.filter((token) => !token.revoked_at);
+  users.sort((a, b) => a.email.localeCompare(b.email));
+  const tokens = allTokens.filter((token) => !token.revoked_at).sort((a, b) => a.name.localeCompare(b.name));
   const expired = tokens.filter(isExpired).length;
   /** @param {string} permission @param {string} text @param {() => Promise<boolean>} act */
   const button = (permission, text, act) => may(permission) && make("button", { onclick: async () => { if (await act()) await showPeople(signal); } }, text);
