@@ -110,7 +110,7 @@ def changes(scene: Scene) -> None:
     for action, subject, details in (
         ("Created a user", "ana@example.com", "email"),
         ("Placed a hold", "held", "Case 12"),
-        ("Created a monitor", "nightly", "Reports 2 failures in a row"),
+        ("Created a monitor", "nightly", "Reports 2 failures in a row. query: script:Nightly"),
         ("Dismissed a problem", "Brüchig", "“Failed”"),
         ("Undid a dismissal", "Brüchig", "“Failed”"),
     ):
@@ -118,6 +118,7 @@ def changes(scene: Scene) -> None:
         expect(cells.nth(3)).to_have_text(subject)
         expect(cells.nth(4)).to_contain_text(details)
     expect(page.get_by_text("Read an event")).to_have_count(0)
+    expect(page.get_by_text("record reads: false")).to_be_visible()
     scene.take("changes")
     page.get_by_label("Also show logins and recorded reads").click()
     expect(page.get_by_text("Read an event")).to_have_count(299)

@@ -51,7 +51,7 @@ export function detailsText({ action, details = {} }) {
     const label = PROBLEMS[/** @type {keyof typeof PROBLEMS} */ (details.problem)]?.label ?? details.problem;
     return `“${label}”${details.sequence === undefined ? "" : `, as of the run in entry ${details.sequence.toLocaleString("en")}`}.`;
   }
-  return facts(details);
+  return facts(details, action === "cluster/settings" || action.endsWith("/update"));
 }
 
 /**
@@ -90,10 +90,10 @@ function removal({ cause, time_bound: bound, ranges = [] }) {
 }
 
 /**
- * What was said of a change, without what says nothing.
- * @param {Row} details
+ * The details that are not empty.
+ * @param {Row} details @param {boolean} [showsFalse] because the change may have turned something off
  */
-function facts(details) {
-  return Object.entries(details).filter(([, value]) => value !== false && value !== "" && value?.length !== 0)
+function facts(details, showsFalse = false) {
+  return Object.entries(details).filter(([, value]) => value !== undefined && (showsFalse || value !== false) && value !== "" && value?.length !== 0)
     .map(([name, value]) => `${name.replaceAll("_", " ")}: ${[value].flat().map((part) => (typeof part === "object" ? JSON.stringify(part) : part)).join(", ")}`).join(" · ");
 }
