@@ -4,7 +4,9 @@ import Records
 
 /// All that is asked for, in the order of Tests/access.txt. Each route has one at least.
 enum AccessCases {
-    static let all = events + tokens + sessions + users + directory + mail + native + cluster
+    static let all: [AccessCase] =
+        events + tokens + sessions + users + directory + mail + native + cluster
+        + MonitorAccessCases.all
 
     static func event(_ id: String, _ more: String = "") -> String {
         "{\"unique_id\":\"\(id)\",\"script_name\":\"s\",\"host_name\":\"h\",\"file_name\":\"f\","
@@ -65,6 +67,7 @@ enum AccessCases {
         token("for planox2, by default", here),
         token("for planox2, with reach all", here + ",\"reach\":\"all\""),
         token("for planox2, with *", here + ",\"permissions\":[\"*\"]"),
+        token("for planox2, with an expiry", here + ",\"expires_at\":\"2030-01-01T00:00:00Z\""),
         token("for planoorder, by default", there),
         token("an administrator's, with *", "\"kind\":\"admin\""),
         token(

@@ -237,6 +237,8 @@ enum AccessDirectory {
                         name: "splunk", application: Sink.application, reach: .all,
                         filters: [], term: "", maker: "0000000000000001", position: .zero,
                         sink: Sink(.splunk, address: "https://example.com"))),
+                .monitor(.create(MonitorAccessCases.monitor("everything", of: nil))),
+                .monitor(.create(MonitorAccessCases.monitor("planox2", of: "planox2"))),
                 .mail(.owe([MailOrder(recipient: "a@b.c", subject: .welcome(somebody))])),
                 .mail(.reports([.failed(1, attempt: 1, reason: "no")])),
             ] + users.map(DirectoryChange.createUser)

@@ -91,7 +91,8 @@ struct AccessGateway {
             case .clusterStatus(let showsAddresses, let tellsAccess, _):
                 return Self.success + (showsAddresses ? ", with addresses" : "")
                     + (tellsAccess ? " and who reaches what" : "")
-            case .cluster, .fetch, .searchQuotes, .live, .ready, .metrics: return Self.success
+            case .cluster, .fetch, .searchQuotes, .live, .ready, .metrics, .targets:
+                return Self.success
             }
         }
     }
