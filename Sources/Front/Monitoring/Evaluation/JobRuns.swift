@@ -13,6 +13,8 @@ struct TrackedRun: Equatable, Sendable {
     var id: UInt64 = 0
     /// `ScriptKey.mark`, without a host.
     var script: UInt64
+    /// `ScriptKey.mark` with the host; 0 where all runs are one job.
+    var host: UInt64
     /// When its first revision was recorded; its start if that is unknown.
     var recordedAt: Timestamp
     var nextDue: Timestamp?
@@ -43,19 +45,16 @@ struct JobRuns: Sendable {
     static let openLimit: Int = 256
     /// Results that are kept, unless the monitor counts more failures in a row.
     static let resultLimit: Int = 64
-    /// Runs from which durations and schedules are learned. Beyond it the oldest go.
-    static let historyLimit: Int = 65_536
 
     /// Runs that have stopped or failed.
     private(set) var results: [TrackedRun] = []
     private(set) var open: [TrackedRun] = []
-    /// All recent runs; empty unless `keepsHistory`.
-    private(set) var history: [CountedRun] = []
-    private let keepsHistory: Bool
+    /// nil if the job has nothing to learn.
+    var history: JobHistory?
     private let resultLimit: Int
 
     init(keepsHistory: Bool, failures: Int) {
-        self.keepsHistory = keepsHistory
+        history = keepsHistory ? JobHistory() : nil
         resultLimit = max(Self.resultLimit, failures)
     }
 
@@ -83,13 +82,13 @@ struct JobRuns: Sendable {
 
     var heldBytes: Int {
         (results.capacity + open.capacity) * MemoryLayout<TrackedRun>.stride
-            + history.count * MemoryLayout<CountedRun>.stride
+            + (history?.heldBytes ?? 0)
     }
 
     // MARK: Loading
 
     /// Adds the runs of one host, in ascending order. `describe` completes those that are kept.
-    mutating func load(_ runs: [CountedRun], describe: (CountedRun) -> TrackedRun) {
+    mutating func load(_ runs: [CountedRun], host: UInt64, describe: (CountedRun) -> TrackedRun) {
         var (finished, running): ([TrackedRun], [TrackedRun]) = ([], [])
         for run in runs.reversed() {
             let isOpen: Bool = run.duration == CountedRun.running
@@ -103,27 +102,11 @@ struct JobRuns: Sendable {
         results = Array(Self.sorted(results + finished).suffix(resultLimit))
         open = Self.sorted(open + running)
         if open.count > Self.openLimit { open.removeSubrange(1...(open.count - Self.openLimit)) }
-        guard keepsHistory else { return }
-        history = history.isEmpty ? runs : Self.merged(history, runs)
-        if history.count > Self.historyLimit { history = Array(history.suffix(Self.historyLimit)) }
+        history?.load(runs, host: host)
     }
 
     private static func sorted(_ runs: [TrackedRun]) -> [TrackedRun] {
         runs.sorted { $0.counted.precedes($1.counted) }
-    }
-
-    private static func merged(_ left: [CountedRun], _ right: [CountedRun]) -> [CountedRun] {
-        var all: [CountedRun] = []
-        all.reserveCapacity(left.count + right.count)
-        var offset: Int = 0
-        for run in right {
-            while offset < left.count, left[offset].precedes(run) {
-                all.append(left[offset])
-                offset += 1
-            }
-            all.append(run)
-        }
-        return all + left[offset...]
     }
 
     // MARK: Following
@@ -144,45 +127,19 @@ struct JobRuns: Sendable {
     mutating func remove(_ run: TrackedRun) {
         open.removeAll { $0.sequence == run.sequence }
         results.removeAll { $0.sequence == run.sequence }
-        let offset: Int = Self.offset(of: run.counted, in: history) { $0 }
-        if offset < history.count, history[offset].sequence == run.sequence {
-            history.remove(at: offset)
-        }
+        history?.remove(run)
     }
 
     mutating func insert(_ run: TrackedRun) {
+        let isLater: (TrackedRun) -> Bool = { !$0.counted.precedes(run.counted) }
         if run.isOpen {
-            open.insert(run, at: Self.offset(of: run.counted, in: open, \.counted))
+            open.insert(run, at: open.firstIndex(whereRising: isLater))
             if open.count > Self.openLimit { open.remove(at: 1) }
         }
         if run.hasResult {
-            results.insert(run, at: Self.offset(of: run.counted, in: results, \.counted))
+            results.insert(run, at: results.firstIndex(whereRising: isLater))
             if results.count > resultLimit { results.removeFirst() }
         }
-        guard keepsHistory else { return }
-        history.insert(run.counted, at: Self.offset(of: run.counted, in: history) { $0 })
-        if history.count > Self.historyLimit { history.removeFirst(Self.historyLimit / 16) }
-    }
-
-    /// Drops what loading the history now would not read.
-    mutating func trimHistory(now: Timestamp) {
-        let count: Int = HistoryWindow(now: now).excess(of: history)
-        if count > 0 { history.removeFirst(count) }
-    }
-
-    /// The first element that is not earlier than `run`.
-    private static func offset<Element>(
-        of run: CountedRun, in list: [Element], _ counted: (Element) -> CountedRun
-    ) -> Int {
-        var (low, high): (Int, Int) = (0, list.count)
-        while low < high {
-            let middle: Int = (low + high) / 2
-            if counted(list[middle]).precedes(run) {
-                low = middle + 1
-            } else {
-                high = middle
-            }
-        }
-        return low
+        history?.insert(run)
     }
 }

@@ -19,7 +19,9 @@ struct LiveMonitors: Sendable {
         var candidates: [UInt64]
         let id: UInt64
         let watches: [Watch]
-        var marks: (script: UInt64, host: UInt64)?
+        /// Computed when a monitor first needs them.
+        var scriptMark: UInt64?
+        var hostMark: UInt64?
     }
 
     private struct Round: Sendable {
@@ -140,7 +142,7 @@ struct LiveMonitors: Sendable {
         let watch: Watch? = states[id].map {
             Watch(
                 monitor: id,
-                subject: $0.subject(script: selected.run.script, host: selected.hostMark))
+                subject: $0.subject(script: selected.run.script, host: selected.run.host))
         }
         if let earlier {
             watches[event.id]?.removeAll { $0.monitor == id }
@@ -164,20 +166,24 @@ struct LiveMonitors: Sendable {
     ) -> SelectedRun {
         let record: RecordView = item.record
         let key: ScriptKey = ScriptKey(record, in: bytes)
-        if event.marks == nil {
-            event.marks = (key.mark(), key.mark(host: bytes.copy(record.hostName)))
+        let script: UInt64 = event.scriptMark ?? key.mark()
+        var host: UInt64 = 0
+        if plan.rule.grouping != .whole {
+            host = event.hostMark ?? plan.hostMark(key, bytes.copy(record.hostName))
+            event.hostMark = host
         }
+        event.scriptMark = script
         var run: TrackedRun = TrackedRun(
             counted: CountedRun(
                 sequence: item.sequence, startedAt: record.startedAt,
                 duration: CountedRun.duration(of: record),
                 isFailed: plan.isFailed(record, in: bytes, recordedAt: item.recordedAt)),
-            id: event.id, script: event.marks?.script ?? 0, recordedAt: item.recordedAt)
+            id: event.id, script: script, host: host, recordedAt: item.recordedAt)
         if plan.rule.schedule == .observed, let notes = record.notes {
             run.nextDue = RunNotes(bytes.copy(notes)).nextDue(after: record.startedAt)
         }
         return SelectedRun(
-            run: run, isFirstRevision: record.revision.value <= 1, hostMark: event.marks?.host ?? 0,
+            run: run, isFirstRevision: record.revision.value <= 1,
             application: key.application)
     }
 

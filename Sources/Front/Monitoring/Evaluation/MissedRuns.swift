@@ -44,15 +44,13 @@ struct MissedRuns: Sendable {
 
     /// By what the last run announced, or else by the job's pattern.
     init?(_ plan: MonitorPlan, after run: TrackedRun, pattern: ObservedSchedule?) {
+        let learned: Int? = pattern.map { $0.graceSeconds * MonitorPeriod.second }
+        let grace: Int = plan.graceMicroseconds ?? learned ?? MonitorPeriod.defaultGrace
         if let due = run.nextDue, due > run.start {
             let period: Int = Int(clamping: due.microseconds &- run.start.microseconds)
-            self.init(
-                first: due, .every(microseconds: period),
-                grace: plan.graceMicroseconds ?? MonitorPeriod.defaultGrace)
+            self.init(first: due, .every(microseconds: period), grace: grace)
         } else if let pattern, let due = pattern.nextDue(afterRunAt: run.start) {
-            self.init(
-                first: due, .observed(pattern),
-                grace: plan.graceMicroseconds ?? pattern.graceSeconds * MonitorPeriod.second)
+            self.init(first: due, .observed(pattern), grace: grace)
         } else {
             return nil
         }

@@ -168,7 +168,7 @@ package struct MonitorRehearsal: Sendable {
                 hosts.append(
                     Host(
                         key: history.key, history: host, script: history.key.mark(),
-                        mark: history.key.mark(host: host.hostName)))
+                        mark: plan.hostMark(history.key, host.hostName)))
             }
             if runCount > countBefore { scriptCount += 1 }
             work -= state.load(earlier, openRuns: [:], environment)
@@ -230,11 +230,11 @@ package struct MonitorRehearsal: Sendable {
             (counted.duration, counted.isFailed) = (CountedRun.running, false)
         }
         let run: TrackedRun = TrackedRun(
-            counted: counted, id: counted.sequence.value &+ 1, script: host.script,
+            counted: counted, id: counted.sequence.value &+ 1, script: host.script, host: host.mark,
             recordedAt: Timestamp(microseconds: step.time),
             nextDue: Int(step.run) == host.history.runs.count - 1 ? host.history.nextDue : nil)
         return SelectedRun(
-            run: run, isFirstRevision: !step.isStop, hostMark: host.mark,
+            run: run, isFirstRevision: !step.isStop,
             application: host.key.application)
     }
 

@@ -9,8 +9,6 @@ import Records
 struct SelectedRun {
     let run: TrackedRun
     let isFirstRevision: Bool
-    /// `ScriptKey.mark` with the host.
-    let hostMark: UInt64
     let application: [UInt8]
 }
 
@@ -90,19 +88,20 @@ struct MonitorState: Sendable {
         for host in history.hosts where plan.mayAccept(history.key, host: host.hostName) {
             let runs: [CountedRun] = host.runs
             let script: UInt64 = history.key.mark()
-            let found: [Int] = offsets(script: script, host: history.key.mark(host: host.hostName))
-            {
+            let mark: UInt64 = plan.hostMark(history.key, host.hostName)
+            let found: [Int] = offsets(script: script, host: mark) {
                 environment.zone(ofApplication: history.key.application)
             }
             for offset in found {
-                jobs[offset].runs.load(runs) { run in
+                jobs[offset].runs.load(runs, host: mark) { run in
                     let open: LoadedRuns.OpenRun? = openRuns[run.sequence]
                     return TrackedRun(
-                        counted: run, id: open?.id ?? 0, script: script,
+                        counted: run, id: open?.id ?? 0, script: script, host: mark,
                         recordedAt: open?.recordedAt ?? run.startedAt,
                         nextDue: run == host.runs.last ? host.nextDue : nil)
                 }
-                work += 256 + (runs.count + jobs[offset].runs.history.count) / 4
+                work +=
+                    256 + (runs.count + (jobs[offset].runs.history?.hosts[mark]?.count ?? 0)) / 4
             }
         }
         return work
@@ -125,7 +124,7 @@ struct MonitorState: Sendable {
         let run: TrackedRun = selected.run
         // A run in the far future would hide all later ones.
         guard HistoryWindow(now: time.now).plausibleStarts.contains(run.start) else { return 0 }
-        let found: [Int] = offsets(script: run.script, host: selected.hostMark) {
+        let found: [Int] = offsets(script: run.script, host: run.host) {
             environment.zone(ofApplication: selected.application)
         }
         let moment: JobMoment = moment(time, book)

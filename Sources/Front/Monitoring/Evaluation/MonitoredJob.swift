@@ -109,7 +109,7 @@ struct MonitoredJob: Sendable {
         _ run: TrackedRun, isFirstRevision: Bool, _ moment: JobMoment,
         _ journal: inout IncidentJournal
     ) -> Int {
-        let work: Int = judge(moment, &journal)
+        let work: Int = wakeAt <= moment.now ? judge(moment, &journal) : 0
         // Without a record of this wait, a successor would find the miss when it reads this event.
         let isWaiting: Bool = moment.now < endOfOutage(moment, grace: missed?.graceMicroseconds)
         if isWaiting, isLate(moment) { journal.noteProgress(of: moment.monitor, moment.time) }
@@ -122,8 +122,7 @@ struct MonitoredJob: Sendable {
 
     private func isLate(_ moment: JobMoment) -> Bool {
         if let deadline = missed?.deadline, deadline <= moment.now { return true }
-        guard let limit = durationLimit(moment) else { return false }
-        return !hanging(limit: limit, at: moment.now, moment).isEmpty
+        return runs.open.contains { hangs($0, at: moment.now, moment) }
     }
 
     // MARK: Judging
@@ -134,10 +133,7 @@ struct MonitoredJob: Sendable {
         _ journal: inout IncidentJournal
     ) -> Int {
         var work: Int = 16 + runs.open.count
-        let isDue: Bool = baseline.changeCount > 0 && wakeAt <= moment.now && moment.time.isRecent
-        if isDue || baseline.isOutdated(runCount: runs.history.count, now: moment.now) {
-            work += learn(moment)
-        }
+        if mustLearn(moment, journal) { work += learn(moment) }
         wakeAt = Timestamp(microseconds: .max)
         judgeFailures(moment, after: run, &journal)
         judgeSchedule(moment, after: run, &journal)
@@ -147,12 +143,24 @@ struct MonitoredJob: Sendable {
         return work
     }
 
+    private func mustLearn(_ moment: JobMoment, _ journal: IncidentJournal) -> Bool {
+        guard let count = runs.history?.count else { return false }
+        if baseline.isOutdated(runCount: count, now: moment.now) { return true }
+        guard baseline.changeCount > 0 else { return false }
+        // Only a fresh pattern can tell whether a run resumes the schedule.
+        let isInterrupted: Bool =
+            zone != nil
+            && (journal[key(.overdue, moment)] != nil || baseline.pattern?.abandonedAfter != nil)
+        return isInterrupted || wakeAt <= moment.now && moment.time.isRecent
+    }
+
     private mutating func learn(_ moment: JobMoment) -> Int {
-        runs.trimHistory(now: moment.now)
-        let durations: Bool = duties.contains(.results) && !moment.plan.rule.checks.isEmpty
-        baseline.learn(from: runs.history, durations: durations, zone: zone, now: moment.now)
+        runs.history?.trim(now: moment.now)
+        guard let history = runs.history else { return 0 }
+        let slowdowns: Bool = duties.contains(.results) && moment.plan.rule.checks.contains(.slower)
+        baseline.learn(from: history, zone: zone, slowdowns: slowdowns, now: moment.now)
         isMissedOutdated = true
-        return 4 * runs.history.count
+        return 256 + 4 * history.count
     }
 
     private func judgeFailures(
@@ -180,7 +188,7 @@ struct MonitoredJob: Sendable {
         _ moment: JobMoment, after run: TrackedRun?, _ journal: inout IncidentJournal
     ) {
         let key: IncidentKey = key(.overdue, moment)
-        let newest: TrackedRun? = runs.newest
+        let newest: TrackedRun? = lastScheduledRun
         if isMissedOutdated { (missed, isMissedOutdated) = (expectation(newest, moment), false) }
         let isDismissed: Bool = newest.map { self.isDismissed(.overdue, $0, moment) } ?? false
         let misses: Int = Int(moment.plan.rule.misses)
@@ -202,7 +210,7 @@ struct MonitoredJob: Sendable {
         else { return }
         let pause: Int = min(missed.graceMicroseconds, Self.followUpMicroseconds)
         let opensAt: Timestamp = max(
-            deadline, advancedAt.advanced(byMicroseconds: pause),
+            deadline, advancedAt.advanced(byMicroseconds: pause), endOfLongRun,
             endOfOutage(moment, grace: missed.graceMicroseconds))
         guard opensAt <= moment.now, moment.time.isRecent else { return wake(at: opensAt) }
         let retiredAt: Timestamp = deadline.advanced(byMicroseconds: MonitorPeriod.retirement)
@@ -212,6 +220,23 @@ struct MonitoredJob: Sendable {
         (cause.dueAt, cause.count) = (missed.first, UInt32(missed.count))
         cause.usualMicroseconds = runs.usualMicroseconds()
         journal.open(key, cause, moment.time)
+    }
+
+    /// The last run, unless only extra runs have come since the observed schedule stopped.
+    private var lastScheduledRun: TrackedRun? {
+        guard var run = runs.newest else { return nil }
+        if run.nextDue == nil, let earlier = baseline.pattern?.abandonedAfter {
+            run.counted = earlier
+        }
+        return run
+    }
+
+    /// A scheduler that is known only by its pattern may be waiting for a run that does not hang yet.
+    private var endOfLongRun: Timestamp {
+        guard zone != nil, let run = runs.newest, !run.hasResult, run.nextDue == nil,
+            let limit = baseline.hungAfterMicroseconds(on: run.host)
+        else { return .absent }
+        return run.start.advanced(byMicroseconds: Int(clamping: limit))
     }
 
     private func expectation(_ newest: TrackedRun?, _ moment: JobMoment) -> MissedRuns? {
@@ -247,10 +272,11 @@ struct MonitoredJob: Sendable {
                 journal.close(key, .dismissed, moment.time)
             }
         }
-        guard let limit = durationLimit(moment) else { return }
-        let pause: Int = min(Int(clamping: limit), Self.followUpMicroseconds)
-        for open in runs.open
-        where isWatched(open, limit: limit, moment) && !isDismissed(.hung, open, moment) {
+        for open in runs.open {
+            guard let limit = limit(of: open, moment), isWatched(open, limit: limit, moment),
+                !isDismissed(.hung, open, moment)
+            else { continue }
+            let pause: Int = min(Int(clamping: limit), Self.followUpMicroseconds)
             let opensAt: Timestamp = max(
                 open.start.advanced(byMicroseconds: Int(clamping: limit)),
                 open.recordedAt.advanced(byMicroseconds: pause),
@@ -266,42 +292,44 @@ struct MonitoredJob: Sendable {
         }
     }
 
-    private func durationLimit(_ moment: JobMoment) -> UInt64? {
+    private func limit(of run: TrackedRun, _ moment: JobMoment) -> UInt64? {
         guard duties.contains(.results) else { return nil }
         let learned: UInt64? =
-            moment.plan.rule.checks.contains(.hung) ? baseline.hungAfterMicroseconds : nil
+            moment.plan.rule.checks.contains(.hung)
+            ? baseline.hungAfterMicroseconds(on: run.host) : nil
         let stated: UInt64 = moment.plan.maxMicroseconds
         return stated == 0 ? learned : min(stated, learned ?? stated)
     }
 
-    /// The limit of an open incident holds until it closes, whatever is learned meanwhile.
+    /// The run that opened the incident hangs until it stops, whatever is learned meanwhile.
     private func stillHanging(_ incident: IncidentJournal.Entry, _ moment: JobMoment)
         -> [TrackedRun]
     {
         let now: Timestamp = closingTime(incident, moment)
-        guard !incident.isOlder(than: moment.changedAt) else {
-            return durationLimit(moment).map { hanging(limit: $0, at: now, moment) } ?? []
-        }
         guard duties.contains(.results), moment.plan.watchesOpenRuns else { return [] }
-        let limit: UInt64 = min(incident.cause.limitMicroseconds, durationLimit(moment) ?? .max)
-        return hanging(limit: limit, at: now, moment)
-            + runs.open.filter {
-                $0.sequence == incident.cause.run && isWatched($0, limit: limit, moment)
+        let isOfThisRule: Bool = !incident.isOlder(than: moment.changedAt)
+        let opening: UInt64 = incident.cause.limitMicroseconds
+        return runs.open.filter { (run: TrackedRun) -> Bool in
+            if isOfThisRule, run.sequence == incident.cause.run {
+                return isWatched(run, limit: opening, moment)
             }
-    }
-
-    private func hanging(limit: UInt64, at now: Timestamp, _ moment: JobMoment) -> [TrackedRun] {
-        runs.open.filter {
-            $0.start.advanced(byMicroseconds: Int(clamping: limit)) <= now
-                && isWatched($0, limit: limit, moment)
+            return hangs(run, at: now, moment)
         }
     }
 
-    /// False for an imported old run, and for one that is older than the history.
+    private func hangs(_ run: TrackedRun, at now: Timestamp, _ moment: JobMoment) -> Bool {
+        guard let limit = limit(of: run, moment), isWatched(run, limit: limit, moment) else {
+            return false
+        }
+        return run.start.advanced(byMicroseconds: Int(clamping: limit)) <= now
+    }
+
+    /// False for a run that has failed, an imported old one, and one that is older than the history.
     private func isWatched(_ run: TrackedRun, limit: UInt64, _ moment: JobMoment) -> Bool {
         let deadline: Timestamp = run.start.advanced(byMicroseconds: Int(clamping: limit))
         let period: Int = (moment.plan.historyDays - 1) * MonitorPeriod.day
-        return run.recordedAt <= deadline.advanced(byMicroseconds: MonitorPeriod.recent)
+        return !run.hasResult
+            && run.recordedAt <= deadline.advanced(byMicroseconds: MonitorPeriod.recent)
             && moment.now <= run.start.advanced(byMicroseconds: period)
     }
 
@@ -313,15 +341,19 @@ struct MonitoredJob: Sendable {
         let last: TrackedRun? = duties.contains(.results) ? runs.lastFinished : nil
         let limit: UInt64 = moment.plan.maxMicroseconds
         let isTooLong: Bool = limit > 0 && last?.counted.duration ?? 0 > limit
-        let slowdown: IncidentCause? =
-            moment.plan.rule.checks.contains(.slower) ? baseline.slowdown : nil
+        let slowdown: IncidentCause? = baseline.slowdown
         let isDismissed: Bool = last.map { self.isDismissed(.slower, $0, moment) } ?? false
         if let incident = journal[key] {
             if incident.cause.recentMicroseconds == 0 ? isTooLong : slowdown != nil {
                 if isDismissed { journal.close(key, .dismissed, moment.time) }
                 return wake(at: moment.now.advanced(byMicroseconds: MonitorPeriod.day))
             }
-            close(key, incident, by: run, moment, &journal)
+            // A slowdown also ends when the longer duration has become the usual one.
+            let cause: IncidentCause = incident.cause
+            let middle: UInt64 = cause.usualMicroseconds / 2 + cause.recentMicroseconds / 2
+            let isQuick: Bool =
+                cause.recentMicroseconds == 0 || last?.counted.duration ?? 0 < middle
+            close(key, incident, by: isQuick ? run : nil, moment, &journal)
         }
         guard let last, !isDismissed else { return }
         let isFirstLook: Bool = !isSettled && moment.isNew
