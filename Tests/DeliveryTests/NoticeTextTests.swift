@@ -1,0 +1,170 @@
+import Bytes
+import JSON
+import Records
+import Testing
+
+@testable import Delivery
+@testable import Ledger
+
+@Suite struct NoticeTextTests {
+    private typealias Samples = NoticeSamples
+
+    private static let failure: String = #"[{"outcome":"failed","message":"Record is in use"}]"#
+
+    private static func text(
+        _ items: [IncidentNotice.Item], records: [[UInt8]] = [Samples.record(), Samples.record()]
+    ) throws -> MailText {
+        MailText(
+            Samples.order(items), user: nil, console: Samples.console,
+            context: try Samples.context(records))
+    }
+
+    private static func body(
+        _ items: [IncidentNotice.Item], kind: Sink.Kind, _ context: NoticeContext, copies: Int = 1
+    ) throws -> [UInt8] {
+        ChatEncoder.request(
+            Array(repeating: Samples.mail(7, items), count: copies), kind: kind,
+            try SinkSecret("https://hooks.example.com/x", of: kind),
+            cluster: Identifier(high: 1, low: 2),
+            console: "https://example.com/\(String(repeating: "c", count: 360))/", context: context,
+            at: Samples.start
+        ).body
+    }
+
+    @Test func `a mail says what, since when, where and what is usual`() throws {
+        let item: IncidentNotice.Item = Samples.item {
+            ($0.count, $0.usualMicroseconds) = (3, 45_000_000)
+        }
+        #expect(
+            try Self.text([item]).body == """
+                Nightly import failed on fm1
+                  What: 3 runs in a row failed.
+                  Since: 2026-11-24 03:11:25+00:00 (UTC)
+                  Where: host fm1, file Invoices, application planox2
+                  Usual: a run takes 45 s
+                  Monitor: nightly, incident 1
+                  Open the run: https://daybook.example.com/console/#/event/run%2f1
+
+                Open the monitors: https://daybook.example.com/console/#/monitors
+
+                """)
+    }
+
+    @Test func `subjects differ by problem and news`() throws {
+        let cases: [(item: IncidentNotice.Item, subject: String)] = [
+            (Samples.item(.overdue), "Nightly import did not run"),
+            (Samples.item(.hung), "Nightly import hangs on fm1"),
+            (Samples.item(.slower), "Nightly import took too long on fm1"),
+            (Samples.item(.slower) { $0.recentMicroseconds = 1 }, "Nightly import is slower"),
+            (Samples.item(news: .reminder), "Reminder: Nightly import failed on fm1"),
+            (Samples.item(news: .closed, ending: .recovered), "Recovered: Nightly import on fm1"),
+            (
+                Samples.item(news: .passed, ending: .recovered),
+                "Nightly import failed on fm1, and has recovered"
+            ),
+            (Samples.item(.hung, ending: .dismissed), "Dismissed: Nightly import hung on fm1"),
+            (Samples.item(.overdue, ending: .withdrawn), "Withdrawn: Nightly import did not run"),
+            (
+                Samples.item(ending: .monitorChanged),
+                "No longer monitored: Nightly import failed on fm1"
+            ),
+            (Samples.item(news: .test), "Test of the monitor nightly"),
+        ]
+        for (item, subject) in cases { #expect(try Self.text([item]).subject == subject) }
+    }
+
+    @Test func `a recovery claims no more than its run shows`() throws {
+        let hung: IncidentNotice.Item = Samples.item(.hung, news: .closed, ending: .recovered)
+        let failed: MailText = try Self.text(
+            [hung], records: [Samples.record(), Samples.record(notes: Self.failure)])
+        #expect(failed.subject == "Ended with a failed run: Nightly import hung on fm1")
+        let item: IncidentNotice.Item = Samples.item(news: .closed, ending: .recovered)
+        let host: MailText = try Self.text(
+            [item], records: [Samples.record(), Samples.record(host: "fm2")])
+        #expect(host.subject == "Recovered: Nightly import")
+        let script: MailText = try Self.text(
+            [item], records: [Samples.record(), Samples.record(script: "Other")])
+        #expect(script.subject == "Recovered: monitor nightly")
+    }
+
+    @Test func `a removed run is told from one that could not be read`() throws {
+        let removed: MailText = try Self.text([Samples.item()], records: [])
+        let unread: MailText = MailText(Samples.order([Samples.item()]), user: nil)
+        #expect(removed.subject == "Monitor nightly: a script failed")
+        #expect(removed.body.contains("was erased") && !removed.body.contains("#/event"))
+        #expect(unread.body.contains("could not be read") && !unread.body.contains("erased"))
+    }
+
+    @Test(arguments: [false, true])
+    func `notes go out only on request`(isRequested: Bool) throws {
+        let item: IncidentNotice.Item = Samples.item(includesNotes: isRequested)
+        let records: [[UInt8]] = [Samples.record(notes: Self.failure)]
+        var texts: [String] = [try Self.text([item], records: records).body]
+        for kind in [Sink.Kind.slack, .teams, .json] {
+            let body: [UInt8] = try Self.body([item], kind: kind, try Samples.context(records))
+            texts.append(String(decoding: body, as: UTF8.self))
+        }
+        for text in texts { #expect(text.contains("Record is in use") == isRequested) }
+    }
+
+    @Test func `a summary counts what it does not list`() throws {
+        let items: [IncidentNotice.Item] = (1...30).map { (number: UInt64) -> IncidentNotice.Item in
+            Samples.item(ending: number > 25 ? .recovered : nil, subject: number)
+        }
+        let text: MailText = try Self.text(items)
+        #expect(
+            text.subject == "25 open incidents, 5 ended: Nightly import failed on fm1, and 29 more")
+        #expect(text.body.contains("\nNot listed here: 5 open incidents, 5 ended\n"))
+        let entries: [ChatEntry] = NoticeText(
+            IncidentNotice(sender: "", items), NoticeContext(), console: nil
+        ).chatEntries
+        #expect(entries.count == ChatEntry.limit)
+        #expect(entries[0].fields.map(\.value) == ["16 open incidents, 5 ended"])
+    }
+
+    @Test(arguments: ["\"", "&", "\u{0}\n", "ü@"])
+    func `the largest messages stay within the services' limits`(piece: String) throws {
+        let name: String = String(repeating: piece, count: 60)
+        var notes: [UInt8] = Array(#"[{"outcome":"failed","message":"#.utf8)
+        JSONWriter.append(String(repeating: piece, count: 2_000), to: &notes)
+        let record: [UInt8] = Samples.record(
+            script: name, host: name, notes: String(decoding: notes, as: UTF8.self) + "}]")
+        let context: NoticeContext = try Samples.context([record, record])
+        for problem in ScriptProblem.allCases {
+            let item: IncidentNotice.Item = Samples.item(
+                problem, news: .passed, ending: .recovered, includesNotes: true
+            ) {
+                ($0.count, $0.usualMicroseconds, $0.limitMicroseconds) = (.max, .max, .max)
+                $0.dueAt = Timestamp(microseconds: .max)
+            }
+            let fieldCount: Int = IncidentText(item, context).fields.count
+            let teams: [UInt8] = try Self.body([item], kind: .teams, context, copies: 10)
+            let json: [UInt8] = try Self.body([item], kind: .json, context)
+            var document: JSONDocument = JSONDocument()
+            try document.parse(teams.span)
+            try document.parse(json.span)
+            #expect(fieldCount <= 9 && teams.count <= TeamsEncoder.messageBytes)
+            let mail: MailText = MailText(Samples.order([item]), user: nil, context: context)
+            #expect(mail.body.utf8.count { $0 < 0x20 } == fieldCount + 1)
+        }
+    }
+
+    @Test func `a start that nobody could read gives way to the time of the incident`() throws {
+        let text: MailText = try Self.text(
+            [Samples.item()], records: [Samples.record(startedAt: .absent)])
+        #expect(text.body.contains("Noticed: 2026-11-24 03:16:25+00:00 (UTC)"))
+    }
+
+    @Test func `a monitor's sender comes before that of the rules`() throws {
+        let text: MailText = try Self.text([Samples.item()])
+        func letter(_ rules: MailRules, from: String) throws -> MailLetter {
+            try MailLetter(name: "m", recipient: "a@b.c", text: text, rules: rules, from: from)
+        }
+        let rules: MailRules = try MailRules("from = Rules <rules@b.c>")
+        #expect(try letter(rules, from: "").sender == "rules@b.c")
+        let own: MailLetter = try letter(rules, from: "own@b.c")
+        #expect(own.sender == "own@b.c" && own.senderName.isEmpty)
+        #expect(try letter(MailRules.none, from: "Ops <own@b.c>").senderName == "Ops")
+        #expect(throws: MailFailure.self) { try letter(MailRules.none, from: "") }
+    }
+}
