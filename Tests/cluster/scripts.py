@@ -249,7 +249,7 @@ def check_page(suite: Suite, server: Server, runs: list[Run]) -> None:
 def check_command(suite: Suite, server: Server) -> None:
     with suite.check("the command lists problems and scripts, and shows one"):
         text: str = command(server, "scripts")
-        holds(text.startswith("Import in Sales (shop)\n  failing: The last 4 finished runs failed"), text)
+        holds(text.startswith("Import in Sales (shop)\n  failing: 4 runs in a row failed"), text)
         holds("1 failing, 2 overdue, 1 hung, 1 slower" in text and "\u202e" not in text, text)
         equal(names(json.loads(command(server, "scripts", "--problem", "hung", "--json"))), ["Stuck"], "hung")
         holds("Error 401 in record 1954" in command(server, "scripts", "show", "Import"), "the failures")

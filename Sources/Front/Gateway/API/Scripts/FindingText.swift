@@ -3,7 +3,7 @@ import Records
 
 /// Says what is wrong with a script. Clock times are left to clients, which know the reader's zone.
 enum FindingText {
-    /// `failureMessage`: of the finding's newest run.
+    /// `failureMessage`: of the latest failed run.
     static func sentence(_ finding: Finding, failureMessage: String?, now: Timestamp) -> String {
         let cause: IncidentCause = finding.cause
         let host: String =
@@ -11,16 +11,16 @@ enum FindingText {
         let usual: String = DurationText.text(microseconds: cause.usualMicroseconds)
         switch finding.problem {
         case .failing:
-            let runs: String = cause.count > 1 ? "\(cause.count) finished runs" : "finished run"
-            guard let failureMessage, !failureMessage.isEmpty else {
-                return "The last \(runs) failed."
-            }
-            return cause.count > 1
-                ? "The last \(runs) failed, the latest with: \(failureMessage)"
-                : "The last \(runs) failed: \(failureMessage)"
+            let failed: String =
+                cause.count > 1
+                ? "\(cause.count) runs in a row failed"
+                    + (host.isEmpty ? "" : ", the latest\(host)")
+                : "The last finished run\(host) failed"
+            guard let failureMessage, !failureMessage.isEmpty else { return "\(failed)." }
+            return "\(failed): \(failureMessage)"
         case .overdue:
             let late: String = age(of: cause.dueAt ?? finding.since, now: now)
-            return "A run was due\(host) \(late) ago, and none has been recorded since."
+            return "A run that was due\(host) \(late) ago has not been recorded."
         case .hung:
             let open: String = "A run\(host) has been open for \(age(of: finding.since, now: now))."
             return cause.usualMicroseconds > 0 ? "\(open) Runs usually take \(usual)." : open

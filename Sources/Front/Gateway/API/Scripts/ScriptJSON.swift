@@ -72,11 +72,11 @@ struct ScriptJSON {
         Self.append(script.schedule, in: &object, to: &output)
         object.member(
             "problems", ScriptProblem.allCases.filter(script.has).map(\.slug), to: &output)
-        object.list("details", script.findings, to: &output) { append($0, to: &$1) }
+        object.list("details", script.findings, to: &output) { append($0, of: script, to: &$1) }
         if script.unlistedCount > 0 {
             object.member("more_details", UInt64(script.unlistedCount), to: &output)
         }
-        object.list("dismissed", script.dismissed, to: &output) { append($0, to: &$1) }
+        object.list("dismissed", script.dismissed, to: &output) { append($0, of: script, to: &$1) }
         object.close(to: &output)
     }
 
@@ -105,8 +105,8 @@ struct ScriptJSON {
         object.close(to: &output)
     }
 
-    private func append(_ finding: Finding, to output: inout [UInt8]) {
-        let record: RunRecord? = reading.records[finding.newestRun]
+    private func append(_ finding: Finding, of script: ScriptSummary, to output: inout [UInt8]) {
+        let record: RunRecord? = reading.records[script.shownRun(of: finding)]
         let cause: IncidentCause = finding.cause
         let message: String = FindingText.sentence(
             finding, failureMessage: record?.failureMessage, now: reading.context.now)

@@ -104,7 +104,16 @@ struct ScriptSummary: Sendable {
     var schedule: Schedule? { hostsByLastRun.compactMap { schedules[$0] }.first }
 
     /// The runs whose records its row shows.
-    var shownRuns: [Sequence] { [lastRun.run.sequence] + (findings + dismissed).map(\.newestRun) }
+    var shownRuns: [Sequence] { [lastRun.run.sequence] + (findings + dismissed).map(shownRun) }
+
+    /// Of failures the one that started last, which need not be the one that was recorded last.
+    func shownRun(of finding: Finding) -> Sequence {
+        guard finding.problem == .failing,
+            let host = history.hosts.first(where: { $0.hostName == finding.hostName })
+        else { return finding.newestRun }
+        let run: CountedRun? = host.runs.last { $0.isFailed && $0.sequence <= finding.newestRun }
+        return run?.sequence ?? finding.newestRun
+    }
 
     /// Its runs and its failed runs on each day.
     func counts(on days: ScriptDays) -> (runs: [Int], failures: [Int]) {
