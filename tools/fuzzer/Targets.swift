@@ -3,12 +3,13 @@ import Consensus
 import HTTPWire
 import JSON
 import Ledger
+import Monitoring
 import PeerWire
 import Records
 
 /// What is fuzzed: each target takes any bytes, and traps when one of its invariants does not hold.
 enum Target: String, CaseIterable {
-    case http, json, base64, time, frames, gateway, queries, language, columns
+    case http, json, base64, time, cron, frames, gateway, queries, language, columns
     case export, tar, proof, line, removal
 
     @MainActor private static let proofs: ProofTrial = ProofTrial()
@@ -20,6 +21,7 @@ enum Target: String, CaseIterable {
         case .json: Self.json(input)
         case .base64: Self.base64(input)
         case .time: Self.time(input)
+        case .cron: Self.cron(input, &random)
         case .frames: FrameTarget.run(input, &random)
         case .gateway: MainActor.assumeIsolated { GatewayTarget.run(input) }
         case .queries: MainActor.assumeIsolated { QueryTarget.run(input) }
@@ -54,6 +56,22 @@ enum Target: String, CaseIterable {
             let text = Base64.encode(bytes, alphabet: alphabet)
             precondition(Base64.decode(text) == bytes, "base64 of \(bytes) is \(text)")
         }
+    }
+
+    /// An expression is refused in plain text, or is due at a whole minute after any moment.
+    private static func cron(_ input: [UInt8], _ random: inout RandomSource) {
+        let expression: CronExpression
+        do throws(ScheduleError) {
+            expression = try CronExpression(parsing: String(decoding: input, as: UTF8.self))
+        } catch {
+            precondition(
+                error.message.utf8.allSatisfy { (0x20...0x7E).contains($0) }, error.message)
+            return
+        }
+        let moment: Timestamp = Timestamp(microseconds: Int64(random.next() >> 8))
+        let due: Timestamp = expression.firstDue(after: moment, in: .utc) ?? .absent
+        precondition(
+            due > moment && due.microseconds % 60_000_000 == 0, "due at \(due) after \(moment)")
     }
 
     /// A time is printed to a text that names the same moment.

@@ -52,7 +52,8 @@ struct Slowdown {
     /// Whether a run is nearer to the recent median than to the usual one, as a ratio.
     func isSlow(_ run: CountedRun) -> Bool {
         run.hasSucceeded
-            && Double(run.duration) >= (Double(max(usual, 1)) * Double(recent)).squareRoot()
+            && Double(run.duration) / Double(max(usual, 1)) >= Double(recent)
+                / Double(max(run.duration, 1))
     }
 
     /// The run from which slow runs outnumber the others by most. `runs` are in ascending order of starts.
@@ -111,12 +112,20 @@ struct Slowdown {
         let mean: Double = earlier.reduce(0, +) / m
         let variance: Double = earlier.reduce(0) { $0 + ($1 - mean) * ($1 - mean) } / (m - 1)
         let rise: Double = recent.reduce(0, +) / n - mean
-        if rise >= (2.8 + 8 / m) * (variance * (1 / m + 1 / n)).squareRoot() { return true }
+        if exceeds(rise, deviations: 2.8 + 8 / m, variance: variance * (1 / m + 1 / n)) {
+            return true
+        }
         let wins: Int = recent.reduce(0) { (sum: Int, value: Double) -> Int in
             sum + earlier.firstIndex(whereRising: { $0 >= value })
                 + earlier.firstIndex(whereRising: { $0 > value })
         }
-        return Double(wins) / 2 - m * n / 2 >= 2.8 * (m * n * (m + n + 1) / 12).squareRoot()
+        return exceeds(
+            (Double(wins) - m * n) / 2, deviations: 2.8, variance: m * n * (m + n + 1) / 12)
+    }
+
+    /// Compares squares, because a root would need the C library's libm.
+    private static func exceeds(_ value: Double, deviations: Double, variance: Double) -> Bool {
+        value > 0 && value * value >= deviations * deviations * variance
     }
 
     /// To the base 2, within 0.01.

@@ -75,16 +75,17 @@ package struct ObservedSchedule: Equatable, Sendable {
         seconds.flatMap { TimeBuckets.keys.contains($0) ? Timestamp(seconds: $0) : nil }
     }
 
-    /// Whether frequent runs came back only lately after weeks without any, as those of a month's end do.
+    /// Whether frequent runs came back only lately after weeks with hardly any, as those of a month's end do.
     private static func hasJustResumed(_ times: RunTimes) -> Bool {
         let starts: [Int] = times.starts
         let isFrequent: Bool =
             starts.indices.dropFirst().suffix(15)
             .count { starts[$0] - starts[$0 - 1] < 2 * Seconds.day } >= 10
+        let few: Int = starts.count >= 60 ? starts.count / 4 : 1
         return isFrequent
-            && starts.indices.dropFirst().contains { (index: Int) -> Bool in
-                let silence: Int = starts[index] - starts[index - 1]
-                return silence > 2 * Seconds.week && 3 * (times.last - starts[index]) < silence
+            && starts.indices.dropFirst(few).contains { (index: Int) -> Bool in
+                let silence: Int = starts[index] - starts[index - few]
+                return silence > 20 * Seconds.day && 3 * (times.last - starts[index]) < silence
             }
     }
 
@@ -106,14 +107,15 @@ package struct ObservedSchedule: Equatable, Sendable {
         return best
     }
 
-    /// Times of day win over an interval, unless they differ by weekday, as those of 7 hours do.
+    /// Times of day win over an interval, unless they differ by weekday, as those of 7 hours do, or drift.
     private static func fit(_ times: RunTimes, from first: Int, zone: ZoneRules) -> PatternFit? {
         guard times.last - times.starts[first] > Seconds.day else { return nil }
         let weekly: PatternFit? = WeeklySearch.fit(
             times, from: first, isShortened: first > 0, zone: zone)
         if let weekly, case .weekly(let pattern) = weekly.pattern, !weekly.isOutdated,
             pattern.slots.allSatisfy({ $0.days == pattern.slots[0].days }),
-            weekly.explained * 2 > times.count - first
+            weekly.explained * 2 > times.count - first,
+            weekly.graceSeconds <= 2 * PatternFit.leastGraceSeconds
         {
             return weekly
         }
@@ -123,7 +125,9 @@ package struct ObservedSchedule: Equatable, Sendable {
         else { return weekly }
         guard let weekly, case .interval(let pattern) = interval.pattern else { return interval }
         let isBetter: Bool =
-            pattern.quiet == nil && Seconds.day % pattern.period != 0
+            pattern.quiet == nil
+            && (Seconds.day % pattern.period != 0
+                || 2 * interval.graceSeconds < weekly.graceSeconds)
             || interval.explained * 4 > weekly.explained * 5
         return isBetter ? interval : weekly
     }

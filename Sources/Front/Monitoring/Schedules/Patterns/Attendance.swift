@@ -43,13 +43,16 @@ struct Attendance {
     ///   - isShortened: older runs were left out, which gives chance another try
     ///   - couldBeHabit: a person might start runs so often and at these hours
     func isConvincing(jitter: Int, isShortened: Bool, couldBeHabit: Bool) -> Bool {
-        guard hits >= Self.leastHits, misses - trailingMisses <= 3 * hits else { return false }
+        guard hits >= Self.leastHits, misses <= (isShortened ? hits / 5 : 3 * hits) else {
+            return false
+        }
         // Runs that have begun to skip due times follow another schedule now.
         guard hitsAfterMisses < (hits >= 100 ? 2 : 3) else { return false }
         let allowed: Int = isShortened ? hits / 20 : (hits + lapses + 5) / 10
         guard lapses <= allowed else { return false }
         if jitter <= 240 { return true }
+        guard !isShortened else { return false }
         guard couldBeHabit else { return jitter <= 1_080 }
-        return !isShortened && lapses <= 1 + hits / 25 && jitter <= (hits < 15 ? 480 : 660)
+        return lapses <= 1 + hits / 25 && jitter <= (hits < 15 ? 480 : 660)
     }
 }

@@ -108,11 +108,21 @@ struct IntervalSearch {
         }
         let history: Range<Int> = times.starts[first]..<times.last
         guard !pauses.isEmpty || history.count < Seconds.week else { return true }
+        let isBrief: Bool = history.count < 2 * Seconds.week
+        guard !isBrief || pauses.count <= 2 else { return false }
         pattern.quiet = QuietHours(history: history, pauses: pauses, clock: pattern.clock)
-        guard let quiet = pattern.quiet, quiet.wereObserved, pauses.count > 2 else { return true }
+        guard let quiet = pattern.quiet, pauses.count > 2 else { return true }
+        let active: Int = quiet.activeSeconds(in: history)
+        guard active * 20 >= history.count,
+            quiet.deferring(times.last, period: pattern.period) != nil
+        else { return false }
         let readings: [Int] = pattern.clock.readings(at: times.starts[first...])
-        return history.count >= 2 * Seconds.week
-            && readings.count(where: quiet.surround) * 100 <= readings.count
+        let exceptions: Int = zip(readings, readings.dropFirst()).count {
+            abs($1 - $0 - pattern.period) <= tolerance
+                && quiet.contain(reading: $0, margin: pattern.period / 2 + QuietHours.quarter)
+                && quiet.contain(reading: $1, margin: 0)
+        }
+        return exceptions * 100 <= readings.count
     }
 
     private mutating func followChain() {
@@ -147,10 +157,12 @@ struct IntervalSearch {
     }
 
     private mutating func record(_ index: Int, deviation: Int, after base: Int) {
-        extras += index - anchor - 1
+        let passed: Int = index - anchor - 1
+        // The first extra runs ever, followed by a late one, may be those of a new schedule.
+        lateRuns = deviation <= tolerance ? 0 : lateRuns + 1 + (extras < 2 ? passed : 0)
+        extras += passed
         anchor = index
         let latest: Int = times.starts[index] - tolerance
-        lateRuns = deviation <= tolerance ? 0 : lateRuns + 1
         if deviation <= tolerance {
             deviations.append(abs(deviation))
         } else if let due = pattern.due(after: base), due < latest {

@@ -132,7 +132,7 @@ struct MonthlySearch {
             moment = due
         }
         return attendance.trailingMisses == 0
-            && dates.count - attendance.hits <= attendance.hits / 16
+            && dates.count - attendance.hits <= (attendance.misses == 0 ? 1 : 0)
             && attendance.isConvincing(jitter: jitter, isShortened: false, couldBeHabit: true)
     }
 

@@ -14,15 +14,15 @@ struct QuietHours: Equatable, Sendable {
     init?(history: Range<Int>, pauses: [Range<Int>], clock: WallClock) {
         let seen: [Int] = Self.counts([history], clock)
         let paused: [Int] = Self.counts(pauses, clock)
-        func onWorkdays(_ counts: [Int], _ index: Int) -> Int {
-            (1...5).reduce(0) { $0 + counts[$1 * Self.perDay + index % Self.perDay] }
+        let onWorkdays: [Bool] = (0..<Self.perDay).map { (quarter: Int) -> Bool in
+            let total: Int = (1...5).reduce(0) { $0 + paused[$1 * Self.perDay + quarter] }
+            return total >= 3
+                && 2 * total >= (1...5).reduce(0) { $0 + seen[$1 * Self.perDay + quarter] }
         }
         let isQuiet: [Bool] = seen.indices.map { (index: Int) -> Bool in
             let isUsual: Bool = 2 * paused[index] >= seen[index]
             guard Weekdays.workdays.contains(index / Self.perDay) else { return isUsual }
-            let total: Int = onWorkdays(paused, index)
-            return isUsual && paused[index] >= 2
-                || total >= 3 && 2 * total >= onWorkdays(seen, index)
+            return isUsual && paused[index] >= 2 || onWorkdays[index % Self.perDay]
         }
         guard isQuiet.contains(true), isQuiet.contains(false) else { return nil }
         (self.clock, self.isQuiet) = (clock, isQuiet)
@@ -34,9 +34,10 @@ struct QuietHours: Equatable, Sendable {
         let reading: Int = clock.reading(at: due)
         let start: Int = Self.number(reading)
         let needed: Int = period / Self.quarter + 2
-        var active: Int = 0
-        for number in start..<start + 2 * Self.perWeek {
-            active = isQuiet[Self.index(number)] ? 0 : active + 1
+        var (active, index): (Int, Int) = (0, Self.index(start))
+        for number in start..<start + Self.perWeek + 2 * needed {
+            active = isQuiet[index] ? 0 : active + 1
+            index = index == Self.perWeek - 1 ? 0 : index + 1
             if active >= needed, number - active < start { return due }
             if active >= 2 * needed {
                 return max(
@@ -46,9 +47,9 @@ struct QuietHours: Equatable, Sendable {
         return nil
     }
 
-    /// Whether a reading of the clock is at least a quarter of an hour inside a quiet time.
-    func surround(reading: Int) -> Bool {
-        (-1...1).allSatisfy { isQuiet[Self.index(Self.number(reading) + $0)] }
+    /// Whether a reading of the clock is quiet, and so are those `margin` seconds before and after it.
+    func contain(reading: Int, margin: Int) -> Bool {
+        (-1...1).allSatisfy { isQuiet[Self.index(Self.number(reading + $0 * margin))] }
     }
 
     /// The seconds of `range` that are not quiet, to a quarter of an hour.
@@ -65,8 +66,10 @@ struct QuietHours: Equatable, Sendable {
         for range in ranges {
             let first: Int = number(clock.reading(at: range.lowerBound))
             let last: Int = number(clock.reading(at: range.upperBound))
-            for number in stride(from: first, through: min(last, first + 20 * perWeek), by: 1) {
-                counts[index(number)] += 1
+            var index: Int = index(first)
+            for _ in 0..<min(max(last + 1 - first, 0), 20 * perWeek) {
+                counts[index] += 1
+                index = index == perWeek - 1 ? 0 : index + 1
             }
         }
         return counts

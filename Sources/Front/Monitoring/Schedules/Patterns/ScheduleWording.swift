@@ -139,11 +139,11 @@ struct ScheduleWording: Equatable, Sendable {
 
     private static func field(_ bits: UInt64, size: Int) -> String {
         let values: [Int] = (0..<size).filter { bits >> $0 & 1 == 1 }
-        guard let step = step(values), values.count > 2 || step * 2 == size && values[0] == 0 else {
-            return values.map(String.init).joined(separator: ",")
-        }
+        let list: String = values.map(String.init).joined(separator: ",")
+        guard let step = step(values), values.count > 2 || step * 2 == size else { return list }
         let last: Int = values[values.count - 1]
         let isWhole: Bool = values[0] == 0 && last + step >= size
+        guard isWhole || step == 1 || values.count > 4 else { return list }
         return (isWhole ? "*" : "\(values[0])-\(last)") + (step == 1 ? "" : "/\(step)")
     }
 }

@@ -119,9 +119,10 @@ struct SlotTable {
                 row.judged.insert(weekday)
             }
         }
-        let expected: Days = row.observed & days(of: row.due)
+        let expected: Days =
+            daysOfWeekday.reduce(0) { row.hits & $1 == 0 ? $0 : $0 | $1 } & row.observed
         let missed: Int = Self.missesInARow(row.hits, among: expected)
-        row.wasMissed = missed > 0
+        row.wasMissed = Self.missesInARow(row.hits, among: expected & days(of: row.due)) > 0
         if missed >= 2, Self.missesInARow(~active, among: expected) >= 2 {
             row.due = Weekdays()
             hasEndedRows = true

@@ -28,12 +28,18 @@ struct TimeClusters {
     init(_ readings: [Int]) {
         firstDay = Seconds.dayNumber(readings[0]) - 3
         keys = Self.sortedKeys(readings, firstDay: firstDay)
-        for radius in Self.radii where memberCount * 50 < keys.count * 49 {
-            let found: [Cluster] = withoutLoose(find(radius: radius))
+        // Chance may divide a few runs into groups, which a wider radius joins again.
+        let isFew: Bool = keys.count <= 64
+        for radius in Self.radii
+        where memberCount * 50 < keys.count * 49 || isFew && clusters.count > 1 {
+            let found: [Cluster] = withoutLoose(find(radius: radius), radius: radius)
             let count: Int = found.reduce(0) { $0 + $1.members.count }
             // A wider radius also takes in unrelated runs, so it must not lose clusters for a few.
             let gain: Int = found.count >= clusters.count ? memberCount / 50 : memberCount / 4
-            guard count > memberCount + gain else { continue }
+            let joins: Bool =
+                isFew && radius <= 600 && count >= memberCount && found.count < clusters.count
+                && found.allSatisfy(hasOneRunADay)
+            guard count > memberCount + gain || joins else { continue }
             (clusters, self.radius, memberCount) = (found, radius, count)
         }
     }
@@ -104,6 +110,10 @@ struct TimeClusters {
         return found
     }
 
+    private func hasOneRunADay(_ cluster: Cluster) -> Bool {
+        Set(cluster.members.map(day)).count * 10 >= cluster.members.count * 9
+    }
+
     /// Whether at most an eighth as many other runs lie within two radii of its center.
     private func isIsolated(_ cluster: Cluster, radius: Int) -> Bool {
         var allowed: Int = cluster.members.count / 8
@@ -120,13 +130,15 @@ struct TimeClusters {
     }
 
     /// Leaves out what is much less punctual than the largest cluster: a habit beside a schedule.
-    private func withoutLoose(_ found: [Cluster]) -> [Cluster] {
+    private func withoutLoose(_ found: [Cluster], radius: Int) -> [Cluster] {
         func spread(_ cluster: Cluster) -> Int {
             time(of: cluster, percent: 75) - time(of: cluster, percent: 25)
         }
         guard let largest = found.max(by: { $0.members.count < $1.members.count }) else {
             return []
         }
+        // Punctual runs need no wide radius, which would only take in others.
+        guard radius <= max(240, 16 * spread(largest)) else { return [] }
         let limit: Int = 6 * spread(largest) + 60
         return found.filter { spread($0) <= limit }
     }

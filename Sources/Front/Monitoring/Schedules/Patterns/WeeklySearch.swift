@@ -16,8 +16,8 @@ struct WeeklySearch {
         let first: Int = max(
             first, times.index(from: times.last - SlotTable.dayLimit * Seconds.day))
         guard times.count - first >= Attendance.leastHits else { return nil }
-        // One or two runs after a clock change do not show which clock the scheduler follows.
-        let settled: Int = min(times.last - 3 * Seconds.day, times.starts[times.count - 3])
+        // One day or two runs after a clock change do not show which clock the scheduler follows.
+        let settled: Int = min(times.last - 26 * Seconds.hour, times.starts[times.count - 3])
         let offset: Int = zone.period(at: settled).offset
         let local: PatternFit? = WeeklySearch(times, from: first, on: WallClock(zone: zone))?
             .fit(rival: WallClock(zone: .utc, shift: offset), followsUTC: false, isShortened)
@@ -56,9 +56,9 @@ struct WeeklySearch {
         guard
             attendance.isConvincing(
                 jitter: jitter, isShortened: isShortened, couldBeHabit: couldBeHabit),
-            explainsEnough(explained, jitter: jitter, hits: attendance.hits),
+            explainsEnough(explained, rows: rows.count, jitter: jitter, hits: attendance.hits),
             !(isShortened && attendance.hits < 30 && earlierRunsKeepTheTimes(rows)),
-            let closest = Self.closestGap(rows)
+            let closest = Self.closestGap(rows), !isShortened || jitter <= max(45, closest / 10)
         else { return nil }
         let pattern: WeeklyPattern = WeeklyPattern(
             slots: rows.map { WeeklyPattern.Slot(time: $0.time, days: $0.due) }, clock: clock,
@@ -114,9 +114,9 @@ struct WeeklySearch {
     }
 
     /// Among many other runs, only weeks of punctual ones are no coincidence.
-    private func explainsEnough(_ explained: Int, jitter: Int, hits: Int) -> Bool {
+    private func explainsEnough(_ explained: Int, rows: Int, jitter: Int, hits: Int) -> Bool {
         let isLong: Bool = times.last - times.starts[first] >= 20 * Seconds.day
-        let percent: Int = !isLong ? 60 : jitter > 120 ? 50 : hits >= 15 ? 10 : 20
+        let percent: Int = !isLong || rows > 12 ? 60 : jitter > 120 ? 50 : hits >= 15 ? 10 : 20
         return explained * 100 >= readings.count * percent
     }
 

@@ -1,0 +1,30 @@
+import Monitoring
+import Records
+import Testing
+
+struct GeneratedHistoryTests {
+    @Test
+    func
+        `98 percent of planted problems are found, and at most 1 in 200 healthy scripts is flagged`()
+    {
+        var planted: [ScriptProblem: Int] = [:]
+        var healthy: Int = 0
+        var (missed, flagged): ([UInt64], [UInt64]) = ([], [])
+        for seed: UInt64 in 1_000_000..<1_002_000 {
+            let script: GeneratedScript = GeneratedScript(seed: seed)
+            let findings: [Finding] = ScriptAssessment(
+                script.history, zone: script.zone, now: script.now
+            ).findings
+            if let problem = script.planted {
+                planted[problem, default: 0] += 1
+                if !findings.contains(where: { $0.problem == problem }) { missed.append(seed) }
+            } else {
+                healthy += 1
+                if !findings.isEmpty { flagged.append(seed) }
+            }
+        }
+        #expect(ScriptProblem.allCases.allSatisfy { planted[$0, default: 0] >= 15 }, "\(planted)")
+        #expect(missed.count * 50 <= planted.values.reduce(0, +), "seeds \(missed)")
+        #expect(flagged.count * 200 <= healthy, "seeds \(flagged)")
+    }
+}
