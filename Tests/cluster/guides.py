@@ -29,9 +29,7 @@ def first_steps(suite: Suite) -> None:
         terminal.write("cluster/run", run).chmod(0o755)
         terminal.link(".cluster/7400", Path(cluster.directory))
         with suite.check("README: the quick start posts an event and reads it back"):
-            terminal.run(
-                replaced(guide("cluster/run start", "README.md"), {"tools/test": ":"}), "2026-11-02 06:00:00"
-            )
+            terminal.run(guide("cluster/run start", "README.md"), "2026-11-02 06:00:00")
         with suite.check("start: a cluster, a repeated post, lost nodes and an import"):
             post = terminal.run(guide("cluster/run start", START)).splitlines()[-1]
             terminal.run(post, '"duplicate":false')

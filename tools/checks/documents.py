@@ -27,6 +27,7 @@ METRICS_FILES = (
     "Sources/Front/Gateway/API/Health/Metrics.swift",
     "Sources/Front/Gateway/API/Health/NodeMetrics.swift",
     "Sources/Front/Gateway/API/Health/NodeCondition.swift",
+    "Sources/Front/Gateway/API/Health/MonitorMetrics.swift",
     "Sources/Front/Gateway/API/Cluster/CertificateRows.swift",
     "Sources/Front/Gateway/API/Alerts/MailMetrics.swift",
     "Sources/Front/Gateway/API/Sinks/SinkMetrics.swift",
