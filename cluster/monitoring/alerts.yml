@@ -381,6 +381,17 @@ groups:
           description: No event is lost. Mail is given up after a day.
           runbook_url: docs/guides/runbooks.md#mail-waits
 
+      - alert: DaybookMonitorsNotEvaluated
+        expr: |
+          max without (instance) (daybook_monitors) > 0
+            unless max without (instance) (daybook_gateway_monitors_current) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: No gateway is up to date with the monitors.
+          description: No event is lost, but scripts may fail or stay away without a message.
+          runbook_url: docs/guides/runbooks.md#monitors-are-not-evaluated
+
       # Not `daybook_sink_troubled`: that stays 0 for a sink that no gateway delivers to.
       - alert: DaybookSinkStuck
         expr: |

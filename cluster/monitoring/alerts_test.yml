@@ -358,3 +358,22 @@ tests:
         eval_time: 60m
         exp_samples:
           - {labels: '{alertname="DaybookSigningKeysDiffer"}', value: 1}
+
+  - name: a second gateway takes the monitors over, and later none evaluates them
+    interval: 1m
+    input_series:
+      - {series: 'up{job="daybook", instance="a"}', values: '1x20'}
+      - {series: 'daybook_monitors{job="daybook", instance="a"}', values: '2x20'}
+      - {series: 'daybook_monitors{job="daybook", instance="b"}', values: '2x20'}
+      - {series: 'daybook_gateway_monitors_current{job="daybook", instance="a"}', values: '1 0x19'}
+      - {series: 'daybook_gateway_monitors_current{job="daybook", instance="b"}', values: '0 0 1x7 0x10'}
+      # A cluster without monitors.
+      - {series: 'daybook_monitors{job="other", instance="c"}', values: '0x20'}
+      - {series: 'daybook_gateway_monitors_current{job="other", instance="c"}', values: '0x20'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 9m}
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 14m45s}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="DaybookMonitorsNotEvaluated"}', value: 1}
