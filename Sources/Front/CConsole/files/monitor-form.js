@@ -28,7 +28,7 @@ export function monitorOfScript({ script_name: name, file_name: file, applicatio
   const monitor = { ...ALL_SCRIPTS, name: slug || "script", query: [term("script", name), term("file", file), term("application", application)].join(" ") };
   if (hosts > 1 || !(schedule?.cron || schedule?.interval_seconds)) return monitor;
   const fixed = schedule.cron ? { cron: schedule.cron, time_zone: schedule.time_zone } : { interval_seconds: schedule.interval_seconds };
-  return { ...monitor, ...fixed, per: "all", observed_schedule: false, grace_seconds: schedule.grace_seconds };
+  return { ...monitor, ...fixed, observed_schedule: false, grace_seconds: schedule.grace_seconds };
 }
 
 /** @param {Row} monitor */
