@@ -8,7 +8,7 @@ enum DueTimesCommand {
     /// Due times of one call. More are refused.
     private static let countLimit: UInt64 = 10_000
 
-    static let commands: [Command] = [
+    static let due: Command =
         Command(
             words: ["monitor", "due"], operands: "CRON", operandCount: 1,
             summary: "print the next due times of a cron expression",
@@ -29,7 +29,6 @@ enum DueTimesCommand {
                 "daybook monitor due '30 2 * * MON-FRI' --time-zone Europe/Vienna",
                 "daybook monitor due '0 6 L * *' --after 2027-01-01T00:00:00Z --count 12",
             ], run: run)
-    ]
 
     static func run(_ arguments: Arguments) throws -> ExitCode {
         let expression: CronExpression

@@ -5,7 +5,7 @@ import Records
 
 /// `daybook monitor …`: monitors, which open incidents about runs and notify targets.
 enum MonitorCommand {
-    static let commands: [Command] = defining + DueTimesCommand.commands + inspecting + controlling
+    static let commands: [Command] = defining + [DueTimesCommand.due] + inspecting + controlling
 
     private static let defining: [Command] = [
         Command(

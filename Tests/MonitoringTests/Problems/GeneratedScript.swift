@@ -8,7 +8,8 @@ struct GeneratedScript {
     /// What makes a healthy script look unhealthy.
     enum Disguise: CaseIterable {
         case none, followsUTC, extraRuns, outage, movedWeeksAgo, movedDaysAgo, young, futureRun
-        case wideDurations, quickFailuresEarlier, slowHostTakesOver, neverStops, seldomStops
+        case wideDurations, shortAndLongRuns, quickFailuresEarlier, slowHostTakesOver, neverStops,
+            seldomStops
 
         /// Whether a problem can be told reliably in such a history.
         var allowsProblems: Bool {
@@ -137,9 +138,9 @@ struct GeneratedScript {
             let missed: Int =
                 disguise == .movedWeeksAgo || runs.count < 25
                 ? 1 : dice.pick([1, 1, 2, 5, runs.count / 5])
-            // When a drifting script's last run of the day comes is not known to the quarter of an hour.
-            runs.removeSubrange(
-                (last + 1 - max(missed, trigger == .driftingOfficeHours ? 4 : 1))...)
+            // Where due times are vague, one miss does not show.
+            let least: Int = trigger == .driftingOfficeHours ? 4 : trigger == .randomDelay ? 3 : 1
+            runs.removeSubrange((last + 1 - max(missed, least))...)
             for index in runs.indices.suffix(3) { runs[index].isFailed = false }
         case .failing:
             for index in runs.indices.suffix(dice.number(2...4)) { runs[index].isFailed = true }
@@ -181,6 +182,13 @@ struct GeneratedScript {
                 Run(
                     start: nowSeconds + dice.number(600...90_000), seconds: 9_000,
                     isFailed: planted == nil))
+        case .shortAndLongRuns:
+            // The share of long runs differs from week to week, as the work does.
+            let shares: [Int] = (0..<8).map { _ in dice.number(38...56) }
+            for index in runs.indices
+            where !dice.chance(shares[runs[index].start / (7 * Self.day) % 8]) {
+                runs[index].seconds /= 10
+            }
         case .quickFailuresEarlier:
             for index in runs.indices.dropLast(3)
             where runs[index].start < lately && dice.chance(70) {

@@ -29,7 +29,7 @@ struct HistoryDice {
 /// What starts a generated script.
 enum Trigger: CaseIterable {
     case daily, weekdays, chosenDays, weekly, severalTimes, shortSaturday, aligned, officeHours
-    case oddInterval, drifting, afterEnd, driftingOfficeHours, everyFewDays, monthly
+    case oddInterval, drifting, afterEnd, driftingOfficeHours, everyFewDays, monthly, randomDelay
     case busyPeople, rarePeople, habit, bursts, openWindow, whenThereIsWork, monthEnd
 
     var isScheduled: Bool {
@@ -43,6 +43,7 @@ enum Trigger: CaseIterable {
         case .monthly: 420
         case .everyFewDays: 200
         case .weekly, .monthEnd: 90
+        case .randomDelay: 60
         default: 45
         }
     }
@@ -64,6 +65,12 @@ struct GeneratedStarts {
         let step: Int = dice.pick([10, 15, 20, 30, 60, 60, 120]) * 60
         switch trigger {
         case .daily: return onClock { _ in [time] }
+        case .randomDelay:
+            let (longest, isDaily): (Int, Bool) = (
+                dice.pick([1_800, 1_800, 3_600]), dice.chance(60)
+            )
+            return onClock { isDaily || Self.isWorkday($0) ? [time] : [] }
+                .map { $0 + dice.number(0...longest) }.filter(range.contains)
         case .weekdays: return onClock { Self.isWorkday($0) ? [time] : [] }
         case .chosenDays:
             let days: [Int] = dice.pick([

@@ -105,6 +105,7 @@ struct Slowdown {
     /// A few runs of a script whose durations vary widely can double the median by chance. One of two
     /// tests must rule that out: Student's t on logarithms, or Mann and Whitney's U.
     private static func isBeyondChance(_ sample: Sample) -> Bool {
+        guard !mayBeAnotherMix(sample) else { return false }
         let (earlier, recent): ([Double], [Double]) = (
             sample.earlier.map(logarithm).sorted(), sample.recent.map(logarithm)
         )
@@ -121,6 +122,19 @@ struct Slowdown {
         }
         return exceeds(
             (Double(wins) - m * n) / 2, deviations: 2.8, variance: m * n * (m + n + 1) / 12)
+    }
+
+    /// Whether runs of the recent length were common before, and are not far more common now. The median
+    /// of a script with short and long runs jumps from one kind to the other when their shares shift a little.
+    private static func mayBeAnotherMix(_ sample: Sample) -> Bool {
+        var recent: [UInt64] = sample.recent
+        let long: UInt64 = (recent.percentile(50) ?? 0) / 3 * 2
+        let (m, n): (Double, Double) = (Double(sample.earlier.count), Double(recent.count))
+        let share: Double = Double(sample.earlier.count { $0 >= long }) / m
+        let rise: Double = Double(recent.count { $0 >= long }) / n - share
+        guard share >= 0.15 else { return false }
+        return rise < 0.35
+            || !exceeds(rise, deviations: 3.5, variance: share * (1 - share) * (1 / m + 1 / n))
     }
 
     /// Compares squares, because a root would need the C library's libm.

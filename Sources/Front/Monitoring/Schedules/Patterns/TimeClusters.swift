@@ -8,7 +8,7 @@ struct TimeClusters {
     }
 
     /// Half the widths that are tried, in seconds.
-    private static let radii: [Int] = [15, 40, 100, 240, 600, 1_200]
+    private static let radii: [Int] = [15, 40, 100, 240, 600, 1_200, 2_400]
     private static let leastMembers: Int = 3
     private static let dayBits: Int = 16
 
@@ -37,7 +37,8 @@ struct TimeClusters {
             // A wider radius also takes in unrelated runs, so it must not lose clusters for a few.
             let gain: Int = found.count >= clusters.count ? memberCount / 50 : memberCount / 4
             let joins: Bool =
-                isFew && radius <= 600 && count >= memberCount && found.count < clusters.count
+                isFew && count >= memberCount + (radius <= 600 ? 0 : 1)
+                && found.count < clusters.count
                 && found.allSatisfy(hasOneRunADay)
             guard count > memberCount + gain || joins else { continue }
             (clusters, self.radius, memberCount) = (found, radius, count)
@@ -69,6 +70,13 @@ struct TimeClusters {
             rest -= count
             return rest <= 0
         } ?? radius
+    }
+
+    /// Whether a cluster's runs are spread evenly between two edges, as a scheduler's random delay
+    /// spreads them. A person's times thin out towards both sides.
+    func isFlat(_ cluster: Cluster) -> Bool {
+        let whole: Int = time(of: cluster, percent: 100) - time(of: cluster, percent: 0)
+        return whole * 2 <= 3 * (time(of: cluster, percent: 90) - time(of: cluster, percent: 10))
     }
 
     /// The whole minute for which a cluster's runs were probably scheduled: the roundest one that they

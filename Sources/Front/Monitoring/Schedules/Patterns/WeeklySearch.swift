@@ -53,9 +53,11 @@ struct WeeklySearch {
             && rows.allSatisfy {
                 followsUTC || (5 * Seconds.hour..<22 * Seconds.hour).contains($0.time)
             }
+        let isPunctual: Bool = attendance.isConvincing(
+            jitter: jitter, isShortened: isShortened, couldBeHabit: couldBeHabit)
         guard
-            attendance.isConvincing(
-                jitter: jitter, isShortened: isShortened, couldBeHabit: couldBeHabit),
+            isPunctual
+                || !isShortened && hasRandomDelay(rows, attendance, jitter: jitter, couldBeHabit),
             explainsEnough(explained, rows: rows.count, jitter: jitter, hits: attendance.hits),
             !(isShortened && attendance.hits < 30 && earlierRunsKeepTheTimes(rows)),
             let closest = Self.closestGap(rows), !isShortened || jitter <= max(45, closest / 10)
@@ -65,13 +67,30 @@ struct WeeklySearch {
             rival: rival, earliness: min(PatternFit.grace(jitter: jitter), closest / 3),
             followsUTC: followsUTC)
         let delay: Int = rows.reduce(0) { max($0, $1.delay) }
+        // It may be a reliable person after all, who takes a day off.
+        let dayOff: Int = couldBeHabit && !isPunctual ? Seconds.day : 0
         var fit: PatternFit = PatternFit(
-            pattern: .weekly(pattern), graceSeconds: PatternFit.grace(jitter: jitter, delay: delay),
+            pattern: .weekly(pattern),
+            graceSeconds: PatternFit.grace(jitter: jitter, delay: delay) + dayOff,
             explained: explained)
         fit.isOutdated =
             isChanging || table.hasEndedRows || explained * 100 < clusters.memberCount * 85
         let missed: (count: Int, last: Int) = (attendance.trailingMisses, lastMissed)
         return weighLastRuns(of: &fit, pattern, missed: missed) ? fit : nil
+    }
+
+    /// Whether runs that start anywhere within an hour are too reliable for a person. At the times and
+    /// on the days when people work, that takes more evidence.
+    private func hasRandomDelay(
+        _ rows: [SlotTable.Row], _ attendance: Attendance, jitter: Int, _ couldBeHabit: Bool
+    ) -> Bool {
+        guard jitter <= 35 * Seconds.minute, attendance.hits >= 20,
+            attendance.lapses <= 1 + attendance.hits / 30
+        else { return false }
+        guard couldBeHabit, rows.contains(where: { $0.due != .all }) else { return true }
+        guard attendance.hits >= 25, attendance.lapses <= 1 else { return false }
+        return jitter <= 17 * Seconds.minute
+            || attendance.lapses == 0 && rows.allSatisfy { clusters.isFlat($0.cluster) }
     }
 
     /// Whether some times were missed lately, while more runs than usual came at other times.
