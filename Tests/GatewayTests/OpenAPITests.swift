@@ -140,7 +140,7 @@ struct OpenAPITests {
             .filter { !Permission.isOfCluster($0.resource, $0.action) }
         #expect(
             Set(held.map(\.resource)) == [
-                "applications", "audit_events_fmp", "events", "roles", "tokens", "users",
+                "applications", "audit_events_fmp", "events", "roles", "scripts", "tokens", "users",
             ])
     }
 

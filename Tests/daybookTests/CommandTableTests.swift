@@ -24,6 +24,8 @@ struct CommandTableTests {
         ]
         for command in CommandTable.commands where command.words.count == 2 {
             guard let verb = usualVerbs[command.words[1]] else { continue }
+            // `show NAME` shows one thing, and is no list.
+            if verb == "list", command.operandCount > 0 { continue }
             #expect(command.aliases.contains(verb), "\(command.name)")
         }
     }
