@@ -6,9 +6,12 @@ struct JobHistory: Sendable {
     /// Runs on one host. Beyond it the oldest go.
     static let runLimit: Int = 65_536
 
-    /// By `TrackedRun.host`, in ascending order of starts and then of sequences.
+    private let tellsHostsApart: Bool
+    /// By `TrackedRun.host`, or all under 0. In ascending order of starts and then of sequences.
     private(set) var hosts: [UInt64: [CountedRun]] = [:]
     private(set) var count: Int = 0
+
+    init(tellsHostsApart: Bool) { self.tellsHostsApart = tellsHostsApart }
 
     var heldBytes: Int { 96 * hosts.count + count * MemoryLayout<CountedRun>.stride }
 
@@ -62,10 +65,11 @@ struct JobHistory: Sendable {
     }
 
     private mutating func change(_ host: UInt64, _ body: (inout [CountedRun]) -> Void) {
-        var runs: [CountedRun] = hosts.removeValue(forKey: host) ?? []
+        let key: UInt64 = tellsHostsApart ? host : 0
+        var runs: [CountedRun] = hosts.removeValue(forKey: key) ?? []
         count -= runs.count
         body(&runs)
         count += runs.count
-        if !runs.isEmpty { hosts[host] = runs }
+        if !runs.isEmpty { hosts[key] = runs }
     }
 }

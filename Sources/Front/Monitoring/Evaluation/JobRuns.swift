@@ -13,7 +13,7 @@ struct TrackedRun: Equatable, Sendable {
     var id: UInt64 = 0
     /// `ScriptKey.mark`, without a host.
     var script: UInt64
-    /// `ScriptKey.mark` with the host; 0 where all runs are one job.
+    /// `ScriptKey.mark` with the host.
     var host: UInt64
     /// When its first revision was recorded; its start if that is unknown.
     var recordedAt: Timestamp
@@ -53,8 +53,8 @@ struct JobRuns: Sendable {
     var history: JobHistory?
     private let resultLimit: Int
 
-    init(keepsHistory: Bool, failures: Int) {
-        history = keepsHistory ? JobHistory() : nil
+    init(history: JobHistory?, failures: Int) {
+        self.history = history
         resultLimit = max(Self.resultLimit, failures)
     }
 
@@ -114,7 +114,9 @@ struct JobRuns: Sendable {
     /// The run that a further revision replaces.
     func earlierRevision(of run: TrackedRun) -> TrackedRun? {
         let isSame: (TrackedRun) -> Bool = { $0.id == run.id }
-        let mayBeSame: (TrackedRun) -> Bool = { $0.id == 0 && $0.start == run.start }
+        let mayBeSame: (TrackedRun) -> Bool = {
+            $0.id == 0 && $0.start == run.start && $0.host == run.host
+        }
         return open.last(where: isSame) ?? results.last(where: isSame)
             ?? open.last(where: mayBeSame) ?? results.last(where: mayBeSame)
     }

@@ -167,12 +167,8 @@ struct LiveMonitors: Sendable {
         let record: RecordView = item.record
         let key: ScriptKey = ScriptKey(record, in: bytes)
         let script: UInt64 = event.scriptMark ?? key.mark()
-        var host: UInt64 = 0
-        if plan.rule.grouping != .whole {
-            host = event.hostMark ?? plan.hostMark(key, bytes.copy(record.hostName))
-            event.hostMark = host
-        }
-        event.scriptMark = script
+        let host: UInt64 = event.hostMark ?? key.mark(host: bytes.copy(record.hostName))
+        (event.scriptMark, event.hostMark) = (script, host)
         var run: TrackedRun = TrackedRun(
             counted: CountedRun(
                 sequence: item.sequence, startedAt: record.startedAt,

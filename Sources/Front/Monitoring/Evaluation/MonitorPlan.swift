@@ -139,11 +139,6 @@ package final class MonitorPlan: Sendable {
             ?? (EventOutcome(of: record, in: bytes) == .failed)
     }
 
-    /// `TrackedRun.host`.
-    func hostMark(_ key: ScriptKey, _ host: [UInt8]) -> UInt64 {
-        rule.grouping == .whole ? 0 : key.mark(host: host)
-    }
-
     /// False if the names rule out every run of the script on that host.
     func mayAccept(_ key: ScriptKey, host: [UInt8]) -> Bool {
         query.result { Self.result(of: $0, key, host) } ?? true

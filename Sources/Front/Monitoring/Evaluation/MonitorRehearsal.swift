@@ -168,7 +168,7 @@ package struct MonitorRehearsal: Sendable {
                 hosts.append(
                     Host(
                         key: history.key, history: host, script: history.key.mark(),
-                        mark: plan.hostMark(history.key, host.hostName)))
+                        mark: history.key.mark(host: host.hostName)))
             }
             if runCount > countBefore { scriptCount += 1 }
             work -= state.load(earlier, openRuns: [:], environment)

@@ -88,7 +88,7 @@ struct MonitorState: Sendable {
         for host in history.hosts where plan.mayAccept(history.key, host: host.hostName) {
             let runs: [CountedRun] = host.runs
             let script: UInt64 = history.key.mark()
-            let mark: UInt64 = plan.hostMark(history.key, host.hostName)
+            let mark: UInt64 = history.key.mark(host: host.hostName)
             let found: [Int] = offsets(script: script, host: mark) {
                 environment.zone(ofApplication: history.key.application)
             }
@@ -101,7 +101,7 @@ struct MonitorState: Sendable {
                         nextDue: run == host.runs.last ? host.nextDue : nil)
                 }
                 work +=
-                    256 + (runs.count + (jobs[offset].runs.history?.hosts[mark]?.count ?? 0)) / 4
+                    256 + (runs.count + (jobs[offset].runs.history?.hosts[0]?.count ?? 0)) / 4
             }
         }
         return work

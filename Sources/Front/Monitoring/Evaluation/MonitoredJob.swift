@@ -70,7 +70,9 @@ struct MonitoredJob: Sendable {
         self.duties = duties
         self.zone = duties.contains(.schedule) && plan.rule.schedule == .observed ? zone : nil
         let learns: Bool = duties.contains(.results) && !plan.rule.checks.isEmpty
-        runs = JobRuns(keepsHistory: learns || self.zone != nil, failures: Int(plan.rule.failures))
+        let history: JobHistory = JobHistory(tellsHostsApart: plan.rule.grouping != .whole)
+        runs = JobRuns(
+            history: learns || self.zone != nil ? history : nil, failures: Int(plan.rule.failures))
     }
 
     // MARK: Runs
