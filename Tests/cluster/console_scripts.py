@@ -332,13 +332,17 @@ def monitors(suite: Suite, site: Site, hook: Hook) -> None:
             row.get_by_role("button", name="Delete").click()
             page.get_by_role("dialog").get_by_role("button", name="Delete").click()
             expect(page.locator("#monitors .who b")).to_have_text(["all-scripts"])
-        with suite.check("the page says when nothing evaluates monitors"):
-            page.route(
-                "**/v1/monitors",
-                lambda route: route.fulfill(json=route.fetch().json() | {"evaluated": False}),
-            )
-            page.reload()
-            expect(page.locator("main")).to_contain_text("No gateway is evaluating monitors")
+        not_evaluated(suite, page)
+
+
+def not_evaluated(suite: Suite, page: Page) -> None:
+    with suite.check("the page says when nothing evaluates monitors"):
+        page.route(
+            "**/v1/monitors",
+            lambda route: route.fulfill(json=route.fetch().json() | {"evaluated": False}),
+        )
+        page.reload()
+        expect(page.locator("main")).to_contain_text("No gateway is evaluating monitors")
 
 
 def reader(suite: Suite, site: Site) -> None:

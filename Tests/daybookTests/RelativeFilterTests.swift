@@ -11,7 +11,7 @@ import Testing
         ("since:2026-01-02", "since:2026-01-02"), ("since:99999999999d", "since:99999999999d"),
     ])
     func `lengths of time and names of days become times`(filter: String, start: String) throws {
-        let now = try #require(RFC3339.timestamp("2026-11-24T23:30:00Z"))
+        let now = try #require(EventTimes.moment("2026-11-24T23:30:00Z"))
         #expect(RelativeFilter.resolve(filter, now: now, secondsAhead: 3_600).hasPrefix(start))
     }
 }

@@ -21,7 +21,10 @@ WAITING_SCRIPTS = (
     *("disk_full", "smtp", "exim", "node_health", "differing", "receipts", "complete_exports"),
 )
 # Other long ones start first, so that none of them runs alone at the end.
-SLOW_SCRIPTS = ("console", "contract", "openapi", "package", "exports", "hostile", "backup")
+SLOW_SCRIPTS = (
+    *("console", "console_admin", "console_scripts", "console_truth", "contract", "openapi", "package"),
+    *("exports", "hostile", "backup"),
+)
 
 
 def can_build() -> bool:

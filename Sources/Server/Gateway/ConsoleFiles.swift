@@ -1,7 +1,20 @@
 import CConsole
+import Gateway
+import Records
 
 /// The files of the web console, which are part of the program.
 enum ConsoleFiles {
+    static func console(for configuration: GatewayConfiguration) -> Console {
+        Console(
+            files: all,
+            settings: [
+                "application": configuration.settings.consoleApplication ?? "",
+                "version": configuration.version,
+                "cluster": "\(configuration.clusterID.publicName)",
+                "demo": configuration.isDemo ? "true" : "",
+            ])
+    }
+
     static var all: [(name: String, bytes: [UInt8])] {
         var files: [(name: String, bytes: [UInt8])] = []
         while let file = unsafe daybook_console_file_at(Int32(files.count))?.pointee {

@@ -172,13 +172,7 @@ package final class GatewayServer {
             router: .standard, settings: settings,
             zones: ZoneDatabase.read(configuration.zones, log),
             seed: RandomBytes.makeSeed())
-        core.console = Console(
-            files: ConsoleFiles.all,
-            settings: [
-                "application": configuration.settings.consoleApplication ?? "",
-                "version": configuration.version, "cluster": "\(name)",
-                "demo": configuration.isDemo ? "true" : "",
-            ])
+        core.console = ConsoleFiles.console(for: configuration)
         cluster = ClusterClient(
             nodes: configuration.members.map(\.id),
             deadlineNanoseconds: configuration.settings.requestDeadlineNanoseconds,

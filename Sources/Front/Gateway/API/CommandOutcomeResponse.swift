@@ -8,6 +8,15 @@ package enum CommandOutcomeResponse {
         _ outcome: CommandReply.Outcome, to command: CommandPlan, requestID: String,
         _ state: GatewayState
     ) -> Response {
+        CaseHoldJSON.problem(outcome, of: command.command.change, requestID: requestID)
+            ?? MonitorResponse.response(outcome, to: command, requestID: requestID, state)
+            ?? commonResponse(outcome, to: command, requestID: requestID, state)
+    }
+
+    private static func commonResponse(
+        _ outcome: CommandReply.Outcome, to command: CommandPlan, requestID: String,
+        _ state: GatewayState
+    ) -> Response {
         let isNative: Bool = command.surface == .native
         func refuse(_ refusal: Refusal) -> Response {
             state.refuse(refusal, on: command.surface, requestID: requestID)
@@ -16,16 +25,6 @@ package enum CommandOutcomeResponse {
         func fail(_ status: Int, _ slug: String, _ detail: String, or refusal: Refusal) -> Response
         {
             isNative ? .problem(status, slug, detail, requestID) : refuse(refusal)
-        }
-        if let problem = CaseHoldJSON.problem(
-            outcome, of: command.command.change, requestID: requestID)
-        {
-            return problem
-        }
-        if let response = MonitorResponse.response(
-            outcome, to: command, requestID: requestID, state)
-        {
-            return response
         }
         switch outcome {
         case .done(let reply):

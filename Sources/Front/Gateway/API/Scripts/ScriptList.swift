@@ -36,10 +36,8 @@ struct ScriptList: ScriptView {
 
     init(_ options: Options) { self.options = options }
 
-    mutating func take(_ histories: [ScriptHistory], _ context: ScriptContext) -> [Sequence] {
-        var scripts: [ScriptSummary] = histories.filter(isFound).compactMap {
-            ScriptSummary($0, context)
-        }
+    mutating func take(_ found: [ScriptSummary], _ context: ScriptContext) -> [Sequence] {
+        var scripts: [ScriptSummary] = found
         scriptCount = scripts.count
         problemCounts = ScriptProblem.allCases.map { problem in
             (problem, scripts.count { $0.has(problem) })
@@ -54,7 +52,7 @@ struct ScriptList: ScriptView {
     }
 
     /// A search for a host finds the whole script, so that its figures do not depend on the search.
-    private func isFound(_ history: ScriptHistory) -> Bool {
+    func shows(_ history: ScriptHistory) -> Bool {
         guard let search = options.search else { return true }
         return search.isFound(in: history.key.scriptName)
             || search.isFound(in: history.key.fileName)

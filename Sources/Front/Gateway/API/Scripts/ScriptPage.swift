@@ -46,10 +46,12 @@ struct ScriptPage: ScriptView {
 
     init() {}
 
-    mutating func take(_ histories: [ScriptHistory], _ context: ScriptContext) -> [Sequence] {
-        guard let history = histories.first, let script = ScriptSummary(history, context) else {
-            return []
-        }
+    /// The request's filter has selected the script.
+    func shows(_: ScriptHistory) -> Bool { true }
+
+    mutating func take(_ scripts: [ScriptSummary], _ context: ScriptContext) -> [Sequence] {
+        guard let script = scripts.first else { return [] }
+        let history: ScriptHistory = script.history
         self.script = script
         hosts = Array(script.hostsByLastRun.prefix(Self.hostLimit))
         for host in history.hosts {

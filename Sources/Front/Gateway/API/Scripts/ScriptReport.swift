@@ -22,17 +22,25 @@ struct ScriptReading {
 
 /// A response that is made of the histories of scripts, and the records of some of their runs.
 protocol ScriptView: Sendable {
+    func shows(_ history: ScriptHistory) -> Bool
     /// Returns the runs whose records it needs.
-    mutating func take(_ histories: [ScriptHistory], _ context: ScriptContext) -> [Sequence]
+    mutating func take(_ scripts: [ScriptSummary], _ context: ScriptContext) -> [Sequence]
     func response(_ reading: ScriptReading, requestID: String) -> Response
 }
 
-/// Reads the histories of scripts, and then the records that its view asks for.
+/// Reads the histories of scripts, judges them, and then reads the records that its view asks for.
 struct ScriptReport<View: ScriptView>: SliceReport {
+    /// Runs that are judged in one turn of the loop, some 5 ms. Then an empty read lets others have theirs.
+    private static var runsPerTurn: Int { 20_000 }
+    /// What judging a host costs beside its runs, in runs.
+    private static var hostWork: Int { 100 }
+
     private let context: ScriptContext
     private var view: View
     private var reader: HistoryReader
-    /// nil while the histories are read.
+    private var judgedCount: Int = 0
+    private var scripts: [ScriptSummary] = []
+    /// nil while the histories are read and judged.
     private var lookup: RunLookup?
 
     init(_ view: View, _ context: ScriptContext) {
@@ -48,7 +56,10 @@ struct ScriptReport<View: ScriptView>: SliceReport {
     var heldBytes: Int { reader.heldBytes + (lookup?.heldBytes ?? 0) }
 
     func question(_ filter: EventFilter) -> SliceRequest {
-        lookup?.question(reach: filter.reach) ?? reader.question(filter)
+        if let lookup { return lookup.question(reach: filter.reach) }
+        guard reader.isOver else { return reader.question(filter) }
+        return SliceRequest(
+            from: .zero, until: .zero, form: .count, byteLimit: 1_024, filter: EventFilter())
     }
 
     mutating func take(_ slice: Slice, end: Sequence) {
@@ -57,18 +68,25 @@ struct ScriptReport<View: ScriptView>: SliceReport {
             return
         }
         reader.take(slice, end: end)
-        if reader.isOver { beginLookup() }
+        if reader.isOver { judge() }
     }
 
-    /// The records are still read: their number is limited, and the response needs them.
-    mutating func stop() {
-        guard lookup == nil else { return }
-        reader.stop()
-        beginLookup()
-    }
+    /// What was read is still judged and looked up: it is limited, and the response needs it.
+    mutating func stop() { reader.stop() }
 
-    private mutating func beginLookup() {
-        lookup = RunLookup(view.take(reader.histories, context))
+    private mutating func judge() {
+        var work: Int = 0
+        for history in reader.histories[judgedCount...] {
+            guard work < Self.runsPerTurn else { return }
+            judgedCount += 1
+            guard view.shows(history), let script = ScriptSummary(history, context) else {
+                continue
+            }
+            scripts.append(script)
+            work += history.hosts.reduce(0) { $0 + Self.hostWork + $1.runs.count }
+        }
+        lookup = RunLookup(view.take(scripts, context))
+        scripts = []
     }
 
     func response(
