@@ -13,7 +13,7 @@ let isTestBuild = Context.environment["DAYBOOK_PLANTED_BUGS"] != nil
 /// most of a build's time.
 let hotModules: Set = [
     "BugZoo", "Bytes", "Columns", "Compaction", "Consensus", "Crypto", "JSON", "Ledger",
-    "Maintenance",
+    "Maintenance", "Monitoring",
     "ModelCheck", "PeerWire", "Reading", "Records", "Replica", "RevisionTables", "SegmentLog",
     "Simulation", "Transparency", "TreeFiles",
 ]

@@ -16,6 +16,8 @@ import expiry
 import exports
 import failures
 import followers
+import incidents
+import monitors
 import parameters
 import proofs
 import reads
@@ -93,23 +95,34 @@ OPERATIONS = {
     proofs.prove_event: 1,
     proofs.prove_consistency: 1,
     status.check_reports: 2,
+    monitors.create_monitor: 1,
+    monitors.update_monitor: 2,
+    monitors.mute_or_unmute_monitor: 1,
+    monitors.delete_monitor: 1,
+    monitors.post_watched_runs: 3,
+    monitors.await_incidents: 1,
+    monitors.erase_failed_run: 1,
+    monitors.dismiss_or_undismiss: 2,
 }
 AFTER_EACH_STEP = (
     retention.compare_log,
     expiry.await_files,
     proofs.check_checkpoint,
     deliveries.check_received,
+    incidents.check_monitors,
     reads.check_drawn_reads,
 )
 # The last post shows whether readers still get new events.
 AT_THE_END = (
     writes.bulk_post,
+    monitors.post_last_runs,
     sinks.drain_all_sinks,
     subscriptions.check_subscriptions,
     status.check_reports,
     cases.check_cases,
     erasure.check_nodes,
     removals.check_whole_log,
+    incidents.await_last_evaluation,
 )
 SEEDS_FOR_ALL = 8
 SEEDS = st.binary(min_size=8, max_size=8)
@@ -123,6 +136,7 @@ def set_up(world, topology):
     world.create_credentials()
     writes.post(world)
     writes.bulk_post(world)
+    monitors.create_monitor(world)
     if world.record.seed % 4 >= 2:
         # Every later operation meets expired events, in both topologies.
         expiry.expire(world)

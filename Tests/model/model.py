@@ -1,7 +1,7 @@
 """What the manual says a cluster holds: a list of revisions, and the positions of its readers."""
 
 from dataclasses import dataclass, field
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import outcome_rules
 import times
@@ -131,6 +131,14 @@ class Model:
     credentials: dict[str, Credential] = field(default_factory=dict)
     sinks: dict[str, Reader] = field(default_factory=dict)
     subscriptions: dict[str, Reader] = field(default_factory=dict)
+    # Each is a `watching.Monitor`.
+    monitors: dict[str, Any] = field(default_factory=dict)
+    # What was seen of each incident, by its id, with sequences in place of runs.
+    incidents: dict[int, dict[str, Any]] = field(default_factory=dict)
+    # The sequence through which `failing` is dismissed, by application, file and script.
+    dismissals: dict[tuple[str, ...], int] = field(default_factory=dict)
+    # It may not do what the other credentials do, so it is not drawn with them.
+    incident_reader: Credential | None = None
 
     @property
     def end(self):
@@ -230,9 +238,14 @@ class Model:
         ]
 
     def truncate(self, until):
-        """`restore --until`: holds and erasures are still the newest."""
+        """`restore --until`: holds, erasures and monitors are still the newest."""
         for reader in (*self.sinks.values(), *self.subscriptions.values()):
             reader.position = min(reader.position, until)
+        for monitor in self.monitors.values():
+            monitor.undisturbed_from = until
+        for incident in self.incidents.values():
+            incident |= {name: None for name in ("run", "closing_run") if (incident.get(name) or 0) >= until}
+        self.dismissals = {script: through for script, through in self.dismissals.items() if through < until}
         del self.log[until:]
         self.index_events()
 

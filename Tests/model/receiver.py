@@ -32,7 +32,9 @@ class Webhook(BaseHTTPRequestHandler):
             if len(body) == length:
                 self.server.malformed[path] = body
             raise
-        rows = [event["data"] for event in (events if isinstance(events, list) else [events])]
+        bodies = events if isinstance(events, list) else [events]
+        # The message of a monitor has no envelope.
+        rows = [each if "incidents" in each else each["data"] for each in bodies]
         self.send_response(self.server.receive(path, query, arrived, rows))
         self.send_header("Content-Length", "0")
         self.end_headers()

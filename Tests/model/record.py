@@ -47,6 +47,8 @@ class Record:
         # How often each of the situations in `EXPIRIES` was checked.
         self.expiries = collections.Counter()
         self.queries: collections.Counter[str] = collections.Counter()
+        # The streaks of failures whose incidents were compared, each with its monitor.
+        self.streaks: set[tuple[int, int]] = set()
         self.failures = []
         # Pairs of a known fault and its finding.
         self.expected = []

@@ -76,6 +76,7 @@ class Report:
         self.reads = collections.Counter()
         self.expiries = collections.Counter(dict.fromkeys(EXPIRIES, 0))
         self.queries: collections.Counter[str] = collections.Counter(dict.fromkeys(QUERIES, 0))
+        self.streak_count: int = 0
         self.expected = collections.Counter()
         # The first time and seed of each distinct failure.
         self.findings = {}
@@ -85,6 +86,7 @@ class Report:
         self.reads.update(record.reads)
         self.expiries.update(record.expiries)
         self.queries.update(record.queries)
+        self.streak_count += len(record.streaks)
         self.expected.update(fault.name for fault, _ in record.expected)
         self.suite.passed += len(record.passed())
         verdict = "FAILED" if record.failures else "known" if record.has_ended else "ok"
@@ -110,6 +112,7 @@ class Report:
         for heading, counts in coverage.items():
             listed = ", ".join(f"{name}={count}" for name, count in counts.items())
             print(textwrap.fill(f"{heading}: {listed}", 110, subsequent_indent="    "))
+        print(f"streaks of failures compared with their incidents: {self.streak_count}")
         if starved := [name for name, count in self.operations.items() if not count]:
             print(f"never ran: {', '.join(starved)}")
         if not (self.options.fresh or self.options.seed):

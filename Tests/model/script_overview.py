@@ -1,6 +1,7 @@
 """The scripts overview: its rows, their counts by day, their last runs, and which scripts are failing."""
 
 import collections
+import itertools
 from datetime import date, timedelta
 from typing import Any
 from zoneinfo import ZoneInfo
@@ -9,9 +10,10 @@ import horizon
 import texts
 import times
 from conditions import Query
-from model import Entry
+from model import Entry, Model
 from searches import matches
 from violations import expect, expect_status
+from watching import has_failed, is_dismissed
 
 KEY: tuple[str, ...] = ("application", "file_name", "script_name")
 SEARCHED: tuple[str, ...] = ("script_name", "file_name", "host_name")
@@ -55,14 +57,16 @@ def judged_runs(runs: list[Entry], now: int) -> list[Entry]:
     return [run for run in runs if run.sequence in kept]
 
 
-def is_failing(runs: list[Entry], now: int) -> bool:
+def is_failing(model: Model, runs: list[Entry], now: int) -> bool:
     """Runs that start more than a minute from now are not judged yet."""
     begun: list[Entry] = [run for run in judged_runs(runs, now) if run.start < now + times.MINUTE]
     ended: list[Entry] = [run for run in begun if run.duration is not None or run.row["outcome"] == "failed"]
-    return bool(ended) and ended[-1].row["outcome"] == "failed"
+    return any(not is_dismissed(model, run) for run in itertools.takewhile(has_failed, reversed(ended)))
 
 
-def compare_row(row: dict[str, Any], runs: list[Entry], dates: list[date], zone: ZoneInfo, now: int) -> None:
+def compare_row(
+    row: dict[str, Any], runs: list[Entry], dates: list[date], zone: ZoneInfo, failing: bool
+) -> None:
     def by_day(entries: list[Entry]) -> list[int]:
         counts = collections.Counter(times.to_datetime(run.start).astimezone(zone).date() for run in entries)
         return [counts[day] for day in dates]
@@ -80,8 +84,8 @@ def compare_row(row: dict[str, Any], runs: list[Entry], dates: list[date], zone:
         "a script has a wrong last run",
     )
     # A host with a schedule also fails while others succeed.
-    if is_failing(runs, now) or "schedule" not in row:
-        expect("failing" in row["problems"], is_failing(runs, now), "a wrong `failing`")
+    if failing or "schedule" not in row:
+        expect("failing" in row["problems"], failing, "a wrong `failing`")
 
 
 def check_scripts(world: Any, read: Any) -> None:
@@ -103,7 +107,7 @@ def check_scripts(world: Any, read: Any) -> None:
     expect([day["date"] for day in data["days"]], [day.isoformat() for day in dates], "wrong days")
 
     scripts: dict[Key, list[Entry]] = find_scripts(world, read, now)
-    failing: int = sum(is_failing(runs, now) for runs in scripts.values())
+    failing: int = sum(is_failing(world.model, runs, now) for runs in scripts.values())
     counts: dict[str, int] = data["counts"]
     expect(counts["scripts"], len(scripts), "a wrong number of scripts")
     expect(counts["failing"] >= failing, True, "too few scripts are counted as failing")
@@ -115,6 +119,6 @@ def check_scripts(world: Any, read: Any) -> None:
     expect((data["total"], len(keys), data.get("next_offset")), (total, size, following), "a wrong page")
     expect(len(set(keys) & set(scripts)), size, "a script is listed twice, or has no runs")
     for key, row in zip(keys, data["scripts"], strict=True):
-        compare_row(row, scripts[key], dates, zone, now)
+        compare_row(row, scripts[key], dates, zone, is_failing(world.model, scripts[key], now))
     ranks: list[int] = [min(map(PROBLEMS.index, row["problems"]), default=4) for row in data["scripts"]]
     expect(ranks, sorted(ranks), "scripts with problems are not first")

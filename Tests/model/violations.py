@@ -7,6 +7,7 @@ INVARIANTS = (
     "erased",
     "expired",
     "delivered",
+    "monitored",
     "retained",
     "provable",
     "truthful",
