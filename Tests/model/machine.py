@@ -123,6 +123,7 @@ AT_THE_END = (
     erasure.check_nodes,
     removals.check_whole_log,
     incidents.await_last_evaluation,
+    incidents.check_reach,
 )
 SEEDS_FOR_ALL = 8
 SEEDS = st.binary(min_size=8, max_size=8)

@@ -18,7 +18,7 @@ CONTENT = (
     "updated_in",
 )
 # Administrative events that expire, of those that the test causes.
-EXPIRING_ACTIONS: tuple[str, ...] = ("compactions/create", "events/export")
+EXPIRING_ACTIONS: tuple[str, ...] = ("compactions/create", "events/export", "sessions/create")
 # Such a record expires only when a newer one has replaced it.
 REMOVAL_ACTION: str = "audit_events_fmp/remove"
 
@@ -137,8 +137,10 @@ class Model:
     incidents: dict[int, dict[str, Any]] = field(default_factory=dict)
     # The sequence through which `failing` is dismissed, by application, file and script.
     dismissals: dict[tuple[str, ...], int] = field(default_factory=dict)
-    # It may not do what the other credentials do, so it is not drawn with them.
-    incident_reader: Credential | None = None
+    # Whether the user exists who reads incidents with the reach of one application.
+    has_watcher: bool = False
+    # Whether a restored log has begun at an earlier time than its source had reached.
+    has_time_gone_back: bool = False
 
     @property
     def end(self):

@@ -100,7 +100,7 @@ class World:
 
     def create_credentials(self):
         admin = Credential("admin", self.cluster.token_file.read_text().strip(), None, True)
-        self.model.credentials, self.model.incident_reader = {"admin": admin}, None
+        self.model.credentials = {"admin": admin}
         for slug in APPLICATIONS:
             # 400 after a restore, which has kept the application.
             expect_status(

@@ -1,0 +1,95 @@
+"""What the model knows of monitors and incidents, and what it expects of a job's runs."""
+
+from dataclasses import dataclass
+from typing import Any, NamedTuple
+
+import times
+from model import Entry, Model
+
+# Only runs of this file are monitored. The other drawn runs are so old that they count as imported.
+FILE: str = "Watched.fmp12"
+# A failure opens an incident for 24 hours, and one clock may be an hour ahead.
+RECENT: int = 22 * times.HOUR
+
+Job = tuple[str, ...]
+
+
+@dataclass
+class Monitor:
+    # As `GET /v1/monitors` has it, without what changes by itself.
+    row: dict[str, Any]
+    # Streaks from this sequence on have met no change of the rule, no dismissal and no cut of the log.
+    undisturbed_from: int
+    # Earlier incidents with its name are those of a deleted monitor.
+    first_incident: int
+    muted_until: int | None = None
+
+    def job_of(self, entry: Entry) -> Job:
+        size: int = {"all": 0, "script": 2, "host": 3}[self.row["per"]]
+        return tuple(entry.row[name] for name in ("application", "script_name", "host_name")[:size])
+
+    def selects(self, entry: Entry) -> bool:
+        is_watched: bool = entry.row.get("file_name") == FILE
+        return is_watched and self.row.get("application") in (None, entry.owner, entry.row["application"])
+
+    def jobs(self, model: Model) -> dict[Job, list[Entry]]:
+        """The revisions of each job in the order of their starts, also removed ones."""
+        found: dict[Job, list[Entry]] = {}
+        for entry in sorted(filter(self.selects, model.log), key=lambda entry: entry.start):
+            found.setdefault(self.job_of(entry), []).append(entry)
+        return found
+
+
+class Streak(NamedTuple):
+    failures: list[Entry]
+    # The successful run that has ended it.
+    recovery: Entry | None
+
+
+def has_failed(entry: Entry) -> bool:
+    return bool(entry.row["outcome"] == "failed")
+
+
+def is_certain(model: Model, entry: Entry) -> bool:
+    """Whether the run has to count. A monitor may remember a removed or revised one, and ignore an old one."""
+    is_untouched: bool = entry.state == "live" and len(model.events[entry.unique_id]) == 1
+    return is_untouched and entry.recorded_at < entry.start + RECENT
+
+
+def is_dismissed(model: Model, entry: Entry) -> bool:
+    script: tuple[str, ...] = tuple(entry.row[name] for name in ("application", "file_name", "script_name"))
+    return entry.sequence <= model.dismissals.get(script, -1)
+
+
+def streaks(model: Model, monitor: Monitor) -> list[Streak]:
+    return [each for runs in monitor.jobs(model).values() for each in streaks_of_job(model, monitor, runs)]
+
+
+def streaks_of_job(model: Model, monitor: Monitor, runs: list[Entry]) -> list[Streak]:
+    """The failures between two successes, or after the last one, unless something has disturbed them."""
+    found: list[Streak] = []
+    failures: list[Entry] | None = None
+    for run in runs:
+        if run.sequence < monitor.undisturbed_from or not is_certain(model, run):
+            failures = None
+        elif not has_failed(run):
+            found += [Streak(failures, run)] if failures else []
+            failures = []
+        elif failures is not None:
+            failures.append(run)
+    return found + ([Streak(failures, None)] if failures else [])
+
+
+def must_be_open(model: Model, monitor: Monitor, runs: list[Entry], now: int) -> bool | None:
+    """Whether the job has an open `failing` incident; None if either is right."""
+    needed: int = monitor.row["failures"]
+    last: list[Entry] = [run for run in runs if run.state != "erased"][-needed:]
+    if not last:
+        return False
+    if not is_certain(model, last[-1]):
+        return None
+    if not has_failed(last[-1]) or is_dismissed(model, last[-1]):
+        return False
+    # An incident that is open stays so with fewer or older failures.
+    is_streak: bool = len(last) == needed and all(has_failed(run) and is_certain(model, run) for run in last)
+    return True if is_streak and now < last[-1].start + RECENT else None
