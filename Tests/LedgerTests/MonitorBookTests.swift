@@ -141,13 +141,18 @@ import Testing
         #expect(store.book.incidents.openCount == 0 && store.book.monitors.map(\.id) == [2])
     }
 
-    @Test func `a restore forgets sequences that will belong to other events`() throws {
+    @Test func `a restore forgets later sequences and times, and messages that were not sent`()
+        throws
+    {
         var store = try Store()
         try store.report([Self.open(2), Self.open(7)])
         try store.change(.dismiss(Dismissal(script: 1, problem: .hung, through: Sequence(2))))
         try store.change(.dismiss(Dismissal(script: 2, problem: .hung, through: Sequence(7))))
         var book = store.book
-        book.rewind(to: Sequence(5))
+        let time = Timestamp(microseconds: 1)
+        book.rewind(to: Sequence(5), at: time, unsent: store.ledger.directory.mail.owed)
+        #expect(book.monitors.map(\.checkedThrough) == [time])
+        #expect(book.incidents.open.allSatisfy { $0.announcedAt == nil && $0.openedAt == time })
         #expect(book.incidents.open.map(\.cause.run) == [Sequence(2), nil])
         #expect(book.position == Sequence(5) && book.dismissalCount == 1)
         #expect(book.dismissal(of: 1, .hung)?.covers(run: Sequence(3), now: .absent) == false)

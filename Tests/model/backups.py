@@ -106,7 +106,6 @@ def restore(world, source, model, until, topology=None):
     keep_tokens = world.random.random() < 0.75
     options = ["--keep-tokens"] if keep_tokens else []
     world.record.expiries["restored"] += bool(model.expired())
-    reached: int = model.log[-1].recorded_at
     dropped = 0 if until is None else model.end - until
     if until is not None:
         options += ["--until", until]
@@ -123,7 +122,6 @@ def restore(world, source, model, until, topology=None):
     world.sync()
     check_erased(world)
     retention.await_erasures(world)
-    model.has_time_gone_back |= model.log[end].recorded_at < reached
     row = model.log[end].row
     expect(row["action"], "cluster-restored", "a restored log does not say so")
     told = (row["details"]["parent_size"], row["details"]["dropped_events"])

@@ -38,7 +38,7 @@ Discrepancy = tuple[str, Any]
 
 
 def await_agreement(world: World, find: Callable[[], Iterator[Discrepancy]]) -> None:
-    violation: Violation = Violation("monitored", "", has_time_gone_back=world.model.has_time_gone_back)
+    violation: Violation = Violation("monitored", "")
 
     def agrees() -> bool:
         if found := next(find(), None):

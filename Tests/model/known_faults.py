@@ -21,16 +21,6 @@ KNOWN_FAULTS = (
         ("counts accept an unknown attribute",),
         lambda facts: True,
     ),
-    KnownFault(
-        "monitors-wait-for-cut-time",
-        "After `restore --until` has cut off a clock's jump, monitors miss runs until that time has come.",
-        (
-            "a streak of failures has other incidents",
-            "a failing job has no open incident",
-            "a job that does not fail has an open incident",
-        ),
-        lambda facts: facts["has_time_gone_back"],
-    ),
 )
 
 

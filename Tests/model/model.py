@@ -139,8 +139,6 @@ class Model:
     dismissals: dict[tuple[str, ...], int] = field(default_factory=dict)
     # Whether the user exists who reads incidents with the reach of one application.
     has_watcher: bool = False
-    # Whether a restored log has begun at an earlier time than its source had reached.
-    has_time_gone_back: bool = False
 
     @property
     def end(self):

@@ -25,8 +25,12 @@ extension Ledger {
         if known.version > rules.version { rules = known }
         answers = CommandAnswers()
         alerts.restart()
+        let last: Sequence = Sequence(max(seal.nextSequence.value, 1) - 1)
+        let unsent: [OwedMail] = directory.mail.owed
+        directory.monitors.rewind(
+            to: last, at: max(seal.timestamp, genesis.administrator.createdAt), unsent: unsent)
         directory.restartMail()
-        directory.rewindReaders(to: Sequence(max(seal.nextSequence.value, 1) - 1))
+        directory.rewindReaders(to: last)
         applied = seal.index
         nextSequence = seal.nextSequence
         lastTimestamp = seal.timestamp
@@ -57,7 +61,6 @@ extension Directory {
     /// Cuts every position to `end`. Leases end too: a page of the old log must not be acknowledged
     /// in the new one, where its sequences belong to other events.
     fileprivate mutating func rewindReaders(to end: Sequence) {
-        monitors.rewind(to: end)
         subscriptionTable.updateAll { row in
             row.position = min(row.position, end)
             row.sink?.history.dropSkipped(from: end)

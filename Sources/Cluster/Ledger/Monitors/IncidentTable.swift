@@ -31,7 +31,7 @@ package struct IncidentTable: Equatable, Sendable {
         return true
     }
 
-    mutating func noteAnnouncement(of key: IncidentKey, at time: Timestamp) {
+    mutating func noteAnnouncement(of key: IncidentKey, at time: Timestamp?) {
         openByKey[key]?.announcedAt = time
     }
 
@@ -47,9 +47,14 @@ package struct IncidentTable: Equatable, Sendable {
         return incident
     }
 
-    mutating func forgetRuns(from end: Sequence) {
+    /// Forgets the runs from `end` on, and moves later times to `time`.
+    mutating func rewind(to end: Sequence, at time: Timestamp) {
         func forgetting(_ original: Incident) -> Incident {
-            var incident: Incident = original
+            var incident: Incident = Incident(
+                id: original.id, key: original.key, monitorName: original.monitorName,
+                cause: original.cause, openedAt: min(original.openedAt, time))
+            incident.announcedAt = original.announcedAt.map { min($0, time) }
+            incident.closure = original.closure
             if let run = incident.cause.run, run >= end { incident.cause.run = nil }
             if let run = incident.closure?.run, run >= end { incident.closure?.run = nil }
             return incident

@@ -212,12 +212,23 @@ package struct MonitorBook: Equatable, Sendable {
     // MARK: A restore
 
     /// For a new cluster on a log that ends before `end`: later sequences will belong to other events.
-    mutating func rewind(to end: Sequence) {
+    /// No time stays after `time`, because the old log's clock may have been ahead. Incidents whose
+    /// first message is among `unsent` will be announced again.
+    mutating func rewind(to end: Sequence, at time: Timestamp, unsent: [OwedMail]) {
         guard revision > 0 else { return }
         revision += 1
         holder = nil
         position = position.map { min($0, end) }
-        incidents.forgetRuns(from: end)
+        for offset in monitors.indices {
+            monitors[offset].changedAt = min(monitors[offset].changedAt, time)
+            monitors[offset].checkedThrough = min(monitors[offset].checkedThrough, time)
+        }
+        incidents.rewind(to: end, at: time)
+        for case .incidents(let notice) in unsent.map(\.order.subject) {
+            for item in notice.items where item.news == .opened {
+                incidents.noteAnnouncement(of: item.incident.key, at: nil)
+            }
+        }
         dismissals = dismissals.filter { $0.value.through < end }
     }
 }
