@@ -66,7 +66,7 @@ import Testing
             (Samples.item(.overdue, ending: .withdrawn), "Withdrawn: Nightly import did not run"),
             (
                 Samples.item(ending: .monitorChanged),
-                "No longer monitored: Nightly import failed on fm1"
+                "Monitor changed: Nightly import failed on fm1"
             ),
             (Samples.item(news: .test), "Test of the monitor nightly"),
         ]

@@ -65,7 +65,7 @@ def samples():
         # Missed and hung runs wait one grace period after a server's start.
         until(lambda: get("/v1/incidents")["open"] >= 2, 120, "failures and slowdown have incidents", 0.2)
         equal([path.name[:13] for path in directory.iterdir()], ["daybook-demo-"], "its files")
-        process.send_signal(signal.SIGTERM)
+        process.send_signal(signal.SIGHUP)
         equal(process.wait(60), 0, "the exit code")
         equal(list(directory.iterdir()), [], "what is left")
 

@@ -124,7 +124,7 @@ enum TokenCommand {
     /// A length of time counts from now. The gateway reads anything else as a time.
     private static func expiry(_ text: String) throws(UsageError) -> String {
         guard !text.isEmpty else { throw UsageError("--expires takes a time, or such as 90d") }
-        guard let seconds = try? ScheduleInterval.seconds(text, flag: "expires") else {
+        guard let seconds = try? WrittenDuration.seconds(text, flag: "expires") else {
             return text
         }
         let now: Int64 = Clock.wallMicroseconds() / 1_000_000

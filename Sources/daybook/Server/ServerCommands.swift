@@ -334,6 +334,8 @@ enum ServerCommands {
         try EmbeddedServer.run(nodeConfiguration, gatewayConfiguration) { port, stopper, renewer in
             try signals.stop(stopper)
             renew(files, signals, renewer)
+            // Closing the terminal ends a demo.
+            if isDemo { signals.onHangUp(stopper) }
             if let log = gatewayConfiguration.accessLog { signals.onHangUp { log.reopen() } }
             Supervisor.present.ready("listens on \(listenAddress(arguments))")
             let host = reachableHost(of: listenAddress(arguments))

@@ -58,7 +58,7 @@ struct IncidentText: Sendable {
         case .recovered: return "Recovered: \(recoveredName)"
         case .dismissed: return "Dismissed: \(headline)"
         case .withdrawn: return "Withdrawn: \(headline)"
-        case .monitorChanged: return "No longer monitored: \(headline)"
+        case .monitorChanged: return "Monitor changed: \(headline)"
         }
     }
 
@@ -126,10 +126,10 @@ struct IncidentText: Sendable {
             return "Recent runs took \(DurationText.text(microseconds: facts.recentMicroseconds))"
                 + " (median)."
         case .slower:
-            let duration: UInt64 = cause?.run.duration ?? CountedRun.running
+            let duration: UInt64 = cause?.run.duration ?? 0
             let taken: String =
-                duration == CountedRun.running
-                ? "too long" : DurationText.text(microseconds: duration)
+                cause?.run.hasStopped == true
+                ? DurationText.text(microseconds: duration) : "too long"
             return "A run took \(taken)."
                 + (facts.limitMicroseconds > 0 ? " The limit is \(limit)." : "")
         }

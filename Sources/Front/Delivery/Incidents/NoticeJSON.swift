@@ -95,7 +95,7 @@ enum NoticeJSON {
         if record.run.startedAt != .absent {
             object.member("start_time", RFC3339.text(record.run.startedAt), to: &body)
         }
-        if record.run.duration != CountedRun.running {
+        if record.run.hasStopped {
             let member: StaticString = "duration_seconds"
             object.name(member, to: &body)
             appendSeconds(record.run.duration, to: &body)

@@ -70,7 +70,7 @@ enum TokenCreation {
             return nil
         }
         if expiry <= request.time.wall {
-            request.parameters.fault(.expiresAt, .notAllowed, "a time in the future")
+            request.parameters.fault(.expiresAt, .notAllowed, "it must be in the future")
         } else if let limit, expiry > limit {
             let detail: String = "not after \(RFC3339.text(limit)), when its maker expires"
             request.parameters.fault(.expiresAt, .notAllowed, detail)
