@@ -196,6 +196,28 @@ def dismissing(suite: Suite, server: Restorable) -> None:
             equal((response.status, response.json["errors"][0]["attr"]), (400, "sequence"), f"{sequence}")
 
 
+def dismissing_incidents(suite: Suite, server: Restorable) -> None:
+    def open_problems() -> list[str]:
+        return sorted(row["problem"] for row in server.call("GET", "/v1/incidents?monitor=strict")["incidents"])
+
+    with suite.check("problems that only a monitor sees are dismissed, also if later runs have them"):
+        rule = ("--query", "script:Strict", "--failed-query", "unique_id:bad*", "--max-duration", "1s")
+        run(server, "monitor", "create", "strict", *rule, "--every", "1s", "--grace", "1s")
+        for number in range(2):
+            abandoned: dict[str, Any] = finished(f"open{number}", "Strict", "ok") | {"notes": []}
+            del abandoned["stop_time"]
+            record(server, abandoned, finished(f"bad{number}", "Strict", "ok"))
+        limit: datetime = datetime.now(UTC) + timedelta(seconds=1)
+        kinds: list[str] = ["failing", "hung", "overdue"]
+        until(lambda: datetime.now(UTC) > limit and open_problems() == kinds, TIMEOUT, "the incidents open")
+        equal(problems(server, "Strict"), [[]], "the overview's problems")
+        contains(run(server, "scripts", "dismiss", "Strict"), *(f"dismissed: {kind}" for kind in kinds))
+        until(lambda: not open_problems(), TIMEOUT, "the incidents close")
+        contains(run(server, "scripts", "dismiss", "Strict", code=1), "has no problem")
+        contains(run(server, "scripts", "dismiss", "Strict", "--undo"), "no longer dismissed: hung")
+        run(server, "monitor", "delete", "strict")
+
+
 def erasing(suite: Suite, server: Restorable) -> None:
     erase = ("erase", "--search", "mustermann", "--at-most", "1", "--reason", "request 12", "--wait")
     with suite.check("an erasure names the monitor that quotes its text, and erases the records after it"):
@@ -238,7 +260,7 @@ def surviving(suite: Suite, server: Restorable) -> None:
 def main() -> int:
     suite = Suite()
     with restorable() as server:
-        for checks in (defining, refusing, reaching, dismissing, erasing, surviving):
+        for checks in (defining, refusing, reaching, dismissing, dismissing_incidents, erasing, surviving):
             checks(suite, server)
     return int(suite.finish())
 

@@ -234,6 +234,8 @@ def check_page(suite: Suite, server: Server, runs: list[Run]) -> None:
         )["failures"]
         found = [(g["message"][:9], g["count"], NOW - datetime.fromisoformat(g["first"])) for g in groups]
         equal(found, [("Error 301", 3, 25 * HOUR), ("Error 401", 1, 4 * HOUR)], "the groups")
+        equal([group.get("varies") for group in groups], [True, None], "whether messages differ")
+        holds("at 01:15 (and similar)" in command(server, "scripts", "show", "Import"), "the command")
     with suite.check("bad parameters are named, and an unknown script is not found"):
         for query in (
             *("?days=0", "?days=401", "?limit=1001", "?offset=-1", "?problem=late", "?format=csv"),
@@ -304,6 +306,40 @@ def check_changes(suite: Suite, server: Server, runs: list[Run]) -> None:
         )
 
 
+def check_endings(suite: Suite, server: Server) -> None:
+    def row_after(script: str, *revisions: dict[str, object]) -> Any:
+        """Of a script with quick runs, and then one that started three hours ago."""
+        server.append([Run(script, NOW - (3 + number**3) * HOUR).event() for number in range(1, 7)])
+        for revision in revisions:
+            server.append([Run(script, NOW - 3 * HOUR, None).event() | revision])
+        row: Any = get(server, search=script)["scripts"][0]
+        return row["problems"], row["last_run"]["outcome"], row["last_run"].get("duration_seconds")
+
+    stop: dict[str, object] = {"stop_time": (NOW - 3 * HOUR + timedelta(seconds=7)).isoformat()}
+    with suite.check("a run that a note ends as ok neither hangs nor has a duration"):
+        equal(row_after("Noted", {}, {"notes": [{"outcome": "ok"}]}), ([], "ok", None), "the row")
+        page: Any = get(server, "/detail", application="shop", file_name="Sales", script_name="Noted")
+        equal((page["hosts"][0]["p95_seconds"], page["script"]["p95_seconds"]), (10, 10), "the p95")
+    with suite.check("a start that arrives after its stop does not open the run again"):
+        equal(row_after("Late ok", stop, {}), ([], "ok", 7), "a success")
+        failure: dict[str, object] = stop | {"notes": ["error"]}
+        equal(row_after("Late failure", failure, {}), (["failing"], "failed", 7), "a failure")
+    with suite.check("another run with the same start does not end an open one"):
+        equal(row_after("Twins", stop | {"unique_id": "twin"}, {}), (["hung"], "running", None), "the row")
+
+
+def check_schedules(suite: Suite, server: Server) -> None:
+    with suite.check("of several schedules a row has the one that is due first, unless that is dismissed"):
+        for host, age in (("old", 3.5), ("first", 0.6), ("second", 0.2)):
+            server.append([Run("Spread", NOW - (age + n) * HOUR, host=host).event() for n in range(240)])
+        row: Any = get(server, search="Spread")["scripts"][0]
+        equal((row["schedule"]["host_name"], row["schedule_count"]), ("old", 3), "the overdue host")
+        message: str = row["details"][0]["message"]
+        holds(message.startswith("3 runs on old have not been recorded. The first was due 2 h"), message)
+        command(server, "scripts", "dismiss", "Spread")
+        holds(" on first, and 2 more" in command(server, "scripts"), "the next host")
+
+
 def post(server: Server, runs: list[Run]) -> None:
     server.call("POST", "/api/v1/applications/create", {"slug": "shop", "time_zone": SHOP_ZONE})
     server.call("POST", "/api/v1/applications/create", {"slug": "depot"})
@@ -328,10 +364,13 @@ def main() -> int:
         check_page(suite, server, runs)
         check_command(suite, server)
         check_changes(suite, server, runs)
+        check_endings(suite, server)
+        check_schedules(suite, server)
     with suite.check("without columns the rows are the same"), serving("--columns", "off") as server:
         post(server, runs)
         compare_overview(server, runs, "Europe/Vienna", 70)
         equal(names(get(server, problem="overdue")), ["Announcer", "Nightly"], "the overdue scripts")
+        check_endings(suite, server)
     return int(suite.finish())
 
 

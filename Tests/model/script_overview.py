@@ -1,6 +1,7 @@
 """The scripts overview: its rows, their counts by day, their last runs, and which scripts are failing."""
 
 import collections
+import dataclasses
 import itertools
 from datetime import date, timedelta
 from typing import Any
@@ -10,7 +11,7 @@ import horizon
 import texts
 import times
 from conditions import Query
-from model import Entry, Model
+from model import Entry, Model, Reader
 from searches import matches
 from violations import expect, expect_status
 from watching import has_failed, is_dismissed
@@ -33,10 +34,34 @@ def is_beyond_limits(given: dict[str, Any]) -> bool:
     return bool(is_long or given.get("days", 1) > 400 or given.get("limit", 1) > rows)
 
 
+def end_reopened_runs(model: Model, reader: Reader, runs: list[Entry]) -> list[Entry]:
+    """A superseded revision that had ended gives its outcome to the next open run with its start."""
+
+    def place(entry: Entry) -> tuple[object, ...]:
+        return (*(entry.row[name] for name in (*KEY, "host_name")), entry.start)
+
+    by_sequence: dict[int, Entry] = {run.sequence: run for run in runs}
+    for old in sorted(model.revisions(), key=lambda entry: -entry.sequence):
+        if old.state != "live" or old.sequence in by_sequence or not old.is_visible_to(reader):
+            continue
+        if old.duration is None and old.row["outcome"] != "ok":
+            continue
+        reopened: list[int] = [
+            sequence
+            for sequence, run in by_sequence.items()
+            if sequence > old.sequence and run.row["outcome"] == "running" and place(run) == place(old)
+        ]
+        if reopened:
+            run: Entry = by_sequence[min(reopened)]
+            by_sequence[run.sequence] = dataclasses.replace(run, row=run.row | {"outcome": old.row["outcome"]})
+    return list(by_sequence.values())
+
+
 def find_scripts(world: Any, read: Any, now: int) -> dict[Key, list[Entry]]:
     """The runs of each script that the read finds, in the order of their starts."""
     scripts: dict[Key, list[Entry]] = collections.defaultdict(list)
-    for entry in sorted(matches(world.model, read.reader, Query()), key=lambda entry: entry.start):
+    newest: list[Entry] = matches(world.model, read.reader, Query())
+    for entry in sorted(end_reopened_runs(world.model, read.reader, newest), key=lambda entry: entry.start):
         is_wanted: bool = read.given.get("application") in (None, entry.row["application"])
         if is_wanted and EARLIEST_START <= entry.start < now + 26 * times.HOUR:
             scripts[tuple(entry.row[name] for name in KEY)].append(entry)
@@ -60,7 +85,7 @@ def judged_runs(runs: list[Entry], now: int) -> list[Entry]:
 def is_failing(model: Model, runs: list[Entry], now: int) -> bool:
     """Runs that start more than a minute from now are not judged yet."""
     begun: list[Entry] = [run for run in judged_runs(runs, now) if run.start < now + times.MINUTE]
-    ended: list[Entry] = [run for run in begun if run.duration is not None or run.row["outcome"] == "failed"]
+    ended: list[Entry] = [run for run in begun if run.row["outcome"] != "running"]
     return any(not is_dismissed(model, run) for run in itertools.takewhile(has_failed, reversed(ended)))
 
 

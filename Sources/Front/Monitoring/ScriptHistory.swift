@@ -5,7 +5,8 @@ package import Records
 package struct HostHistory: Equatable, Sendable {
     package let hostName: [UInt8]
     /// The newest revision of each, in ascending order of starts and then of sequences. All have a start.
-    /// Between the first and the last none is missing.
+    /// Between the first and the last none is missing. One whose start arrived after its stop has the
+    /// duration and the result of that stop.
     package var runs: [CountedRun]
     /// What the last run announced with `next_due`.
     package var nextDue: Timestamp?

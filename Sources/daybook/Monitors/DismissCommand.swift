@@ -9,8 +9,9 @@ enum DismissCommand {
             words: ["scripts", "dismiss"], operands: "NAME", operandCount: 1,
             summary: "dismiss a script's present problems",
             details: """
-                NAME is the script's whole name. A problem of a later run is shown again; a
-                slowdown stays dismissed for \(Dismissal.slowdownDays) days.
+                NAME is the script's whole name. Its open incidents count as problems too, if you
+                may list them. A problem of a later run is shown again; a slowdown stays dismissed
+                for \(Dismissal.slowdownDays) days.
                 """,
             flags: Flag.connection + [
                 .value("problem", "PROBLEM", "only failing, overdue, hung or slower"),
@@ -50,13 +51,17 @@ enum DismissCommand {
         guard overview.isTrue("complete", overview.document.root) else {
             throw CommandFailure(.notReady, "not all runs could be read, so nothing was changed")
         }
-        let script: Script = readScript(row, overview, details: isUndo ? "dismissed" : "details")
+        var script: Script = readScript(row, overview, details: isUndo ? "dismissed" : "details")
+        let incidents: ScriptIncidents = ScriptIncidents(row, of: overview, requests)
+        let monitored: [String: UInt64]? = try incidents.newestRuns(wereDismissed: isUndo)
+        script.newestRuns.merge(monitored ?? [:]) { max($0, $1) }
         let problems: [String] = slugs.filter { script.newestRuns[$0] != nil && $0 == wanted ?? $0 }
         guard !problems.isEmpty else {
             let kind: String = (isUndo ? "dismissed problem" : "problem to dismiss")
             let named: String = wanted.map { " of the kind \($0)" } ?? ""
+            let caveat: String = monitored == nil ? " (its incidents could not be listed)" : ""
             throw CommandFailure(
-                .refused, "\(script.name) in \(script.place) has no \(kind)\(named)")
+                .refused, "\(script.name) in \(script.place) has no \(kind)\(named)\(caveat)")
         }
         for problem in problems {
             let body: [UInt8] = body(script, problem, isUndo: isUndo)

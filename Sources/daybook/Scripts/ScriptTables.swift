@@ -102,8 +102,10 @@ struct ScriptTables {
         guard !groups.isEmpty else { return "" }
         var table: Table = Table([("FAILURES", .right), ("LAST", .left), ("LAST MESSAGE", .left)])
         for group in groups {
+            let similar: String = response.isTrue("varies", group) ? " (and similar)" : ""
             table.append([
-                response.text("count", group), time("last", group), response.text("message", group),
+                response.text("count", group), time("last", group),
+                response.text("message", group) + similar,
             ])
         }
         let read: String = response.text("failures_read", root)
@@ -162,8 +164,11 @@ struct ScriptTables {
     private func schedule(of object: Int) -> String {
         guard let schedule = response.member("schedule", object) else { return "-" }
         let zone: String = response.text("time_zone", schedule)
+        let count: Int = Int(response.text("schedule_count", object)) ?? 1
+        let others: String =
+            count > 1 ? " on \(response.text("host_name", schedule)), and \(count - 1) more" : ""
         return response.text("summary", schedule)
-            + (zone == response.text("time_zone", root) ? "" : " (\(zone))")
+            + (zone == response.text("time_zone", root) ? "" : " (\(zone))") + others
     }
 
     private func texts(_ name: StaticString, _ object: Int) -> [String] {

@@ -81,6 +81,28 @@ struct ObservedScheduleTests {
         #expect(due.map { $0 >= WrittenRuns.time("2027-02-22T00:00+01:00") } ?? (days < 5))
     }
 
+    @Test(arguments: [300, 3_600], 2...6)
+    func `a new script that has run into its first Sunday is due all Sunday`(step: Int, days: Int)
+        throws
+    {
+        let last: Int = WrittenRuns.seconds("2027-02-21T08:00+01:00")
+        let runs: [CountedRun] = stride(
+            from: last - days * WrittenRuns.day, through: last, by: step
+        )
+        .map { WrittenRuns.run($0) }
+        #expect(try nextDue(runs) == WrittenRuns.time(last + step))
+    }
+
+    @Test(arguments: [3, 4, 5, 7], [45, 75, 105, 135])
+    func `runs on the first days of each month are not due in the rest of it`(
+        count: Int, days: Int
+    ) throws {
+        let runs: [CountedRun] = try WrittenRuns.runs(
+            "0 3 1-\(count) * *", in: vienna, days: days, until: "2027-02-14T12:00Z")
+        let due: Timestamp? = try nextDue(runs)
+        #expect(due == nil || due == WrittenRuns.time("2027-03-01T03:00+01:00"))
+    }
+
     @Test func `either hour is accepted until runs show which clock they follow`() throws {
         let before: [CountedRun] = try WrittenRuns.runs("0 5 * * *", until: "2027-03-27T12:00Z")
         #expect(try nextDue(before) == WrittenRuns.time("2027-03-28T07:00+02:00"))

@@ -10,10 +10,13 @@ package import Records
 /// Reads the recent runs of every script. Ask `question` and feed `take` until `isOver`.
 ///
 /// The first pass lists the runs of the last days, and counts the earlier ones. Further passes fetch what
-/// rare and stopped scripts lack. Then the last runs that announce a `next_due` are read.
+/// rare and stopped scripts lack. If runs look open, one pass finds those that have ended all the same.
+/// Then the last runs that announce a `next_due` are read.
 package struct HistoryReader: Sendable {
     private enum Step {
         case runs
+        /// Finds the runs that a note or an earlier revision has ended, which nodes list as running.
+        case endings
         /// Finds the last runs whose notes mention `next_due`, because reading a record costs its whole entry.
         case announcements
         case records
@@ -73,6 +76,11 @@ package struct HistoryReader: Sendable {
             wanted = EventFilter()
             wanted.reach = filter.reach
             wanted.search = TextCondition(term: RunNotes.nextDueName, in: .notes)
+        } else if step == .endings {
+            wanted = EventFilter()
+            wanted.reach = filter.reach
+            wanted.since = selection.periods.lazy.map(\.starts.lowerBound).min()
+            wanted.require(.any([.term(.finished), .term(.outcome(.ok))]))
         }
         let plausible: Range<Timestamp> = window.plausibleStarts
         let latest: Timestamp =
@@ -100,6 +108,8 @@ package struct HistoryReader: Sendable {
         for part in parts {
             if step == .runs {
                 series.add(part, since: selection.since)
+            } else if step == .endings {
+                series.endRuns(by: part)
             } else {
                 for run in part.runs where lastRuns[run.sequence] != nil {
                     lastRuns[run.sequence] = true
@@ -110,6 +120,8 @@ package struct HistoryReader: Sendable {
         guard slice.head.next <= from else { return }
         if step == .runs {
             endPass()
+        } else if step == .endings {
+            findAnnouncements()
         } else {
             read(lastRuns.filter(\.value).map(\.key))
         }
@@ -138,7 +150,7 @@ package struct HistoryReader: Sendable {
             series.all[index].earlierCount = 0
             series.all[index].lastEarlierStart = .absent
         }
-        guard !selection.periods.isEmpty else { return findAnnouncements() }
+        guard !selection.periods.isEmpty else { return findEndings() }
         passCount += 1
         until = end
     }
@@ -167,10 +179,24 @@ package struct HistoryReader: Sendable {
         return since < one.since && plausible.lowerBound < one.since ? since..<one.since : nil
     }
 
-    // MARK: Announcements
+    // MARK: Endings and announcements
+
+    private mutating func findEndings() {
+        series.sort()
+        for one in series.all {
+            guard let first = one.runs.first(where: \.isOpen),
+                let last = one.runs.last(where: \.isOpen)
+            else { continue }
+            let starts: Range<Timestamp> =
+                first.startedAt..<last.startedAt.advanced(byMicroseconds: 1)
+            selection.periods.append(.init(series: one.key, starts: starts))
+        }
+        guard !selection.periods.isEmpty else { return findAnnouncements() }
+        (step, until) = (.endings, end)
+    }
 
     private mutating func findAnnouncements() {
-        series.sort()
+        selection.periods = []
         for one in series.all {
             guard let last = one.runs.last else { continue }
             lastRuns[last.sequence] = false

@@ -23,9 +23,12 @@ package struct RunRecord: Equatable, Sendable {
         key = ScriptKey(record, in: bytes)
         hostName = bytes.copy(record.hostName)
         uniqueID = bytes.copy(record.uniqueID)
+        let duration: UInt64 = CountedRun.duration(of: record)
+        let isEndedByNote: Bool = duration == CountedRun.running && decision.outcome == .ok
         run = CountedRun(
             sequence: sequence, startedAt: record.startedAt,
-            duration: CountedRun.duration(of: record), isFailed: decision.outcome == .failed)
+            duration: isEndedByNote ? CountedRun.withoutDuration : duration,
+            isFailed: decision.outcome == .failed)
         outcome = decision.outcome
         nextDue = notes.nextDue(after: record.startedAt)
         failureMessage =

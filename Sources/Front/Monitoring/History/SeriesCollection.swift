@@ -35,6 +35,9 @@ struct SeriesCollection: Sendable {
         var oldestKept: CountedRun?
     }
 
+    /// Runs with the same start among which an earlier revision looks for its open run.
+    private static let sameStartLimit: Int = 64
+
     private let limits: HistoryLimits
     private var indexes: [RevisionKey: Int] = [:]
     private var nameBytes: Int = 0
@@ -97,6 +100,25 @@ struct SeriesCollection: Sendable {
         all[index].runs.sort { $1.precedes($0) }
         all[index].runs = Array(all[index].runs.prefix(seriesRuns))
         all[index].oldestKept = all[index].runs.last
+    }
+
+    /// Ends open runs by `part`, which has revisions that are finished or `ok`. The runs must be sorted.
+    ///
+    /// One that is not among the runs was superseded. It ends the next open run with its start, because
+    /// a start that arrives after its stop does not open the run again.
+    mutating func endRuns(by part: RunSeries) {
+        guard let index = indexes[part.key] else { return }
+        for ending in part.runs.sorted(by: { $0.sequence > $1.sequence }) {
+            let first: Int = all[index].runs.firstIndex(whereRising: { !$0.precedes(ending) })
+            guard first < all[index].runs.count else { continue }
+            let isNewest: Bool = all[index].runs[first].sequence == ending.sequence
+            let open: Int? = all[index].runs[first...].prefix(isNewest ? 1 : Self.sameStartLimit)
+                .firstIndex { $0.isOpen && $0.start == ending.start }
+            guard let open else { continue }
+            all[index].runs[open].isFailed = ending.isFailed
+            all[index].runs[open].duration =
+                ending.hasStopped ? ending.duration : CountedRun.withoutDuration
+        }
     }
 
     mutating func sort() {

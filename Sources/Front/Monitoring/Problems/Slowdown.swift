@@ -51,7 +51,7 @@ struct Slowdown {
 
     /// Whether a run is nearer to the recent median than to the usual one, as a ratio.
     func isSlow(_ run: CountedRun) -> Bool {
-        run.hasSucceeded
+        run.isTimedSuccess
             && Double(run.duration) / Double(max(usual, 1)) >= Double(recent)
                 / Double(max(run.duration, 1))
     }
@@ -60,7 +60,7 @@ struct Slowdown {
     func firstRun(among runs: [CountedRun]) -> CountedRun? {
         var (lead, best): (Int, Int) = (0, .min)
         var first: CountedRun?
-        for run in runs.reversed() where run.hasSucceeded {
+        for run in runs.reversed() where run.isTimedSuccess {
             lead += isSlow(run) ? 1 : -1
             if lead > best, isSlow(run) { (best, first) = (lead, run) }
         }
@@ -70,7 +70,7 @@ struct Slowdown {
     private static func durations(_ runs: ArraySlice<CountedRun>) -> [UInt64] {
         var durations: [UInt64] = []
         durations.reserveCapacity(runs.count)
-        for run in runs where run.hasSucceeded { durations.append(run.duration) }
+        for run in runs where run.isTimedSuccess { durations.append(run.duration) }
         return durations
     }
 

@@ -1,13 +1,6 @@
 import PeerWire
 import Records
 
-extension CountedRun {
-    var hasStopped: Bool { duration != Self.running }
-    /// A run whose notes say that it failed has ended, with or without a stop.
-    var isOpen: Bool { !hasStopped && !isFailed }
-    var hasSucceeded: Bool { hasStopped && !isFailed }
-}
-
 /// How long runs take, and after how long an open one hangs.
 struct UsualDurations {
     /// Finished runs below which no run counts as hung.
@@ -44,7 +37,7 @@ struct UsualDurations {
         p95 = finished.percentile(95)
         // Quick failures must not make the usual runs look long.
         if recent.reduce(0, { $0 + $1.count(where: \.isFailed) }) * 10 > finished.count {
-            succeeded = recent.flatMap { $0.lazy.filter(\.hasSucceeded).map(\.duration) }
+            succeeded = recent.flatMap { $0.lazy.filter(\.isTimedSuccess).map(\.duration) }
         }
         let total: Int = recent.reduce(0) { $0 + $1.count }
         let sendsStops: Bool =

@@ -41,7 +41,7 @@ package struct ObservedSchedule: Equatable, Sendable {
     init?(_ runs: ArraySlice<CountedRun>, zone: ZoneRules) {
         guard runs.count >= Attendance.leastHits, let times = RunTimes(runs),
             times.count >= Attendance.leastHits, !Self.hasJustResumed(times),
-            let fit = Self.bestFit(times, zone: zone)
+            let fit = Self.lastingFit(times, zone: zone)
         else { return nil }
         (pattern, graceSeconds, lastStart) = (fit.pattern, fit.graceSeconds, times.last)
         abandonedAfter = fit.abandonedAfter.map(times.run)
@@ -89,6 +89,31 @@ package struct ObservedSchedule: Equatable, Sendable {
             }
     }
 
+    /// The best fit, unless it explains only what happens within a few short bursts.
+    private static func lastingFit(_ times: RunTimes, zone: ZoneRules) -> PatternFit? {
+        guard let fit = bestFit(times, zone: zone) else { return nil }
+        guard let pause = pauseBetweenBursts(times),
+            let due = fit.pattern.nextDue(afterRunAt: times.last), 2 * (due - times.last) < pause
+        else { return fit }
+        return MonthlySearch.fit(times, zone: zone)
+    }
+
+    /// The shortest pause, if the runs came in several bursts of some days with far longer pauses between.
+    private static func pauseBetweenBursts(_ times: RunTimes) -> Int? {
+        var lengths: [Int] = [0]
+        var pause: Int = .max
+        for (earlier, later) in zip(times.starts, times.starts.dropFirst()) {
+            if later - earlier > 2 * Seconds.week {
+                pause = min(pause, later - earlier)
+                lengths.append(0)
+            } else {
+                lengths[lengths.count - 1] += later - earlier
+            }
+        }
+        let burstCount: Int = lengths.count(where: { $0 > Seconds.day / 2 })
+        return burstCount >= 2 && lengths.allSatisfy({ 2 * $0 < pause }) ? pause : nil
+    }
+
     private static func bestFit(_ times: RunTimes, zone: ZoneRules) -> PatternFit? {
         var best: PatternFit? =
             fit(times, from: 0, zone: zone) ?? MonthlySearch.fit(times, zone: zone)
@@ -110,6 +135,14 @@ package struct ObservedSchedule: Equatable, Sendable {
     /// Times of day win over an interval, unless they differ by weekday, as those of 7 hours do, or drift.
     private static func fit(_ times: RunTimes, from first: Int, zone: ZoneRules) -> PatternFit? {
         guard times.last - times.starts[first] > Seconds.day else { return nil }
+        // Less than a week cannot tell weekdays apart, but can show that frequent runs never pause.
+        if first == 0, times.last - times.starts[0] < Seconds.week,
+            let steady = IntervalSearch.fit(times, from: 0, isShortened: false, zone: zone),
+            case .interval(let pattern) = steady.pattern, pattern.quiet == nil,
+            pattern.period <= Seconds.hour
+        {
+            return steady
+        }
         let weekly: PatternFit? = WeeklySearch.fit(
             times, from: first, isShortened: first > 0, zone: zone)
         if let weekly, case .weekly(let pattern) = weekly.pattern, !weekly.isOutdated,

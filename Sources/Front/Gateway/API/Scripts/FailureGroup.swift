@@ -7,6 +7,8 @@ struct FailureGroup {
     let newest: RunRecord
     private(set) var firstStart: Timestamp
     private(set) var count: Int
+    /// Not all of them have the message of the newest.
+    private(set) var varies: Bool = false
 
     /// The largest group first, and of equal ones that with the newer run. `records` have the newest first.
     static func groups(of records: [RunRecord]) -> [FailureGroup] {
@@ -16,6 +18,9 @@ struct FailureGroup {
             let pattern: String = FailurePattern.of(record.failureMessage ?? "")
             if let index = indexes[pattern] {
                 groups[index].count += 1
+                if record.failureMessage != groups[index].newest.failureMessage {
+                    groups[index].varies = true
+                }
                 groups[index].firstStart = record.run.startedAt
             } else {
                 indexes[pattern] = groups.count

@@ -20,7 +20,9 @@ enum FindingText {
             return "\(failed): \(failureMessage)"
         case .overdue:
             let late: String = age(of: cause.dueAt ?? finding.since, now: now)
-            return "A run that was due\(host) \(late) ago has not been recorded."
+            return cause.count > 1
+                ? "\(cause.count) runs\(host) have not been recorded. The first was due \(late) ago."
+                : "A run\(host) has not been recorded. It was due \(late) ago."
         case .hung:
             let open: String = "A run\(host) has been open for \(age(of: finding.since, now: now))."
             return cause.usualMicroseconds > 0 ? "\(open) Runs usually take \(usual)." : open

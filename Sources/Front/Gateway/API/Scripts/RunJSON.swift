@@ -24,9 +24,7 @@ enum RunJSON {
         _ run: CountedRun, of key: ScriptKey, on hostName: [UInt8], _ record: RunRecord?,
         to output: inout [UInt8]
     ) {
-        let isFinished: Bool = run.duration != CountedRun.running
-        let outcome: EventOutcome =
-            record?.outcome ?? (run.isFailed ? .failed : isFinished ? .ok : .running)
+        let outcome: EventOutcome = run.isFailed ? .failed : run.isOpen ? .running : .ok
         var object: JSONObjectWriter = JSONObjectWriter(to: &output)
         object.member("sequence", run.sequence.value, to: &output)
         if let record { object.member("unique_id", ScriptJSON.text(record.uniqueID), to: &output) }
@@ -35,7 +33,7 @@ enum RunJSON {
         object.member("script_name", ScriptJSON.text(key.scriptName), to: &output)
         object.member("host_name", ScriptJSON.text(hostName), to: &output)
         object.member("start_time", RFC3339.text(run.startedAt), to: &output)
-        object.duration("duration_seconds", isFinished ? run.duration : nil, to: &output)
+        object.duration("duration_seconds", run.hasStopped ? run.duration : nil, to: &output)
         object.member("outcome", outcome.name, to: &output)
         object.close(to: &output)
     }

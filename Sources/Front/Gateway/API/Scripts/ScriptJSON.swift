@@ -40,7 +40,7 @@ struct ScriptJSON {
             .required("runs_by_day", .array(.integer())),
             .required("failures_by_day", .array(.integer())), .optional("median_seconds", .number),
             .optional("p95_seconds", .number), .optional("schedule", scheduleSchema),
-            .required("problems", .array(problemSchema)),
+            .optional("schedule_count", .integer()), .required("problems", .array(problemSchema)),
             .required("details", .array(findingSchema)), .optional("more_details", .integer()),
             .required("dismissed", .array(findingSchema)),
         ]))
@@ -70,6 +70,8 @@ struct ScriptJSON {
         object.duration("median_seconds", script.medianMicroseconds, to: &output)
         object.duration("p95_seconds", script.p95Microseconds, to: &output)
         Self.append(script.schedule, in: &object, to: &output)
+        let scheduleCount: Int = script.schedules.count(where: { $0 != nil })
+        if scheduleCount > 0 { object.member("schedule_count", UInt64(scheduleCount), to: &output) }
         object.member(
             "problems", ScriptProblem.allCases.filter(script.has).map(\.slug), to: &output)
         object.list("details", script.findings, to: &output) { append($0, of: script, to: &$1) }

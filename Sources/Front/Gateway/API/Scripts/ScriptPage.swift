@@ -22,7 +22,7 @@ struct ScriptPage: ScriptView {
     private static let failureSchema: Schema = .object([
         .required("message", .text()), .required("count", .integer()), .required("first", .time),
         .required("last", .time), .required("sequence", .integer()),
-        .required("unique_id", .text()),
+        .required("unique_id", .text()), .optional("varies", .flag),
     ])
 
     static let schema: Schema = .object([
@@ -141,8 +141,7 @@ struct ScriptPage: ScriptView {
     ) {
         object.member("runs", UInt64(runs.count), to: &output)
         object.member("failures", UInt64(runs.count(where: \.isFailed)), to: &output)
-        let running: UInt64 = CountedRun.running
-        let durations: [UInt64] = runs.map(\.duration).filter { $0 != running }.sorted()
+        let durations: [UInt64] = runs.filter(\.hasStopped).map(\.duration).sorted()
         guard !durations.isEmpty else { return }
         object.duration("median_seconds", durations[(durations.count - 1) / 2], to: &output)
         object.duration("p95_seconds", durations[(durations.count * 95 - 1) / 100], to: &output)
@@ -151,6 +150,7 @@ struct ScriptPage: ScriptView {
     private static func append(_ group: FailureGroup, to output: inout [UInt8]) {
         var object: JSONObjectWriter = JSONObjectWriter(to: &output)
         object.member("message", group.newest.failureMessage ?? "", to: &output)
+        if group.varies { object.member("varies", true, to: &output) }
         object.member("count", UInt64(group.count), to: &output)
         object.member("first", RFC3339.text(group.firstStart), to: &output)
         object.member("last", RFC3339.text(group.newest.run.startedAt), to: &output)

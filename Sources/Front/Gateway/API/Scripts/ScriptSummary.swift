@@ -34,6 +34,8 @@ struct ScriptSummary: Sendable {
     private(set) var dismissed: [Finding] = []
     /// Findings that are not dismissed, and had no room in `findings`.
     private(set) var unlistedCount: Int = 0
+    /// Those whose `overdue` is dismissed.
+    private var retiredHosts: Set<[UInt8]> = []
     /// False if this gateway does not know the application's time zone. Then no schedule is judged.
     let knowsZone: Bool
 
@@ -82,6 +84,7 @@ struct ScriptSummary: Sendable {
                     open.append(finding)
                 }
             }
+            if problem == .overdue { retiredHosts = Set(covered.map(\.hostName)) }
             findings += open.prefix(Self.findingLimit)
             dismissed += covered.prefix(Self.findingLimit)
             unlistedCount += max(open.count - Self.findingLimit, 0)
@@ -100,8 +103,13 @@ struct ScriptSummary: Sendable {
         }
     }
 
-    /// Of the hosts that have one, that of the host with the latest run.
-    var schedule: Schedule? { hostsByLastRun.compactMap { schedules[$0] }.first }
+    /// The one that is due first. A host whose missed run was dismissed counts only if there is no other.
+    var schedule: Schedule? {
+        let all: [Schedule] = hostsByLastRun.compactMap { schedules[$0] }
+        let expected: [Schedule] = all.filter { !retiredHosts.contains($0.hostName) }
+        let never: Timestamp = Timestamp(microseconds: .max)
+        return expected.min { ($0.nextDue ?? never) < ($1.nextDue ?? never) } ?? all.first
+    }
 
     /// The runs whose records its row shows.
     var shownRuns: [Sequence] { [lastRun.run.sequence] + (findings + dismissed).map(shownRun) }

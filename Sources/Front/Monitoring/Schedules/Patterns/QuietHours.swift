@@ -3,6 +3,8 @@ struct QuietHours: Equatable, Sendable {
     static let quarter: Int = 900
     private static let perDay: Int = 96
     private static let perWeek: Int = 672
+    /// A script that has never paused, and has run for so many quarters of a weekend, runs all of it.
+    private static let convincingWeekend: Int = 28 * 4
 
     private let clock: WallClock
     /// From Sunday at midnight. Not all are quiet.
@@ -13,6 +15,10 @@ struct QuietHours: Equatable, Sendable {
     /// nil if there are none. `pauses` are the times, within `history`, in which runs were lacking.
     init?(history: Range<Int>, pauses: [Range<Int>], clock: WallClock) {
         let seen: [Int] = Self.counts([history], clock)
+        let weekend: Int = seen.indices.count {
+            seen[$0] > 0 && !Weekdays.workdays.contains($0 / Self.perDay)
+        }
+        guard !pauses.isEmpty || weekend < Self.convincingWeekend else { return nil }
         let paused: [Int] = Self.counts(pauses, clock)
         let onWorkdays: [Bool] = (0..<Self.perDay).map { (quarter: Int) -> Bool in
             let total: Int = (1...5).reduce(0) { $0 + paused[$1 * Self.perDay + quarter] }
