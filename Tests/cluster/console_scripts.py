@@ -86,6 +86,7 @@ def first_screen(suite: Suite, site: Site) -> None:
                     expect(page.locator(f"#count-{problem}")).to_be_in_viewport(ratio=1)
             rows = page.locator("#problems tr")
             expect(rows.locator(".who a")).to_have_text([script.name for script in PLANTED.values()])
+            expect(rows.first.locator(".who small")).to_contain_text(FAILING.application)
             expect(rows.last).to_be_in_viewport(ratio=1)
             expect(rows.nth(1)).to_contain_text("on fms-02")
             hung = next(run for run in site.runs if run.seconds is None)
@@ -223,6 +224,17 @@ def gaps(suite: Suite, site: Site) -> None:
     def without_zone(route: Route) -> None:
         route.fulfill(response=route.fetch(url=route.request.url.replace("Vienna", "Atlantis")))
 
+    def with_variety(route: Route) -> None:
+        report = route.fetch().json()
+        report["script"] |= {"host_count": 2, "schedule_count": 2}
+        report["failures"][0]["varies"] = True
+        route.fulfill(json=report)
+
+    with suite.check("one of several schedules or messages is marked as that"), site.page() as page:
+        page.route(REPORT, with_variety)
+        site.open(page, FAILING.address)
+        expect(page.locator(".key-figures")).to_contain_text("on fms-01, one of 2 schedules")
+        expect(page.locator("#failures td:first-child")).to_have_text([f"{LOCKED} and similar messages", MARKUP])
     with suite.check("incomplete data, a broken chart and an unknown zone are stated"), site.page() as page:
         replace(page, complete=False, expired={"recorded_through": "2020-01-01T12:00:00Z"})
         site.open(page, "#/scripts?application=planoorder")
@@ -282,6 +294,10 @@ def monitors(suite: Suite, site: Site, hook: Hook) -> None:
             page.goto(f"{site.url}#/monitors")
             expect(page.locator("main")).to_contain_text("There are no monitors")
             site.review(page, "monitors-empty")
+            page.get_by_role("button", name="New monitor").click()
+            page.get_by_label("Expected runs").select_option("cron")
+            expect(page.get_by_role("dialog").get_by_label("Time zone")).to_have_value("")
+            page.get_by_role("button", name="Cancel").click()
             create_monitor(site, page)
         with suite.check("a monitor is tested, and its incident opens and closes"):
             row.get_by_role("button", name="Test").click()
@@ -332,7 +348,25 @@ def monitors(suite: Suite, site: Site, hook: Hook) -> None:
             row.get_by_role("button", name="Delete").click()
             page.get_by_role("dialog").get_by_role("button", name="Delete").click()
             expect(page.locator("#monitors .who b")).to_have_text(["all-scripts"])
+        dismiss_incident(suite, site, page)
         not_evaluated(suite, page)
+
+
+def dismiss_incident(suite: Suite, site: Site, page: Page) -> None:
+    with suite.check("an open incident is dismissed"):
+        path = "/v1/incidents?monitor=all-scripts&state="
+
+        def has(state: str, ending: str | None) -> bool:
+            incidents = site.server.call("GET", path + state)["incidents"]
+            return any(row["problem"] == "failing" and row.get("ending") == ending for row in incidents)
+
+        until(lambda: has("open", None), 60, "the incident opens", 0.2)
+        page.reload()
+        page.get_by_role("button", name=f"Dismiss: {FAILING.name} (failed)").click()
+        site.review(page, "incident-dismiss")
+        page.get_by_role("dialog").get_by_role("button", name="Dismiss").click()
+        expect(page.locator("#said")).to_contain_text("The problem was dismissed")
+        until(lambda: has("closed", "dismissed"), 60, "the incident closes as dismissed", 0.2)
 
 
 def not_evaluated(suite: Suite, page: Page) -> None:

@@ -48,6 +48,9 @@ static const unsigned char dom_js[] = {
 static const unsigned char earlier_runs_js[] = {
 #embed "files/earlier-runs.js"
 };
+static const unsigned char erasure_matches_js[] = {
+#embed "files/erasure-matches.js"
+};
 static const unsigned char erasure_records_js[] = {
 #embed "files/erasure-records.js"
 };
@@ -229,6 +232,7 @@ static const struct daybook_console_file files[] = {
     FILE_OF(directory_js, "directory.js"),
     FILE_OF(dom_js, "dom.js"),
     FILE_OF(earlier_runs_js, "earlier-runs.js"),
+    FILE_OF(erasure_matches_js, "erasure-matches.js"),
     FILE_OF(erasure_records_js, "erasure-records.js"),
     FILE_OF(erasure_search_js, "erasure-search.js"),
     FILE_OF(erasure_js, "erasure.js"),

@@ -60,10 +60,18 @@ def event_holds(visit: Visit) -> None:
         expect(page.locator("#holds")).to_contain_text("No single event is held")
         equal(visit.server.call("GET", "/v1/holds")["holds"], [], "the holds")
         press(page, "Hold an event")
-        page.get_by_label("unique_id").fill("mistyped")
         page.get_by_label("Reason").fill("audit")
+        expect(page.get_by_label("Hold this id all the same")).to_be_hidden()
+        for wrong in ("mistyped", f"{name} "):
+            page.get_by_label("unique_id").fill(wrong)
+            press(page, "Hold")
+            expect(page.get_by_role("alert")).to_contain_text(f'No event was found with the unique_id "{wrong}"')
+        expect(page.get_by_role("dialog")).to_contain_text("begins or ends with a space")
+        visit.look(page, "hold-unknown")
+        equal(visit.server.call("GET", "/v1/holds")["holds"], [], "the holds before the box is ticked")
+        page.get_by_label("Hold this id all the same").check()
         press(page, "Hold")
-        expect(page.locator("#said")).to_contain_text("no event was found")
+        expect(page.locator("#holds")).to_contain_text(f'"{name} "')
 
 
 def case_holds(visit: Visit) -> None:
@@ -171,6 +179,18 @@ def by_query(visit: Visit) -> None:
         expect(page.locator("#files")).to_contain_text("but the text may remain elsewhere")
         visit.look(page, "erased-partly")
         equal(quoting_records(visit), 1, "the record that no preview showed")
+
+
+def inside_words(visit: Visit) -> None:
+    post(visit, "anna-1", "anna-2", notes=["customer Anna Berger."])
+    post(visit, "hanna", notes=[{"customer": "Hanna Bergers"}])
+    with visit.page(visit.server.token, "#/retention") as page:
+        preview(page, query='"anna berger"')
+        expect(page.locator("#matched li")).to_have_text(
+            ["Hanna Bergers in 1 event, such as hanna (inside a longer word)", "Anna Berger in 2 events, such as anna-1"]
+        )
+        expect(page.get_by_role("dialog")).to_contain_text("Text also matches inside words")
+        visit.look(page, "erase-inside")
 
 
 def failures(visit: Visit) -> None:
@@ -316,6 +336,7 @@ CHECKS = {
     "an event is erased only after its confirmation, and is called gone when no file has it": one_event,
     "a list erases what its preview showed, also if a hold is released meanwhile": listed_events,
     "a query previews what the command does, and erases no later event or record": by_query,
+    "a query's preview shows the words that matched, also longer ones": inside_words,
     "an invalid query, an incomplete preview and a lost response are named": failures,
     "an application's administrator erases there, and is told what was not searched": application_administrator,
     "a compaction removes what it previewed, and names a reader that lags": compaction,

@@ -156,6 +156,9 @@ def users(visit: Visit) -> None:
         press(page, "Make a token")
         expect(page.get_by_role("radio")).to_have_count(4)
         expect(page.get_by_label("Administer")).to_have_count(0)
+    visit.add_user("emil@example.com")
+    with visit.page(visit.log_in("emil@example.com"), "#/people") as page:
+        expect(page.get_by_role("heading", level=1)).to_have_text("You may not see this")
     role = {"application": "planox2", "slug": "support", "permissions": ["users/index", "users/update"]}
     visit.server.call("POST", "/api/v1/roles/create", role)
     visit.add_user("sam@example.com", roles=["planox2/support"])

@@ -56,7 +56,11 @@ class Site:
     def open(self, page: Page, address: str) -> datetime:
         """Shows a page about scripts, and returns the time of its report."""
         with page.expect_response(REPORT) as response:
-            page.goto(self.url + address)
+            # Going to the same address would load nothing until the page refreshes.
+            if page.url == self.url + address:
+                page.reload()
+            else:
+                page.goto(self.url + address)
         expect(page.locator("main > .old")).to_have_count(0)
         expect(page.locator(".page-head h1")).to_be_visible()
         return datetime.fromisoformat(response.value.json()["as_of"])

@@ -3,6 +3,7 @@
 import { ask, session, settings } from "./api.js";
 import { find, make, plural } from "./dom.js";
 import { doNotAnswer, notice, unreached } from "./outage.js";
+import { may } from "./session.js";
 import { spaceSection } from "./space.js";
 import { moment, whole } from "./time.js";
 
@@ -79,7 +80,7 @@ function retention({ policy, every_seconds: seconds, source, period_count: perio
  */
 function upkeep({ compaction, upgrade }) {
   const { run, pending_erasures: erasures, holds, case_holds: cases } = compaction ?? {};
-  return [run && `A compaction has done ${run.done_segments} of ${plural(run.segments, "segment")}.`, erasures && `${plural(erasures, "erasure")} still to be removed from the files.`,
+  return [run?.state === "under-way" && `A compaction has done ${run.done_segments} of ${plural(run.segments, "segment")}.`, erasures && `${plural(erasures, "erasure")} still to be removed from the files.`,
     holds && `${plural(holds, "hold")} in force.`, cases && `${plural(cases, "case hold")} in force.`,
     upgrade?.rules < upgrade?.newest_rules && upgrade.waits_for.length && `The upgrade waits: ${upgrade.waits_for.join("; ")}.`].filter(Boolean).join(" ");
 }
@@ -197,11 +198,11 @@ function tasks(cluster) {
   }
   for (const sink of cluster.sinks ?? []) {
     if (sink.skipped) found.push({ state: "warn", text: `The sink ${sink.name} has skipped events.`, command: `daybook sink skipped ${sink.name}` });
-    if (sink.state !== "delivering") found.push({ state: "warn", text: sink.state === "waiting" ? `No gateway delivers to the sink ${sink.name}.` : `The sink ${sink.name} is ${sink.state}${sink.reason ? `: ${sink.reason}` : ""}.`, href: "#/sinks", runbook: "a-sink-gets-no-events" });
+    if (sink.state !== "delivering") found.push({ state: "warn", text: sink.state === "waiting" ? `No gateway delivers to the sink ${sink.name}.` : `The sink ${sink.name} is ${sink.state}${sink.reason ? `: ${sink.reason}` : ""}.`, href: may("sinks/index") ? "#/sinks" : undefined, runbook: "a-sink-gets-no-events" });
   }
   if (cluster.retention?.suspended_by === "restore") found.push({ state: "warn", text: "Retention is suspended since the restore. Preview it, then confirm it.", command: "daybook retention set" });
   if (cluster.retention?.held_back) found.push({ state: "warn", text: "Retention is delayed. This happens after a clock jump or a long downtime.", command: "daybook status" });
-  const mail = cluster.mail ?? {};
+  const mail = (may("notifications/index") && cluster.mail) || {};
   if (mail.owed) found.push({ state: "warn", text: `${plural(mail.owed, "message")} waiting to be sent, the oldest since ${moment(mail.oldest_owed_at)}.`, href: "#/notifications", runbook: "mail-waits" });
   if (mail.unread_notifications) found.push({ state: "warn", text: `${plural(mail.unread_notifications, "unread notification")}.`, href: "#/notifications" });
   for (const doubt of cluster.doubted_settings ?? []) found.push({ state: "warn", text: `${doubt.message}.`, command: doubt.command });

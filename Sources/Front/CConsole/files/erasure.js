@@ -3,6 +3,7 @@
 import { ask } from "./api.js";
 import { readAuthority } from "./directory.js";
 import { make, offer, plural, say } from "./dom.js";
+import { matchedWords } from "./erasure-matches.js";
 import { recordsText, remainingTexts, searchRecords } from "./erasure-records.js";
 import { LIMITS, findByIDs, findByQuery, parseIDs } from "./erasure-search.js";
 import { errorText, field, isUncertain, notes, radios, reasonField, showFields } from "./forms.js";
@@ -37,14 +38,15 @@ const BATCH_IDS = 500;
 /** Lines of one list in the dialog. The rest is in the download. */
 const SHOWN_LINES = 100;
 
+const INSIDE_WORDS = 'Text also matches inside words, and in any case: "Anna Berger" finds "Hanna Bergers" too.';
 const OTHER_COPIES = "Exports, what sinks have delivered, and other copies outside the cluster are not reached. A backup follows with the next `daybook backup` into its directory.";
 
 /** @param {{ ids?: string, query?: string }} linked @param {AbortSignal} signal */
 export function erase(linked, signal) {
   const ids = make("label", null, `unique_ids, one a line, up to ${LIMITS.listed.toLocaleString("en")}`, make("textarea", { name: "ids", rows: 4, required: true, spellcheck: "false", class: "mono" }, linked.ids));
   const query = make("div", null, field("query", "Query", linked.query, { required: true, autocomplete: "off", placeholder: 'ada@example.com OR "Ada Lovelace"' }),
-    notes(["Each term may match a different revision, so this can find more than a search does.",
-      "A word matches only a whole unique_id. For a part of one, add `OR id:*text*`.",
+    notes([INSIDE_WORDS, "Each term may match a different revision, so this can find more than a search does.",
+      "Only a unique_id must match as a whole. For a part of one, add `OR id:*text*`.",
       "Text that is percent-encoded, in base64 or escaped twice is not found. Repeat the erasure with each spelling."], "soft"));
   const mode = radios("mode", "Which events", [{ value: "ids", title: "By unique_id", hint: "One event, or a list." },
     { value: "query", title: "By query", hint: "All events with a text, and the records of exports and reads that quote it." }], linked.query ? "query" : "ids");
@@ -73,6 +75,7 @@ async function preview(given, report, signal) {
     make("p", { id: "preview" }, make("b", null, plan.ids.length ? `${plural(plan.ids.length, "event")} would be erased` : "No event would be erased"),
       !plan.ids.length ? "." : query ? `, with all revisions (${revisions.toLocaleString("en")} matching).` : `, with ${plural(revisions, "revision")}.`, records && ` This would also erase ${records}.`),
     query && make("p", null, "Query: ", make("code", null, query)),
+    query && plan.ids.length > 0 && [make("p", { class: "warn" }, INSIDE_WORDS), await matchedWords(query, plan.ids, events, signal)],
     idList("Events that would be erased", plan.ids, true), idList("Under a legal hold, and not erased", plan.held, true), idList("Not found, or erased already", missing, false),
     records && lineList("Administrative records that would be erased", quotes?.records.map((row) => `${whole(row.recorded_at)}: ${row.action} by ${row.written_by} (sequence ${row.sequence})`) ?? []),
     notes([...previewWarnings(plan, cluster, authority), ...keptRecords(plan, plan.held.length > 0), ...quotes ? remainingTexts(quotes) : []], "warn"),

@@ -4,7 +4,7 @@ import { ask } from "./api.js";
 import { readApplications } from "./directory.js";
 import { make, plural, say } from "./dom.js";
 import { findByIDs } from "./erasure-search.js";
-import { errorText, field, formDialog, reasonField, sectionHead, select } from "./forms.js";
+import { checkbox, errorText, field, formDialog, reasonField, sectionHead, select } from "./forms.js";
 import { agreed, table } from "./lists.js";
 import { may } from "./session.js";
 import { fromField, moment, whole, zoneName } from "./time.js";
@@ -37,8 +37,8 @@ export async function holdsSection(button, signal) {
   const [holds, { case_holds: cases }] = await Promise.all([listHolds(signal), ask("/v1/case-holds", { signal })]);
   const list = make("div", { id: "holds" });
   const fill = (/** @type {number} */ most) => list.replaceChildren(table(["Event", "Reason", "Since", ""], holds.slice(0, most).map((hold) => [
-    make("a", { href: `#/event/${encodeURIComponent(hold.unique_id)}` }, hold.unique_id), hold.reason, moment(hold.since),
-    button("holds/delete", "Release", () => release("holds", hold.unique_id, `Release the hold on ${hold.unique_id}?`, "the event"))]), "No single event is held."),
+    make("a", { href: `#/event/${encodeURIComponent(hold.unique_id)}` }, idText(hold.unique_id)), hold.reason, moment(hold.since),
+    button("holds/delete", "Release", () => release("holds", hold.unique_id, `Release the hold on ${idText(hold.unique_id)}?`, "the event"))]), "No single event is held."),
   holds.length > most ? make("p", { class: "actions" }, make("button", { onclick: () => fill(holds.length) }, `Show all ${plural(holds.length, "hold")}`)) : "");
   fill(SHOWN_HOLDS);
   return [sectionHead("Holds on events", button("holds/create", "Hold an event", () => holdEvent(""))), list,
@@ -96,15 +96,40 @@ function countCell({ name }, signal) {
 }
 
 /** @param {string} id */
+function hasOuterSpace(id) { return id !== id.trim(); }
+
+/** @param {string} id in quotes if it has spaces that would not be seen */
+function idText(id) { return hasOuterSpace(id) ? `"${id}"` : id; }
+
+/**
+ * Why a hold may protect nothing. The server also takes one for an id that it does not know.
+ * @param {string} id @returns {Promise<string>} empty if the event exists
+ */
+async function doubtAbout(id) {
+  const unchecked = `It could not be checked whether an event has the unique_id "${id}".`;
+  if (!may("events/replay")) return `${unchecked} That needs the permission events/replay.`;
+  return findByIDs([id], () => {}).then((found) => (found.size ? "" : `No event was found with the unique_id "${id}".`), (error) => `${unchecked} ${errorText(error)}`);
+}
+
+/** @param {string} id */
 export function holdEvent(id) {
-  return formDialog("Hold an event", "Hold", [field("unique_id", "unique_id", id, { required: true, autocomplete: "off" }), reasonField()],
-    () => "Until the hold is released, no revision of the event is removed or erased. It brings back nothing that is already gone.",
+  let warnedID = "";
+  const consent = checkbox("anyway", "Hold this id all the same");
+  consent.hidden = true;
+  return formDialog("Hold an event", "Hold", [field("unique_id", "unique_id", id, { required: true, autocomplete: "off" }), reasonField(), consent],
+    (given) => (hasOuterSpace(String(given.get("unique_id"))) ? "This unique_id begins or ends with a space, which counts as part of it. The event without that space would not be held."
+      : "Until the hold is released, no revision of the event is removed or erased. It brings back nothing that is already gone."),
     async (given) => {
       const held = String(given.get("unique_id"));
+      const doubt = await doubtAbout(held);
+      if (doubt && (held !== warnedID || !given.has("anyway"))) {
+        warnedID = held;
+        consent.hidden = false;
+        /** @type {HTMLInputElement} */ (consent.firstElementChild).checked = false;
+        throw new Error(`${doubt} Nothing was held: correct the id, or tick the box.`);
+      }
       await ask("/v1/holds", { body: { unique_id: held, reason: given.get("reason") } });
-      // The server also takes a hold for an id that it does not know.
-      const found = may("events/replay") && await findByIDs([held], () => {}).catch(() => null);
-      say(found && !found.size ? `${held} is held, but no event was found with this unique_id. Check its spelling.` : `${held} is held`);
+      say(`${idText(held)} is held${doubt && `. ${doubt}`}`);
     });
 }
 

@@ -1,34 +1,67 @@
 // Incidents as rows of a table. They hold no text of events, so names come from their runs, while those exist.
 
-import { make, plural } from "./dom.js";
-import { problemBadge, timeElement, timeText } from "./problems.js";
+import { ask } from "./api.js";
+import { make, plural, say } from "./dom.js";
+import { formDialog, pause } from "./forms.js";
+import { PROBLEMS, problemBadge, timeElement, timeText } from "./problems.js";
 import { eventAddress } from "./rows.js";
-import { linkedRow, nameOf } from "./script-data.js";
-import { scriptAddress } from "./script-links.js";
-import { duration } from "./time.js";
+import { durationText, linkedRow, nameOf, placeOf, readReport } from "./script-data.js";
+import { identity, scriptAddress } from "./script-links.js";
+import { may } from "./session.js";
 
 /** @typedef {import("./api.js").Row} Row */
 
 /** @type {Record<string, string>} */
 const ENDINGS = { recovered: "Recovered", dismissed: "Dismissed", withdrawn: "Withdrawn", "monitor-changed": "Closed with a change of its monitor" };
 
-/** @param {string} id @param {string} label @param {Row[]} incidents */
-export function incidentTable(id, label, incidents) {
-  return make("table", { id, class: "dense problems", "aria-label": label }, make("tbody", null, incidents.map(incidentRow)));
+/** How long a dismissal waits for its incident to close. */
+const CLOSING_SECONDS = 5;
+
+/** @typedef {{ namesApplications: boolean, reload: () => Promise<void>, signal: AbortSignal }} Page */
+
+/** @param {string} id @param {string} label @param {Row[]} incidents @param {Page} page */
+export function incidentTable(id, label, incidents, page) {
+  return make("table", { id, class: "dense problems", "aria-label": label }, make("tbody", null, incidents.map((incident) => incidentRow(incident, page))));
 }
 
-/** @param {Row} incident */
-function incidentRow(incident) {
+/**
+ * Dismisses the problem of the incident's script. The monitor then closes the incident.
+ * @param {Row} incident @param {Page} page
+ */
+async function dismiss({ id, monitor, problem, run }, { reload, signal }) {
+  const lasting = problem === "slower" ? "It stays hidden for 28 days." : "It is reported again if a later run has it.";
+  const isDone = await formDialog(`Dismiss: ${run.script_name} (${PROBLEMS[problem].label.toLowerCase()})`, "Dismiss", [],
+    () => `This hides the script's problem for everybody, and from all monitors. ${lasting}`, async () => {
+      const last = problem === "hung" ? run : (await readReport("/v1/scripts/detail", identity(run), signal)).script.last_run;
+      await ask("/v1/scripts/dismiss", { body: { ...identity(run), problem, sequence: Math.max(last.sequence, run.sequence) } });
+    });
+  if (!isDone) return;
+  let isOpen = true;
+  for (let waited = 0; isOpen && waited < CLOSING_SECONDS; waited += 1) {
+    await pause(1000, signal);
+    const { incidents } = await ask(`/v1/incidents?state=open&monitor=${encodeURIComponent(monitor)}&limit=1&before=${id + 1}`, { signal });
+    isOpen = incidents[0]?.id === id;
+  }
+  say(isOpen ? "The problem was dismissed, but its incident is still open" : "The problem was dismissed, and its incident is closed");
+  await reload();
+}
+
+/** @param {Row} incident @param {Page} page */
+function incidentRow(incident, page) {
   const { run, closing_run: closing, closed_at: closedAt } = incident;
   const link = (/** @type {Row | undefined} */ target, /** @type {string} */ text) => (target ? [" · ", make("a", { href: eventAddress(target.unique_id) }, text)] : null);
   const cells = [
     make("td", { class: "kind" }, problemBadge(incident.problem)),
     make("td", { class: "who" }, run ? make("a", { href: scriptAddress(run), title: run.script_name }, nameOf(run.script_name)) : make("i", { class: "soft" }, "no run to show"),
-      make("small", null, `monitor ${incident.monitor}`)),
+      run && make("small", null, placeOf(run, page.namesApplications))),
     make("td", { class: "what" }, make("p", null, causeText(incident), make("small", null, "Opened ", timeElement(incident.opened_at), run ? [" · on ", nameOf(run.host_name)] : null,
       link(run, incident.problem === "overdue" ? "Open the last run" : "Open the run")))),
     make("td", { class: "state" }, closedAt ? [ENDINGS[incident.ending] ?? incident.ending, make("small", null, timeElement(closedAt), link(closing, "Closing run"))]
-      : make("small", null, incident.notified_at ? ["Message queued ", timeElement(incident.notified_at)] : "No message sent")),
+      : make("small", null, incident.notified_at ? ["Message queued ", timeElement(incident.notified_at)] : "No message sent"),
+      make("small", null, `monitor ${incident.monitor}`)),
+    !closedAt && may("scripts/dismiss") && may("audit_events_fmp/index") && make("td", { class: "act" }, run && make("button", {
+      class: "quiet", "data-key": `dismiss ${incident.id}`, "aria-label": `Dismiss: ${run.script_name} (${PROBLEMS[incident.problem]?.label.toLowerCase()})`, onclick: () => dismiss(incident, page),
+    }, "Dismiss")),
   ];
   return run ? linkedRow(`incident ${incident.id}`, eventAddress(run.unique_id), ...cells) : make("tr", null, cells);
 }
@@ -38,12 +71,12 @@ function incidentRow(incident) {
  * @param {Row} incident
  */
 function causeText({ problem, count, due_at: due, usual_seconds: usual, limit_seconds: limit, recent_seconds: recent }) {
-  const usually = usual ? ` It usually takes ${duration(usual)}.` : "";
-  const tooLong = limit ? `longer than its limit of ${duration(limit)}` : "much longer than usual";
+  const usually = usual ? ` It usually takes ${durationText(usual).replaceAll(" ", "\u00a0")}.` : "";
+  const tooLong = limit ? `longer than its limit of ${durationText(limit)}` : "much longer than usual";
   switch (problem) {
     case "failing": return count > 1 ? `${plural(count, "run")} in a row failed.` : "A run failed.";
     case "overdue": return count > 1 ? `${plural(count, "run")} in a row did not start${due ? `, the first due ${timeText(due)}` : ""}.` : `A run${due ? ` due ${timeText(due)}` : ""} did not start in time.`;
     case "hung": return `A run was open for ${tooLong}.${usually}`;
-    default: return recent ? `The median rose${usual ? ` from ${duration(usual)}` : ""} to ${duration(recent)}.` : `A run took ${tooLong}.${usually}`;
+    default: return recent ? `The median rose${usual ? ` from ${durationText(usual)}` : ""} to ${durationText(recent)}.` : `A run took ${tooLong}.${usually}`;
   }
 }

@@ -14,7 +14,7 @@ import { showPeople } from "./people.js";
 import { showRetention } from "./retention.js";
 import { showScript } from "./script.js";
 import { showScripts } from "./scripts.js";
-import { begin, isKnown, may } from "./session.js";
+import { begin, isKnown, may, who } from "./session.js";
 import { switchZone, zoneName } from "./time.js";
 import { beginVisit } from "./visits.js";
 import { showWelcome } from "./welcome.js";
@@ -102,7 +102,7 @@ async function fail(error, signal) {
   const isPassing = [0, 503].includes(refusal.status);
   const title = refusal.status === 403 ? "You may not see this" : refusal.status === 404 && location.hash.startsWith("#/event/") ? "There is no such event"
     : refusal.status === 429 ? "Too many requests" : refusal.status === 0 ? "Waiting for the server" : isPassing ? "Waiting for the cluster" : "That did not work";
-  const text = make("p", null, refusal.message);
+  const text = make("p", null, who().email ? refusal.message.replace(/^The token does not hold/, "You do not have") : refusal.message);
   find("main").replaceChildren(make("div", { class: "empty" }, make("h1", null, title), text,
     refusal.status === 403 && make("p", null, "An administrator can grant the permission on the People page."),
     refusal.requestID && make("p", null, "Request ", make("code", null, refusal.requestID)),
@@ -184,8 +184,10 @@ addEventListener("keydown", (event) => {
 });
 // What a button asked for and did not get is said, too.
 addEventListener("unhandledrejection", (event) => {
-  if (event.reason instanceof Refusal) event.preventDefault();
-  if (event.reason?.name !== "AbortError") say(String(event.reason?.message ?? event.reason));
+  // Leaving a page cancels its requests, which is no error.
+  const isCancelled = event.reason?.name === "AbortError";
+  if (isCancelled || event.reason instanceof Refusal) event.preventDefault();
+  if (!isCancelled) say(String(event.reason?.message ?? event.reason));
 });
 // The address behind # names the page, and stays.
 /** @type {HTMLElement} */ (document.querySelector(".skip")).onclick = (event) => { event.preventDefault(); find("main").focus(); };

@@ -2,7 +2,6 @@
 
 import { make } from "./dom.js";
 import { checkbox, showFields } from "./forms.js";
-import { currentZone } from "./time.js";
 
 /** @typedef {import("./api.js").Row} Row @typedef {import("./dom.js").Child} Child */
 
@@ -65,7 +64,7 @@ export function ruleFields(monitor) {
     labelled("Runs to watch", input("query", monitor.query, { class: "mono", placeholder: "all runs" }), "A query, such as script:Import* host:fm1"),
     make("div", { class: "fields-pair" }, labelled("Watch", select("per", GROUPINGS, monitor.per)), labelled("Expected runs", select("schedule", SCHEDULES, scheduleKind(monitor)))),
     onlyFor("cron", labelled("Cron expression", input("cron", monitor.cron, { class: "mono", required: true, placeholder: "30 2 * * 1-5" }), "Minute, hour, day, month, weekday."),
-      labelled("Time zone", input("time_zone", monitor.cron ? monitor.time_zone : currentZone(), { placeholder: "the application's" }))),
+      labelled("Time zone", input("time_zone", monitor.time_zone, { placeholder: "the application's" }))),
     onlyFor("interval", lengthField("interval_seconds", "A run at least every", monitor.interval_seconds, "")),
     onlyFor("observed cron interval", lengthField("grace_seconds", "A run may be late by", monitor.grace_seconds, "default"),
       labelled("Missed runs in a row", input("misses", monitor.misses ?? 1, { type: "number", min: 1, required: true }))),

@@ -69,7 +69,7 @@ export function previewParts(preview) {
     make("p", { id: "preview-count" }, "It would have opened ", make("b", null, plural(total, "incident")), `, in ${plural(preview.runs, "run")} of ${plural(preview.scripts, "script")}.`),
     !preview.complete && make("p", { class: "warn" }, "Not all runs could be read, so these numbers may be wrong."),
     preview.complete && !preview.runs && make("p", { class: "warn" }, "No run of these days matches the query."),
-    total > 0 && make("p", { class: "soft" }, kinds.map((problem) => `${PROBLEMS[problem].label}: ${preview.incidents[problem].toLocaleString("en")}`).join(" · ")),
+    total > 0 && make("p", { class: "soft" }, kinds.map((problem) => `${PROBLEMS[problem].label}: ${preview.incidents[problem].toLocaleString("en")}`.replaceAll(" ", "\u00a0")).join(" · ")),
     examples.length > 0 && [make("h3", null, "Examples"), make("ul", null, examples.map((/** @type {Row} */ example) => make("li", null, timeElement(example.at), " · ",
       PROBLEMS[example.problem].label.toLowerCase(), example.script_name && make("small", null, nameOf(example.script_name), example.host_name ? [" on ", nameOf(example.host_name)] : null))))],
   ].flat();

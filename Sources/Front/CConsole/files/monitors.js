@@ -10,7 +10,7 @@ import { deliveryWarnings, ruleText, targetText } from "./monitor-text.js";
 import { timeElement } from "./problems.js";
 import { address } from "./query.js";
 import { keepFresh, newestOnly, replaceKeepingFocus } from "./refresh.js";
-import { explainOlderRelease, notice } from "./script-data.js";
+import { explainOlderRelease, hasSeveralApplications, notice } from "./script-data.js";
 import { may } from "./session.js";
 import { currentZone, fromField, moment, toField } from "./time.js";
 
@@ -23,6 +23,7 @@ import { currentZone, fromField, moment, toField } from "./time.js";
 const INCIDENTS_AT_ONCE = 25;
 const MONITORS_AT_ONCE = 100;
 const HOUR = 3600000;
+const AFTER_START = "After the server starts, or after an outage, missed and hanging runs wait one grace period before they open an incident.";
 
 /** @param {URLSearchParams} _ @param {AbortSignal} signal */
 export async function showMonitors(_, signal) {
@@ -38,16 +39,18 @@ export async function showMonitors(_, signal) {
   const more = (/** @type {keyof Lengths} */ list, /** @type {number} */ step) => make("p", { class: "actions" },
     make("button", { "data-key": `more ${list}`, onclick: () => { lengths[list] += step; return reload(); } }, "Show more"));
   const draw = (/** @type {Row} */ { monitors, evaluated, available, open, closed }) => {
+    const runs = [...open.incidents, ...closed.incidents].map((incident) => incident.run).filter(Boolean);
+    const page = { namesApplications: hasSeveralApplications(runs), reload, signal };
     const hasAll = monitors.some((/** @type {Row} */ monitor) => monitor.name === ALL_SCRIPTS.name);
     replaceKeepingFocus(head, make("h1", null, "Monitors"), make("p", { class: "soft", id: "checked" }, `${plural(monitors.length, "monitor")}, ${plural(open.total, "open incident")}`),
       make("p", { class: "actions" }, button("monitors/create", "New monitor", () => createMonitor({ per: "script" })),
         !hasAll && primary(button("monitors/create", "Monitor all scripts", () => createMonitor(ALL_SCRIPTS)))));
     replaceKeepingFocus(body,
       monitors.length > 0 && !evaluated && notice("No gateway is evaluating monitors right now. Until one does, no incident opens or closes."),
-      (monitors.length > 0 || open.total > 0) && [title("Open incidents"), open.incidents.length ? incidentTable("open-incidents", "Open incidents", open.incidents) : make("p", { class: "empty" }, "No incident is open."),
-        open.hasMore && more("open", INCIDENTS_AT_ONCE), title("Monitors")],
+      (monitors.length > 0 || open.total > 0) && [title("Open incidents"), open.incidents.length ? incidentTable("open-incidents", "Open incidents", open.incidents, page) : make("p", { class: "empty" }, "No incident is open."),
+        open.hasMore && more("open", INCIDENTS_AT_ONCE), make("p", { class: "soft footnote" }, AFTER_START), title("Monitors")],
       monitors.length ? monitorTable(monitors.slice(0, lengths.monitors), available, button) : introduction(), monitors.length > lengths.monitors && more("monitors", MONITORS_AT_ONCE),
-      closed.incidents.length > 0 && [title("Closed incidents"), incidentTable("closed-incidents", "Closed incidents", closed.incidents), closed.hasMore && more("closed", INCIDENTS_AT_ONCE)]);
+      closed.incidents.length > 0 && [title("Closed incidents"), incidentTable("closed-incidents", "Closed incidents", closed.incidents, page), closed.hasMore && more("closed", INCIDENTS_AT_ONCE)]);
   };
   const first = await read().catch((error) => explainOlderRelease(error, "Monitors"));
   if (!first) return;

@@ -1,6 +1,6 @@
 // The page of users, tokens and roles.
 
-import { call } from "./api.js";
+import { Refusal, call } from "./api.js";
 import { REACHES, listAll, permissionsText, reachText, readApplications, readAuthority } from "./directory.js";
 import { make, plural, say } from "./dom.js";
 import { choices, field, formDialog, sectionHead, select } from "./forms.js";
@@ -14,6 +14,8 @@ import { deleteUser, editUser } from "./users.js";
 
 /** @param {AbortSignal} signal */
 export async function showPeople(signal) {
+  const [seesUsers, seesTokens, seesRoles] = ["users", "tokens", "roles"].map((resource) => may(`${resource}/index`));
+  if (!seesUsers && !seesTokens && !seesRoles) throw new Refusal(403, "", "This page needs the permission users/index, tokens/index or roles/index.");
   const [users, allTokens, roles, applications, authority] = await Promise.all([
     listAll("users", signal), listAll("tokens", signal), listAll("roles", signal), readApplications(signal), readAuthority(signal)]);
   users.sort((a, b) => a.email.localeCompare(b.email));
@@ -21,22 +23,24 @@ export async function showPeople(signal) {
   const expired = tokens.filter(isExpired).length;
   /** @param {string} permission @param {string} text @param {() => Promise<boolean>} act */
   const button = (permission, text, act) => may(permission) && make("button", { onclick: async () => { if (await act()) await showPeople(signal); } }, text);
-  show("People", `${plural(users.length, "user")}, ${plural(tokens.length, "token")}${expired ? ` (${expired} expired)` : ""} and ${plural(roles.length, "role")}.`,
+  const counts = [seesUsers && plural(users.length, "user"), seesTokens && `${plural(tokens.length, "token")}${expired ? ` (${expired} expired)` : ""}`, seesRoles && plural(roles.length, "role")];
+  const none = (/** @type {boolean} */ sees) => (sees ? "There are none." : "You may not list them.");
+  show("People", `${new Intl.ListFormat("en-GB").format(counts.filter(Boolean).map(String))}.`,
     sectionHead("Users", button("users/create", "Add a user", () => editUser(null, users, roles, authority))),
-    table(["E-mail address", "Name", "Records", "Roles", ""], users.map((user) => [
+    table(["E-mail address", "Name", "Records (roles in every application)", "Roles", ""], users.map((user) => [
       make("span", null, user.email, user.has_password === false && make("small", { class: "warn remark" }, "no password: cannot log in")),
       [user.first_name, user.last_name].filter(Boolean).join(" "), (user.records ?? []).join(", ") || make("span", { class: "warn" }, "none: may not log in"),
       [user.cluster_administrator ? "administers the cluster" : "", ...user.roles ?? []].filter(Boolean).join(", "),
       make("span", { class: "actions" }, button("users/update", "Change", () => editUser(user, users, roles, authority)),
-        user.email !== who().email && button("users/delete", "Delete", () => deleteUser(user)))]), "There are none."),
+        user.email !== who().email && button("users/delete", "Delete", () => deleteUser(user)))]), none(seesUsers)),
     sectionHead("Tokens", button("tokens/create", "Make a token", () => makeToken(applications, authority))),
     table(["Name", "Application", "Permissions", "Reaches", "Made", "Expires", ""], tokens.map((token) => [
       token.name || token.id, token.application || "administration", tokenPurpose(token), REACHES[token.reach] ?? "", token.created_at ? moment(token.created_at) : "", tokenExpiry(token),
-      token.id === who().id ? make("span", { class: "soft" }, "yours now") : button("tokens/revoke", "Revoke", () => revokeToken(token))]), "There are none."),
+      token.id === who().id ? make("span", { class: "soft" }, "yours now") : button("tokens/revoke", "Revoke", () => revokeToken(token))]), none(seesTokens)),
     sectionHead("Roles", button("roles/create", "Add a role", () => editRole(null, applications))),
     table(["Role", "Application", "Permissions", "Reaches", ""], roles.map((role) => [
       role.name || role.slug, role.application, (role.permissions ?? []).join(", "), REACHES[role.reach] ?? "",
-      button("roles/update", "Change", () => editRole(role, applications))]), "There are none."));
+      button("roles/update", "Change", () => editRole(role, applications))]), none(seesRoles)));
 }
 
 /** @param {Row | null} role @param {import("./directory.js").Applications} applications */

@@ -3,7 +3,7 @@
 import { ask } from "./api.js";
 import { make, plural } from "./dom.js";
 import { eventAddress } from "./rows.js";
-import { linkedRow, nameOf } from "./script-data.js";
+import { linkedRow, nameOf, placeOf } from "./script-data.js";
 import { identity, runsAddress, scriptAddress, scriptKey } from "./script-links.js";
 import { may } from "./session.js";
 import { clock, day, moment, whole } from "./time.js";
@@ -15,7 +15,7 @@ import { clock, day, moment, whole } from "./time.js";
 
 /** @type {Record<string, { label: string, tone: string, meaning: string }>} */
 export const PROBLEMS = {
-  failing: { label: "Failed", tone: "bad", meaning: "the last finished run failed" },
+  failing: { label: "Failed", tone: "bad", meaning: "a host's last finished run failed" },
   overdue: { label: "Did not run", tone: "bad", meaning: "a run of the observed schedule is missing" },
   hung: { label: "Hanging", tone: "warn", meaning: "a run is open for much longer than usual" },
   slower: { label: "Slower", tone: "warn", meaning: "runs take much longer than before" },
@@ -50,6 +50,7 @@ export function findings(scripts, member, only = "") {
 export class ProblemList {
   /** Offers to undo the last dismissal. It belongs outside the part of the page that `reload` replaces. */
   undoBanner = make("p", { class: "banner", role: "status", hidden: true });
+  namesApplications = false;
   #showsDismissed = false;
   #reload;
   #namesScripts;
@@ -86,7 +87,8 @@ export class ProblemList {
     const verb = isDismissed ? "Undo" : "Dismiss";
     const target = this.#namesScripts ? scriptAddress(script) : details[0].unique_id ? eventAddress(details[0].unique_id) : runsAddress(script);
     return linkedRow(key, target, make("td", { class: "kind" }, problemBadge(problem)),
-      this.#namesScripts && make("td", { class: "who" }, make("a", { href: target, title: script.script_name }, nameOf(script.script_name)), make("small", null, nameOf(script.file_name))),
+      this.#namesScripts && make("td", { class: "who" }, make("a", { href: target, title: script.script_name }, nameOf(script.script_name)),
+        make("small", { class: this.namesApplications ? null : "optional" }, placeOf(script, this.namesApplications))),
       make("td", { class: "what" }, shown.map(explanation),
         hidden > 0 && make("a", { href: target }, `and ${isCut ? "at least " : ""}${hidden.toLocaleString("en")} more`),
         !hidden && isCut && make("p", { class: "soft" }, `These are the newest ${DETAILS_OF_SERVER}. There may be more.`)),

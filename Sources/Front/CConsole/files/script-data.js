@@ -2,7 +2,7 @@
 
 import { Refusal, ask } from "./api.js";
 import { find, make } from "./dom.js";
-import { currentZone, whole } from "./time.js";
+import { currentZone, duration, whole } from "./time.js";
 
 /** @typedef {import("./api.js").Row} Row */
 
@@ -48,6 +48,38 @@ export function gapNotices(report) {
  * @param {string | undefined} name
  */
 export function nameOf(name) { return name?.trim() ? make("bdi", null, name) : make("i", null, name ? "(blank)" : "(none)"); }
+
+/**
+ * A duration with its seconds up to ten minutes, as in the server's sentences about problems.
+ * @param {number | undefined} seconds
+ */
+export function durationText(seconds) {
+  if (seconds === undefined) return "–";
+  const rounded = Math.round(seconds);
+  return rounded < 60 || rounded >= 600 ? duration(seconds) : `${Math.floor(rounded / 60)} min${rounded % 60 ? ` ${rounded % 60} s` : ""}`;
+}
+
+/** The period of a script's median and p95. */
+export const USUAL_PERIOD = { short: "35+ days", long: "Median and p95 are of the last 35 days, or of the last 40 runs if those days have fewer." };
+
+/** @param {Row[]} scripts or runs */
+export function hasSeveralApplications(scripts) { return new Set(scripts.map((script) => script.application ?? "")).size > 1; }
+
+/**
+ * The file of a script, after its application if that is wanted.
+ * @param {Row} script or one of its runs @param {boolean} namesApplication
+ */
+export function placeOf(script, namesApplication) {
+  return make("span", null, namesApplication && `${script.application || "no application"} · `, nameOf(script.file_name));
+}
+
+/**
+ * Whose schedule a script shows, if it has several hosts.
+ * @param {Row} script
+ */
+export function scheduleSource({ schedule, host_count: hosts, schedule_count: count }) {
+  return Boolean(schedule) && hosts > 1 && make("small", { class: "soft" }, "on ", nameOf(schedule.host_name), count > 1 && `, one of ${count.toLocaleString("en")} schedules`);
+}
 
 /**
  * An observed schedule in words, with its zone if the header shows another.

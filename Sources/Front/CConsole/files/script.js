@@ -8,10 +8,9 @@ import { createMonitor, monitorOfScript } from "./monitor-form.js";
 import { ProblemList, findings, timeElement } from "./problems.js";
 import { keepFresh, newestOnly, replaceKeepingFocus } from "./refresh.js";
 import { eventAddress } from "./rows.js";
-import { explainOlderRelease, gapNotices, linkedRow, nameOf, readReport, scheduleText } from "./script-data.js";
+import { USUAL_PERIOD, durationText, explainOlderRelease, gapNotices, linkedRow, nameOf, readReport, scheduleSource, scheduleText } from "./script-data.js";
 import { runsAddress } from "./script-links.js";
 import { may } from "./session.js";
-import { duration } from "./time.js";
 
 /** @typedef {import("./api.js").Row} Row @typedef {import("./dom.js").Child} Child */
 
@@ -51,9 +50,6 @@ function heading({ script }) {
       may("monitors/create") && make("button", { class: "main", "data-key": "monitor", onclick: monitor }, "Monitor this script")));
 }
 
-/** @param {number | undefined} seconds */
-function durationText(seconds) { return seconds === undefined ? "–" : duration(seconds); }
-
 /** @param {Row} run */
 function runLink(run) { return run.unique_id ? make("a", { href: eventAddress(run.unique_id) }, timeElement(run.start_time)) : timeElement(run.start_time); }
 
@@ -66,9 +62,10 @@ function figures({ script, as_of: now }) {
   const figure = (/** @type {string} */ name, /** @type {Child[]} */ ...value) => make("div", null, make("dt", null, name), make("dd", null, value));
   return make("dl", { class: "key-figures" },
     last && figure("Last run", runLink(last), " ", outcomeText(last)),
-    figure("Median over weeks", durationText(script.median_seconds)), figure("p95 over weeks", durationText(script.p95_seconds)),
-    figure(schedule && script.host_count > 1 ? `Schedule on ${schedule.host_name}` : "Schedule", scheduleText(schedule)),
-    schedule?.next_due && figure(Date.parse(schedule.next_due) < Date.parse(now) ? "Was due" : "Next due", timeElement(schedule.next_due)));
+    figure(`Median of ${USUAL_PERIOD.short}`, durationText(script.median_seconds)), figure(`p95 of ${USUAL_PERIOD.short}`, durationText(script.p95_seconds)),
+    figure("Schedule", scheduleText(schedule), " ", scheduleSource(script)),
+    schedule?.next_due && figure(Date.parse(schedule.next_due) < Date.parse(now) ? "Was due" : "Next due", timeElement(schedule.next_due),
+      script.host_count > 1 && make("small", { class: "soft" }, " on ", nameOf(schedule.host_name))));
 }
 
 /** @param {string} id @param {string} title @param {Child} aside @param {Child[]} content */
@@ -79,7 +76,8 @@ function section(id, title, aside, ...content) {
 /** @param {Row} report */
 function failureList({ script, days, failures, failures_read: read, failures_total: total, complete }) {
   const rows = failures.map((/** @type {Row} */ group) => [
-    group.message ? make("bdi", { class: "message" }, group.message) : make("i", { class: "soft" }, "no message"), group.count.toLocaleString("en"),
+    make("span", null, group.message ? make("bdi", { class: "message" }, group.message) : make("i", { class: "soft" }, "no message"),
+      group.varies && make("i", { class: "soft" }, " and similar messages")), group.count.toLocaleString("en"),
     timeElement(group.first), runLink({ unique_id: group.unique_id, start_time: group.last }),
   ]);
   const listed = failures.reduce((/** @type {number} */ sum, /** @type {Row} */ group) => sum + group.count, 0);
@@ -97,7 +95,7 @@ function hostList({ script, hosts, days }) {
     host.last_run && make("span", null, runLink(host.last_run), " ", outcomeText(host.last_run)), scheduleText(host.schedule),
   ]);
   return section("hosts", "Hosts", hosts.length < script.host_count && make("span", { class: "soft" }, `${hosts.length.toLocaleString("en")} of ${script.host_count.toLocaleString("en")}`),
-    table(["Host", `Runs in ${plural(days.length, "day")}`, "Failed", "Median", "Last run", "Schedule"], rows, "There are none."));
+    table(["Host", `Runs in ${plural(days.length, "day")}`, "Failed", `Median of ${plural(days.length, "day")}`, "Last run", "Schedule"], rows, "There are none."));
 }
 
 /** @param {Row} report */

@@ -7,10 +7,12 @@ import { errorText } from "./forms.js";
 import { PROBLEMS, ProblemList, findings, problemBadge, timeElement } from "./problems.js";
 import { keepFresh, newestOnly, replaceKeepingFocus } from "./refresh.js";
 import { eventAddress } from "./rows.js";
-import { explainOlderRelease, gapNotices, linkedRow, nameOf, notice, readReport, scheduleText } from "./script-data.js";
+import {
+  USUAL_PERIOD, durationText, explainOlderRelease, gapNotices, hasSeveralApplications, linkedRow, nameOf, notice, placeOf, readReport, scheduleSource, scheduleText,
+} from "./script-data.js";
 import { scriptAddress, scriptKey } from "./script-links.js";
 import { may, who } from "./session.js";
-import { clock, duration } from "./time.js";
+import { clock } from "./time.js";
 
 /**
  * @typedef {import("./api.js").Row} Row
@@ -34,6 +36,7 @@ export async function showScripts(parameters, signal) {
   const results = make("div");
   const draw = (/** @type {Row} */ report) => {
     status.textContent = `${plural(report.counts.scripts, "script")}, checked at ${clock(report.as_of)}`;
+    problems.namesApplications = hasSeveralApplications(report.scripts) || (applications.size > 1 && !filter.application);
     replaceKeepingFocus(results, gapNotices(report), ...overview(report, filter, problems));
   };
   const reload = async () => { const report = await read(); if (report) draw(report); };
@@ -114,7 +117,7 @@ function overview(report, filter, problems) {
     report.complete && report.counts.scripts > 0 && kinds.every((problem) => !report.counts[problem]) && make("p", { id: "no-problems", class: "soft" },
       "None of these problems was found, apart from any that were dismissed. Missed runs are noticed only where a schedule was seen, and hanging or slower ones only with enough earlier runs."),
     problems.dismissed(findings(report.scripts, "dismissed", filter.problem)),
-    scriptList(report, filter),
+    scriptList(report, filter, problems.namesApplications),
   ];
 }
 
@@ -135,8 +138,8 @@ function answer(problem, report, filter) {
   }, make("b", null, count.toLocaleString("en")), " ", make("span", null, label), " ", make("small", null, text));
 }
 
-/** @param {Row} report @param {Filter} filter */
-function scriptList(report, filter) {
+/** @param {Row} report @param {Filter} filter @param {boolean} namesApplications */
+function scriptList(report, filter, namesApplications) {
   const isFiltered = Object.keys(given(filter)).length > 0;
   const head = make("div", { class: "title" }, make("h2", null, filter.problem ? `Scripts where ${PROBLEMS[filter.problem].meaning}` : filter.search || filter.application ? "Matching scripts" : "All scripts"),
     isFiltered && make("a", { href: "#/scripts" }, "Show all scripts"));
@@ -144,31 +147,30 @@ function scriptList(report, filter) {
     return make("section", null, head, make("p", { class: "empty" }, report.total ? "This page is past the end of the list." : report.complete ? "No script matches." : "No script matches in the runs that were read."));
   }
   const days = `${plural(report.days.length, "day")}`;
-  const namesApplications = new Set(report.scripts.map((/** @type {Row} */ script) => script.application)).size > 1;
-  const column = (/** @type {string} */ kind, /** @type {string} */ text, /** @type {string} */ title = "") => make("th", { class: kind, title: title || null }, text);
+  const column = (/** @type {string} */ kind, /** @type {string} */ text, /** @type {string} */ period = "") => make("th", { class: kind }, text, period && make("small", null, period));
   return make("section", null, head, make("table", { id: "scripts", class: "dense" }, make("thead", null, make("tr", null,
-    column("who", "Script"), column("last", "Last run"), column("days", `Last ${days}`, `From ${dateLabel(report.days[0].date)}, by start time`),
-    column("number total", "Runs", `In the last ${days}`), column("number failed", "Failed", `In the last ${days}`),
-    column("number median", "Median", "Half of the runs of its last weeks took at most this long"), column("number p95", "p95", "95% of the runs of its last weeks took at most this long"), column("schedule", "Schedule"))),
-  make("tbody", null, report.scripts.map((/** @type {Row} */ script) => scriptRow(script, report.days, namesApplications)))), pager(report, filter));
+    column("who", "Script"), column("last", "Last run"), column("days", `Last ${days}`, `from ${dateLabel(report.days[0].date)}`),
+    column("number total", "Runs", days), column("number failed", "Failed", days),
+    column("number median", "Median", USUAL_PERIOD.short), column("number p95", "p95", USUAL_PERIOD.short), column("schedule", "Schedule"))),
+  make("tbody", null, report.scripts.map((/** @type {Row} */ script) => scriptRow(script, report.days, namesApplications)))),
+  make("p", { class: "soft footnote" }, USUAL_PERIOD.long), pager(report, filter));
 }
 
 /** @param {Row} script @param {Row[]} days @param {boolean} namesApplication */
 function scriptRow(script, days, namesApplication) {
   const { last_run: last, hosts, host_count: hostCount } = script;
-  const seconds = (/** @type {number | undefined} */ value) => (value === undefined ? "–" : duration(value));
-  const where = [namesApplication && script.application && `${script.application} · `, nameOf(script.file_name), " · ", hostCount > 1 ? plural(hostCount, "host") : nameOf(hosts[0])];
+  const where = [placeOf(script, namesApplication), " · ", hostCount > 1 ? plural(hostCount, "host") : nameOf(hosts[0])];
   return linkedRow(scriptKey(script), scriptAddress(script),
     make("td", { class: "who" }, make("div", null, make("a", { href: scriptAddress(script), title: script.script_name }, nameOf(script.script_name)), script.problems.map(problemBadge)),
       make("small", { title: hosts.join(", ") }, where)),
     make("td", { class: "last" }, last?.unique_id ? make("a", { href: eventAddress(last.unique_id), tabindex: -1 }, timeElement(last.start_time)) : last && timeElement(last.start_time),
-      last && make("small", { class: last.outcome === "failed" ? "bad" : null }, last.outcome === "running" ? "no stop yet" : last.outcome, last.duration_seconds !== undefined && `, ${duration(last.duration_seconds)}`)),
+      last && make("small", { class: last.outcome === "failed" ? "bad" : null }, last.outcome === "running" ? "no stop yet" : last.outcome, last.duration_seconds !== undefined && `, ${durationText(last.duration_seconds)}`)),
     make("td", { class: "days" }, guarded(() => smallBars(script, days))),
     make("td", { class: "number total", "data-title": script.runs === 1 ? "run" : "runs" }, script.runs.toLocaleString("en")),
     make("td", { class: `number failed ${script.failures ? "bad" : "soft"}`, "data-title": "failed" }, script.failures.toLocaleString("en")),
-    make("td", { class: "number median", "data-title": "median" }, seconds(script.median_seconds)),
-    make("td", { class: "number p95", "data-title": "p95" }, seconds(script.p95_seconds)),
-    make("td", { class: "schedule" }, scheduleText(script.schedule)));
+    make("td", { class: "number median", "data-title": `median (${USUAL_PERIOD.short})` }, durationText(script.median_seconds)),
+    make("td", { class: "number p95", "data-title": "p95" }, durationText(script.p95_seconds)),
+    make("td", { class: "schedule" }, scheduleText(script.schedule), scheduleSource(script)));
 }
 
 /** @param {Row} report @param {Filter} filter */

@@ -1,7 +1,7 @@
 // Adding, changing and deleting users.
 
 import { call } from "./api.js";
-import { make, plural, say } from "./dom.js";
+import { make, say } from "./dom.js";
 import { checkbox, choices, field, formDialog } from "./forms.js";
 import { agreed } from "./lists.js";
 import { who } from "./session.js";
@@ -10,13 +10,33 @@ import { who } from "./session.js";
 
 const RECORDS = ["client", "employee", "liaison"];
 
-/** @param {Row} user what the user will be */
-function describe(user) {
+/** Applications that a sentence names. */
+const NAMED_APPLICATIONS = 8;
+
+/** @param {string[]} words */
+const listText = (words) => new Intl.ListFormat("en-GB").format(words);
+
+/**
+ * Where a record gives a role. Only an administrator of the cluster is sure to see the roles of all applications.
+ * @param {string} record @param {Row[]} roles @param {boolean} seesAll
+ */
+function recordText(record, roles, seesAll) {
+  const slugs = roles.filter((role) => role.slug === record).map((role) => String(role.application)).sort();
+  const named = slugs.length > NAMED_APPLICATIONS ? [...slugs.slice(0, NAMED_APPLICATIONS), `${slugs.length - NAMED_APPLICATIONS} more`] : slugs;
+  const where = slugs.length ? `${seesAll ? ": now" : ", including"} ${listText(named)}` : "";
+  return `The record gives the role ${record} in every application that has one${where}.`;
+}
+
+/** @param {Row} user what the user will be @param {Row[]} roles @param {boolean} seesAll */
+function describe(user, roles, seesAll) {
   const name = user.first_name || user.email || "The user";
   const lacks = [!user.records?.length && "a record", !user.has_password && "a password"].filter(Boolean);
   if (lacks.length) return `${name} cannot log in without ${lacks.join(" and ")}.`;
-  const rights = user.cluster_administrator ? "may do everything in the whole cluster" : `has ${plural(user.roles.length, "role")}`;
-  return `${name} can log in as ${user.records.join(" and ")}, and ${rights}.`;
+  const login = `${name} can log in as ${listText(user.records)}`;
+  if (user.cluster_administrator) return `${login}, and may do everything in the whole cluster.`;
+  const further = user.roles.filter((/** @type {string} */ role) => !user.records.includes(role.split("/")[1]));
+  return [`${login}.`, ...user.records.map((/** @type {string} */ record) => recordText(record, roles, seesAll)),
+    further.length > 0 && `${name} also has ${listText(further)}.`, user.roles.length > 0 && "Ticked roles only add to this; they limit nothing."].filter(Boolean).join(" ");
 }
 
 /**
@@ -56,7 +76,7 @@ export function editUser(user, users, roles, authority) {
     authority.administersCluster && checkbox("cluster_administrator", "Administers the whole cluster", user?.cluster_administrator),
   ], (given) => {
     const members = read(given);
-    return describe({ ...user, ...members, has_password: user?.has_password || members.password }) + (user && members.password ? " All open sessions end." : "");
+    return describe({ ...user, ...members, has_password: user?.has_password || members.password }, roles, authority.administersCluster) + (user && members.password ? " All open sessions end." : "");
   }, (given) => (user ? update(user, read(given), names) : create(read(given))));
 }
 
