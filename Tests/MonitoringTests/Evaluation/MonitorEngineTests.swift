@@ -25,12 +25,12 @@ struct MonitorEngineTests {
         bench.post("1", script: "s7", notes: failure)
         for number in 0..<300 { bench.create("m\(number)") { $0.query = "script:s\(number)" } }
         bench.wait()
-        #expect(bench.all.map(\.monitorName) == ["m7"] && bench.historyReadCount <= 3)
+        #expect(bench.all.map(\.monitorName) == ["m7"] && bench.historyReadCount <= 4)
         let before: Int = bench.historyReadCount
         bench.create("m8") { $0.query = "script:s*" }
         bench.wait()
         #expect(
-            bench.all.map(\.monitorName) == ["m7", "m8"] && bench.historyReadCount <= before + 3)
+            bench.all.map(\.monitorName) == ["m7", "m8"] && bench.historyReadCount <= before + 4)
     }
 
     @Test func `an unknown zone and a damaged history are told once, and stop no other monitor`() {

@@ -79,9 +79,9 @@ struct MonitorRuleTests {
             bench.incidents == ["overdue"]
                 && bench.all.first?.cause.dueAt == MonitorBench.time(3_600))
         bench.post("late", start: 3_600)
-        bench.wait(3_000)
+        bench.wait(3_270)
         bench.post("early", start: 7_170)
-        bench.wait(4_000)
+        bench.wait(3_730)
         #expect(bench.incidents == ["overdue recovered"])
         bench.wait(200)
         #expect(bench.incidents == ["overdue recovered", "overdue"])

@@ -26,7 +26,7 @@ struct TrackedRun: Equatable, Sendable {
     var hasResult: Bool { !isOpen || counted.isFailed }
 
     var end: Timestamp {
-        isOpen ? start : start.advanced(byMicroseconds: Int(clamping: counted.duration))
+        counted.hasStopped ? start.advanced(byMicroseconds: Int(clamping: counted.duration)) : start
     }
 
     /// FNV-1a, and never 0.
@@ -39,6 +39,19 @@ struct TrackedRun: Equatable, Sendable {
     }
 }
 
+extension CountedRun {
+    /// Whether it stays the run's result when a revision without an end follows. A failure corrects an
+    /// outcome, but not a stop.
+    func outlasts(openRevision revision: CountedRun) -> Bool {
+        hasStopped || duration == Self.withoutDuration && !revision.isFailed
+    }
+
+    /// Whether it started so long after it was recorded that its host's clock or zone must be wrong.
+    func isMisdated(recordedAt: Timestamp) -> Bool {
+        startedAt > recordedAt.advanced(byMicroseconds: 60 * MonitorPeriod.second)
+    }
+}
+
 /// The runs of one job that its monitor needs.
 struct JobRuns: Sendable {
     /// Open runs that are kept. Beyond it the second oldest goes, so that the oldest is still watched.
@@ -46,7 +59,7 @@ struct JobRuns: Sendable {
     /// Results that are kept, unless the monitor counts more failures in a row.
     static let resultLimit: Int = 64
 
-    /// Runs that have stopped or failed.
+    /// Runs that have ended or failed.
     private(set) var results: [TrackedRun] = []
     private(set) var open: [TrackedRun] = []
     /// nil if the job has nothing to learn.
@@ -66,16 +79,34 @@ struct JobRuns: Sendable {
         return result.counted.precedes(running.counted) ? running : result
     }
 
-    var lastFinished: TrackedRun? { results.last { !$0.isOpen } }
+    var lastStopped: TrackedRun? { results.last { $0.counted.hasStopped } }
 
-    /// The failed runs at the end of `results`.
-    var failures: ArraySlice<TrackedRun> {
-        results[((results.lastIndex { !$0.counted.isFailed } ?? -1) + 1)...]
+    /// The failed runs that no success has followed. A success follows those that started before it,
+    /// except one that both ended and was recorded after it.
+    var failures: [TrackedRun] {
+        var found: [TrackedRun] = []
+        // The latest among the successes that started later.
+        var success: (sequence: Sequence, end: Timestamp)?
+        for run in results.reversed() {
+            guard run.counted.isFailed else {
+                success = (
+                    max(run.sequence, success?.sequence ?? .zero),
+                    max(run.end, success?.end ?? .absent)
+                )
+                continue
+            }
+            // Without a stop, a failure may have come at any time while the run was recent.
+            let end: Timestamp =
+                run.isOpen ? run.start.advanced(byMicroseconds: MonitorPeriod.recent) : run.end
+            if let success, run.sequence < success.sequence || end <= success.end { continue }
+            found.append(run)
+        }
+        return found.reversed()
     }
 
     /// The median duration of the last good runs, apart from `run`; 0 without any.
     func usualMicroseconds(without run: Sequence? = nil) -> UInt64 {
-        let durations: [UInt64] = results.filter { !$0.counted.isFailed && $0.sequence != run }
+        let durations: [UInt64] = results.filter { $0.counted.isTimedSuccess && $0.sequence != run }
             .map(\.counted.duration).sorted()
         return durations.isEmpty ? 0 : durations[(durations.count - 1) / 2]
     }

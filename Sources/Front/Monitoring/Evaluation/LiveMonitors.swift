@@ -133,12 +133,13 @@ struct LiveMonitors: Sendable {
         guard let plan = states[id]?.plan, let next = states[id]?.next, item.sequence >= next
         else { return 1 }
         var readBytes: Int = 0
-        let isSelected: Bool = plan.accepts(
+        let isAccepted: Bool = plan.accepts(
             item.record, in: bytes, recordedAt: item.recordedAt, work: &readBytes)
         let earlier: Watch? = event.watches.last { $0.monitor == id }
         var work: Int = 4 + readBytes / 16
-        guard isSelected || earlier != nil else { return work }
+        guard isAccepted || earlier != nil else { return work }
         let selected: SelectedRun = Self.run(&event, item, in: bytes, plan)
+        let isSelected: Bool = isAccepted && !selected.run.counted.isMisdated(recordedAt: time.now)
         let watch: Watch? = states[id].map {
             Watch(
                 monitor: id,
@@ -170,10 +171,7 @@ struct LiveMonitors: Sendable {
         let host: UInt64 = event.hostMark ?? key.mark(host: bytes.copy(record.hostName))
         (event.scriptMark, event.hostMark) = (script, host)
         var run: TrackedRun = TrackedRun(
-            counted: CountedRun(
-                sequence: item.sequence, startedAt: record.startedAt,
-                duration: CountedRun.duration(of: record),
-                isFailed: plan.isFailed(record, in: bytes, recordedAt: item.recordedAt)),
+            counted: plan.run(of: item, in: bytes),
             id: event.id, script: script, host: host, recordedAt: item.recordedAt)
         if plan.rule.schedule == .observed, let notes = record.notes {
             run.nextDue = RunNotes(bytes.copy(notes)).nextDue(after: record.startedAt)

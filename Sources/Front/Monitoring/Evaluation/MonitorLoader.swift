@@ -18,14 +18,15 @@ struct LoadedRuns: Sendable {
 
 /// Reads the histories of monitors as of one sequence. Ask `question` and feed `take` until it has a `result`.
 ///
-/// After the runs it reads which of them meet the `failed_query`, then the records of open runs, and then
-/// the stops of those whose newest revision may be a start that came late.
+/// After the runs it reads which of them meet the `failed_query`, then the records of open runs and of each
+/// host's last runs, and then the stops of those whose newest revision may be a start that came late. Only
+/// a record tells whether its run was in the future when it was recorded. Such runs are left out.
 struct MonitorLoader: Sendable {
-    private enum Step: Sendable { case runs, failures, openRuns, stops }
+    private enum Step: Sendable { case runs, failures, records, stops }
 
     /// An open run with earlier revisions.
     private struct Revised: Sendable {
-        let sequence: Sequence
+        let run: CountedRun
         let uniqueID: [UInt8]
         /// The sequence before which its stop is looked for.
         var until: Sequence
@@ -35,6 +36,8 @@ struct MonitorLoader: Sendable {
     private static let openLimit: Int = 32_768
     /// The newest of those that are searched for an earlier stop. Others count as open.
     private static let revisedLimit: Int = 512
+    /// Records after which it stops looking for misdated runs. Others count as they are dated.
+    private static let recordLimit: Int = 262_144
     private static let sliceBytes: UInt32 = 1 << 20
 
     private let plan: MonitorPlan
@@ -46,8 +49,15 @@ struct MonitorLoader: Sendable {
     private var step: Step = .runs
     private var reader: HistoryReader
     private var loaded: LoadedRuns = LoadedRuns()
-    /// Open runs that are left to read, in descending order.
+    /// Runs whose records are left to read, in descending order.
     private var unread: [Sequence] = []
+    /// Runs whose records have been asked for.
+    private var asked: Set<Sequence> = []
+    /// Of the records that are being read.
+    private var misdated: Set<Sequence> = []
+    private var dueTimes: [Sequence: Timestamp] = [:]
+    /// The least number of a host's last runs that are read together. It grows while some are misdated.
+    private var width: Int = 1
     private var revised: [Revised] = []
     /// The finished revisions that late starts have replaced, by the sequences of the starts.
     private var stops: [Sequence: CountedRun] = [:]
@@ -65,7 +75,7 @@ struct MonitorLoader: Sendable {
     }
 
     var heldBytes: Int {
-        reader.heldBytes + loaded.openRuns.count * 48
+        reader.heldBytes + loaded.openRuns.count * 48 + asked.count * 16
             + loaded.histories.reduce(0) { sum, history in
                 history.hosts.reduce(sum) {
                     $0 + 128 + $1.runs.count * MemoryLayout<CountedRun>.stride
@@ -84,7 +94,7 @@ struct MonitorLoader: Sendable {
             if plan.mayJoinQueries { filter.require(query) }
             filter.require(plan.failedQuery ?? .any([]))
             return reader.question(filter)
-        case .openRuns:
+        case .records:
             let named: [Sequence] = unread.suffix(SliceRequest.nameLimit).reversed()
             var request: SliceRequest = SliceRequest(
                 from: named.first ?? .zero, until: named.last?.advanced(by: 1), form: .records,
@@ -92,11 +102,11 @@ struct MonitorLoader: Sendable {
             request.named = named
             return request
         case .stops:
-            (filter.uniqueID, filter.state) = (revised.last?.uniqueID, .finished)
+            filter.uniqueID = revised.last?.uniqueID
             var request: SliceRequest = SliceRequest(
                 from: .zero, until: revised.last?.until, form: .records, byteLimit: Self.sliceBytes,
                 filter: filter)
-            (request.isFalling, request.matchLimit) = (true, 1)
+            (request.isFalling, request.matchLimit) = (true, 64)
             return request
         }
     }
@@ -111,7 +121,7 @@ struct MonitorLoader: Sendable {
                 reader.take(slice, end: end)
                 if let failure = reader.failure { throw MonitorFault(failure) }
                 if reader.isOver { takeHistories() }
-            case .openRuns: takeOpenRuns(try SliceRecords(slice), next: slice.head.next)
+            case .records: takeRecords(try SliceRecords(slice), next: slice.head.next)
             case .stops: takeStop(try SliceRecords(slice), next: slice.head.next)
             }
         } catch {
@@ -143,46 +153,103 @@ struct MonitorLoader: Sendable {
                 histories.flatMap(\.hosts).flatMap(\.runs).map(\.sequence))
             changeRuns { $0.isFailed = failed.contains($0.sequence) }
         }
-        for host in loaded.histories.flatMap(\.hosts) {
-            let open: [CountedRun] = host.runs.filter { $0.duration == CountedRun.running }
-            unread += open.suffix(JobRuns.openLimit).map(\.sequence)
+        let open: [CountedRun] = loaded.histories.flatMap(\.hosts).flatMap {
+            $0.runs.filter { $0.duration == CountedRun.running }.suffix(JobRuns.openLimit)
         }
-        unread = Array(unread.sorted(by: >).prefix(Self.openLimit))
-        step = .openRuns
-        if unread.isEmpty { finish(with: loaded) }
+        askForRecords(with: Array(open.map(\.sequence).sorted(by: >).prefix(Self.openLimit)))
     }
 
-    private mutating func takeOpenRuns(_ records: SliceRecords, next: Sequence) {
+    /// Goes on with the unread among `open` and each host's runs from its last success on.
+    private mutating func askForRecords(with open: [Sequence]) {
+        var last: [Sequence] = []
+        for host in loaded.histories.flatMap(\.hosts) {
+            let newest: ArraySlice<CountedRun> = host.runs.suffix(JobRuns.resultLimit)
+            let tail: ArraySlice<CountedRun> =
+                newest[(newest.lastIndex(where: \.hasSucceeded) ?? newest.startIndex)...]
+            guard tail.contains(where: { !asked.contains($0.sequence) }) else { continue }
+            last += host.runs.suffix(max(tail.count, width)).map(\.sequence)
+        }
+        let room: Int = max(Self.recordLimit - asked.count, 0)
+        let wanted: [Sequence] = last.filter { !asked.contains($0) }.sorted(by: >)
+        unread = Set(open).union(wanted.prefix(room)).sorted(by: >)
+        asked.formUnion(unread)
+        width = min(width * 16, Self.recordLimit)
+        step = unread.isEmpty ? .stops : .records
+        guard unread.isEmpty else { return }
+        restoreAnnouncements()
+        if revised.isEmpty { finish(with: loaded) }
+    }
+
+    private mutating func takeRecords(_ records: SliceRecords, next: Sequence) {
         let bytes: [UInt8] = records.bytes
         for item in records.items {
+            let run: CountedRun = plan.run(of: item, in: bytes.span)
+            guard !run.isMisdated(recordedAt: min(item.recordedAt, now)) else {
+                misdated.insert(item.sequence)
+                continue
+            }
+            if let notes = item.record.notes {
+                dueTimes[item.sequence] = RunNotes(bytes.span.copy(notes))
+                    .nextDue(after: run.startedAt)
+            }
+            guard run.duration == CountedRun.running else { continue }
             let uniqueID: [UInt8] = bytes.span.copy(item.record.uniqueID)
             let isFirst: Bool = item.record.revision.value <= 1
             loaded.openRuns[item.sequence] = LoadedRuns.OpenRun(
                 id: TrackedRun.id(of: uniqueID.span), recordedAt: isFirst ? item.recordedAt : nil)
             if !isFirst {
-                revised.append(
-                    Revised(sequence: item.sequence, uniqueID: uniqueID, until: item.sequence))
+                revised.append(Revised(run: run, uniqueID: uniqueID, until: item.sequence))
             }
         }
         revised = Array(revised.suffix(Self.revisedLimit))
         while let sequence = unread.last, sequence < next { unread.removeLast() }
         guard unread.isEmpty else { return }
-        step = .stops
-        if revised.isEmpty { finish(with: loaded) }
+        if !misdated.isEmpty { removeMisdatedRuns() }
+        askForRecords(with: [])
+    }
+
+    private mutating func removeMisdatedRuns() {
+        let gone: Set<Sequence> = misdated
+        misdated = []
+        for script in loaded.histories.indices {
+            for host in loaded.histories[script].hosts.indices {
+                let last: CountedRun? = loaded.histories[script].hosts[host].runs.last
+                if let last, gone.contains(last.sequence) {
+                    loaded.histories[script].hosts[host].nextDue = nil
+                }
+                loaded.histories[script].hosts[host].runs.removeAll { gone.contains($0.sequence) }
+            }
+            loaded.histories[script].hosts.removeAll { $0.runs.isEmpty }
+        }
+        loaded.histories.removeAll { $0.hosts.isEmpty }
+    }
+
+    /// A run that has become its host's last one brings its own announcement.
+    private mutating func restoreAnnouncements() {
+        for script in loaded.histories.indices {
+            for (offset, host) in loaded.histories[script].hosts.enumerated() {
+                guard host.nextDue == nil, let last = host.runs.last else { continue }
+                loaded.histories[script].hosts[offset].nextDue = dueTimes[last.sequence]
+            }
+        }
     }
 
     private mutating func takeStop(_ records: SliceRecords, next: Sequence) {
-        guard var run = revised.popLast() else { return }
+        guard var open = revised.popLast() else { return }
         let bytes: [UInt8] = records.bytes
-        if let item = records.items.first {
-            stops[run.sequence] = CountedRun(
-                sequence: item.sequence, startedAt: item.record.startedAt,
-                duration: CountedRun.duration(of: item.record),
-                isFailed: plan.isFailed(item.record, in: bytes.span, recordedAt: item.recordedAt))
-            loaded.openRuns[item.sequence] = loaded.openRuns.removeValue(forKey: run.sequence)
+        var stop: CountedRun?
+        for item in records.items where item.sequence >= stop?.sequence ?? .zero {
+            let run: CountedRun = plan.run(of: item, in: bytes.span)
+            if run.outlasts(openRevision: open.run), !run.isMisdated(recordedAt: item.recordedAt) {
+                stop = run
+            }
+        }
+        if let stop {
+            stops[open.run.sequence] = stop
+            loaded.openRuns[stop.sequence] = loaded.openRuns.removeValue(forKey: open.run.sequence)
         } else if next > .zero {
-            run.until = min(next, run.until)
-            revised.append(run)
+            open.until = min(next, open.until)
+            revised.append(open)
         }
         guard revised.isEmpty else { return }
         let found: [Sequence: CountedRun] = stops

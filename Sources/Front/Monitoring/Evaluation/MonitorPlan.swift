@@ -1,3 +1,4 @@
+import PeerWire
 package import Records
 
 /// What monitors need to know of the cluster and the machine, apart from their rules.
@@ -98,6 +99,9 @@ package final class MonitorPlan: Sendable {
     // MARK: What it needs
 
     var hasExplicitSchedule: Bool { rule.schedule != .none && rule.schedule != .observed }
+    var judgesHostFailures: Bool {
+        rule.grouping == .script && rule.schedule != .none && rule.failures > 0
+    }
     var watchesOpenRuns: Bool { rule.maxDurationSeconds > 0 || rule.checks.contains(.hung) }
     var maxMicroseconds: UInt64 { UInt64(rule.maxDurationSeconds) * 1_000_000 }
 
@@ -132,6 +136,17 @@ package final class MonitorPlan: Sendable {
         _ record: RecordView, in bytes: Span<UInt8>, recordedAt: Timestamp, work: inout Int
     ) -> Bool {
         selection.accepts(record, in: bytes, recordedAt: recordedAt, work: &work)
+    }
+
+    /// One revision as a run.
+    func run(of item: SliceRecords.Item, in bytes: Span<UInt8>) -> CountedRun {
+        var duration: UInt64 = CountedRun.duration(of: item.record)
+        if duration == CountedRun.running, EventOutcome(of: item.record, in: bytes) == .ok {
+            duration = CountedRun.withoutDuration
+        }
+        return CountedRun(
+            sequence: item.sequence, startedAt: item.record.startedAt, duration: duration,
+            isFailed: isFailed(item.record, in: bytes, recordedAt: item.recordedAt))
     }
 
     func isFailed(_ record: RecordView, in bytes: Span<UInt8>, recordedAt: Timestamp) -> Bool {

@@ -187,8 +187,8 @@ package struct MonitorRehearsal: Sendable {
             steps.append(
                 Step(time: run.start, isStop: false, host: Int32(host), run: Int32(offset)))
             guard run.duration != CountedRun.running else { continue }
-            let stop: Timestamp = min(
-                end, run.startedAt.advanced(byMicroseconds: Int(clamping: run.duration)))
+            let length: Int = run.hasStopped ? Int(clamping: run.duration) : 0
+            let stop: Timestamp = min(end, run.startedAt.advanced(byMicroseconds: length))
             steps.append(
                 Step(time: stop.microseconds, isStop: true, host: Int32(host), run: Int32(offset)))
         }

@@ -26,6 +26,8 @@ struct MonitorState: Sendable {
     var isNew: Bool = false
     private(set) var jobs: [MonitoredJob] = []
     private var offsets: [UInt64: Int] = [:]
+    /// By the marks of scripts, if the plan `judgesHostFailures`.
+    private var hostFailures: [UInt64: HostFailures] = [:]
     /// No job wakes earlier.
     private(set) var wakeAt: Timestamp = .absent
 
@@ -59,7 +61,13 @@ struct MonitorState: Sendable {
             offset(of: main, isSplit ? .results : [.results, .schedule], zone: zone)
         ]
         if isSplit, plan.rule.schedule != .none {
-            found.append(offset(of: host, .schedule, zone: zone))
+            let isKnown: Bool = offsets[host].map { !jobs[$0].duties.isEmpty } ?? false
+            let duties: MonitoredJob.Duties =
+                plan.judgesHostFailures ? [.schedule, .host] : .schedule
+            found.append(offset(of: host, duties, zone: zone))
+            if plan.judgesHostFailures, !isKnown {
+                hostFailures[script, default: HostFailures(script: found[0])].add(host: found[1])
+            }
         }
         if plan.rule.grouping != .whole, plan.hasExplicitSchedule { found.append(0) }
         return found
@@ -122,15 +130,18 @@ struct MonitorState: Sendable {
         _ book: MonitorBook, _ journal: inout IncidentJournal
     ) -> Int {
         let run: TrackedRun = selected.run
-        // A run in the far future would hide all later ones.
         guard HistoryWindow(now: time.now).plausibleStarts.contains(run.start) else { return 0 }
         let found: [Int] = offsets(script: run.script, host: run.host) {
             environment.zone(ofApplication: selected.application)
         }
         let moment: JobMoment = moment(time, book)
+        let isQuiet: Bool = time.logged <= quietThrough
         var work: Int = 0
+        if !isQuiet, hostFailures[run.script]?.isSettled == false {
+            work += judgeHosts(of: run.script, moment, after: nil, &journal)
+        }
         for offset in found {
-            if time.logged <= quietThrough {
+            if isQuiet {
                 jobs[offset].store(run, isFirstRevision: selected.isFirstRevision)
                 work += 16
             } else {
@@ -139,6 +150,18 @@ struct MonitorState: Sendable {
                 wakeAt = min(wakeAt, jobs[offset].wakeAt)
             }
         }
+        return work + (isQuiet ? 0 : judgeHosts(of: run.script, moment, after: run, &journal))
+    }
+
+    /// Returns its work.
+    private mutating func judgeHosts(
+        of script: UInt64, _ moment: JobMoment, after run: TrackedRun?,
+        _ journal: inout IncidentJournal
+    ) -> Int {
+        guard var failures = hostFailures[script] else { return 0 }
+        let work: Int = failures.judge(&jobs, moment, after: run, &journal)
+        hostFailures[script] = failures
+        wakeAt = min(wakeAt, failures.wakeAt(among: jobs))
         return work
     }
 
@@ -173,6 +196,7 @@ struct MonitorState: Sendable {
             guard work > 0 || offset == start else { return offset }
             if all || jobs[offset].wakeAt <= time.now {
                 work -= jobs[offset].judge(moment, &journal)
+                work -= judgeHosts(of: jobs[offset].subject, moment, after: nil, &journal)
             }
             work -= 1
             wakeAt = min(wakeAt, jobs[offset].wakeAt)

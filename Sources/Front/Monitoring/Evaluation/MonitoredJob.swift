@@ -18,6 +18,16 @@ struct JobMoment {
     let book: MonitorBook
 
     var now: Timestamp { time.now }
+
+    func isRecent(_ run: TrackedRun) -> Bool {
+        now <= run.end.advanced(byMicroseconds: MonitorPeriod.recent)
+    }
+
+    func isDismissed(_ problem: ScriptProblem, _ run: TrackedRun) -> Bool {
+        book.dismissal(of: run.script, problem)?.covers(run: run.sequence, now: now) ?? false
+    }
+
+    func isNews(failure run: TrackedRun) -> Bool { isRecent(run) && !isDismissed(.failing, run) }
 }
 
 /// How far the evaluation has come.
@@ -45,6 +55,8 @@ struct MonitoredJob: Sendable {
         static let schedule: Duties = Duties(rawValue: 2)
         /// Expects runs only while no script of its monitor does.
         static let standIn: Duties = Duties(rawValue: 4)
+        /// One host of a script, whose failures `HostFailures` judges.
+        static let host: Duties = Duties(rawValue: 8)
     }
 
     /// An event that is posted late is often followed by the next one: a stop, or a later run.
@@ -84,9 +96,10 @@ struct MonitoredJob: Sendable {
         let earlier: TrackedRun? = isFirstRevision ? nil : runs.earlierRevision(of: run)
         if run.isOpen, !isFirstRevision {
             // A start that arrives after its stop.
-            let hasStopped: Bool =
-                earlier.map { !$0.isOpen } ?? runs.mayHaveForgotten(start: run.start)
-            if hasStopped { return earlier }
+            let hasEnded: Bool =
+                earlier.map { $0.counted.outlasts(openRevision: run.counted) }
+                ?? runs.mayHaveForgotten(start: run.start)
+            if hasEnded { return earlier }
         }
         if run.start > runs.newest?.start ?? .absent { advancedAt = run.recordedAt }
         if let earlier {
@@ -118,7 +131,8 @@ struct MonitoredJob: Sendable {
         let wasWatched: Bool = journal[key(.hung, moment)] != nil
         let earlier: TrackedRun? = store(run, isFirstRevision: isFirstRevision)
         let isKnown: Bool =
-            earlier.map { !$0.isOpen || wasWatched || isDismissed(.hung, $0, moment) } ?? false
+            earlier.map { $0.counted.hasStopped || wasWatched || moment.isDismissed(.hung, $0) }
+            ?? false
         return work + judge(moment, after: run, isDurationNews: !isKnown, &journal)
     }
 
@@ -134,8 +148,7 @@ struct MonitoredJob: Sendable {
         _ moment: JobMoment, after run: TrackedRun? = nil, isDurationNews: Bool = false,
         _ journal: inout IncidentJournal
     ) -> Int {
-        var work: Int = 16 + runs.open.count
-        if mustLearn(moment, journal) { work += learn(moment) }
+        let work: Int = 16 + runs.open.count + refreshBaseline(moment, journal)
         wakeAt = Timestamp(microseconds: .max)
         judgeFailures(moment, after: run, &journal)
         judgeSchedule(moment, after: run, &journal)
@@ -143,6 +156,20 @@ struct MonitoredJob: Sendable {
         judgeDurations(moment, after: run, isNews: isDurationNews, &journal)
         isSettled = true
         return work
+    }
+
+    /// Learns again what is usual, if that is due. Returns its work.
+    mutating func refreshBaseline(_ moment: JobMoment, _ journal: IncidentJournal) -> Int {
+        guard mustLearn(moment, journal) else { return 0 }
+        // What it has learned may change when the clock matters.
+        wake(at: moment.now)
+        return learn(moment)
+    }
+
+    /// Whether its runs are expected: by the rule, by their pattern, or by an announcement.
+    func hasSchedule(_ plan: MonitorPlan) -> Bool {
+        plan.hasExplicitSchedule || baseline.pattern != nil || runs.newest?.nextDue != nil
+            || runs.results.last?.nextDue != nil
     }
 
     private func mustLearn(_ moment: JobMoment, _ journal: IncidentJournal) -> Bool {
@@ -168,21 +195,17 @@ struct MonitoredJob: Sendable {
     private func judgeFailures(
         _ moment: JobMoment, after run: TrackedRun?, _ journal: inout IncidentJournal
     ) {
+        guard !duties.contains(.host) else { return }
         let key: IncidentKey = key(.failing, moment)
-        let threshold: Int = duties.contains(.results) ? Int(moment.plan.rule.failures) : 0
-        let failures: ArraySlice<TrackedRun> = threshold == 0 ? [] : runs.failures
-        if let incident = journal[key] {
-            guard let last = failures.last,
-                failures.count >= threshold || !isOfOldRule(incident, moment)
-            else { return close(key, incident, by: run, moment, &journal) }
-            if isDismissed(.failing, last, moment) { journal.close(key, .dismissed, moment.time) }
-        } else if let last = failures.last, failures.count >= threshold, isRecent(last, moment),
-            !isDismissed(.failing, last, moment)
-        {
-            var cause: IncidentCause = IncidentCause(run: failures.first?.sequence)
-            cause.count = UInt32(failures.count)
-            cause.usualMicroseconds = runs.usualMicroseconds()
-            journal.open(key, cause, moment.time)
+        let isCounted: Bool =
+            duties.contains(.results) && moment.plan.rule.failures > 0
+            && !moment.plan.judgesHostFailures
+        let failures: [TrackedRun] = isCounted ? runs.failures : []
+        let streak: FailureStreak = FailureStreak(runs: failures, count: failures.count)
+        if journal[key] != nil {
+            streak.review(key, after: run, isSettled: isSettled, moment, &journal)
+        } else {
+            streak.report(key, usual: runs, moment, &journal)
         }
     }
 
@@ -192,7 +215,7 @@ struct MonitoredJob: Sendable {
         let key: IncidentKey = key(.overdue, moment)
         let newest: TrackedRun? = lastScheduledRun
         if isMissedOutdated { (missed, isMissedOutdated) = (expectation(newest, moment), false) }
-        let isDismissed: Bool = newest.map { self.isDismissed(.overdue, $0, moment) } ?? false
+        let isDismissed: Bool = newest.map { moment.isDismissed(.overdue, $0) } ?? false
         let misses: Int = Int(moment.plan.rule.misses)
         if let incident = journal[key] {
             let now: Timestamp = closingTime(incident, moment)
@@ -266,7 +289,7 @@ struct MonitoredJob: Sendable {
         let key: IncidentKey = key(.hung, moment)
         if let incident = journal[key] {
             let late: [TrackedRun] = stillHanging(incident, moment)
-            if late.contains(where: { !isDismissed(.hung, $0, moment) }) {
+            if late.contains(where: { !moment.isDismissed(.hung, $0) }) {
                 return wake(at: moment.now.advanced(byMicroseconds: MonitorPeriod.hour))
             } else if late.isEmpty {
                 close(key, incident, by: run, moment, &journal)
@@ -276,7 +299,7 @@ struct MonitoredJob: Sendable {
         }
         for open in runs.open {
             guard let limit = limit(of: open, moment), isWatched(open, limit: limit, moment),
-                !isDismissed(.hung, open, moment)
+                !moment.isDismissed(.hung, open)
             else { continue }
             let pause: Int = min(Int(clamping: limit), Self.followUpMicroseconds)
             let opensAt: Timestamp = max(
@@ -340,11 +363,11 @@ struct MonitoredJob: Sendable {
         _ moment: JobMoment, after run: TrackedRun?, isNews: Bool, _ journal: inout IncidentJournal
     ) {
         let key: IncidentKey = key(.slower, moment)
-        let last: TrackedRun? = duties.contains(.results) ? runs.lastFinished : nil
+        let last: TrackedRun? = duties.contains(.results) ? runs.lastStopped : nil
         let limit: UInt64 = moment.plan.maxMicroseconds
         let isTooLong: Bool = limit > 0 && last?.counted.duration ?? 0 > limit
         let slowdown: IncidentCause? = baseline.slowdown
-        let isDismissed: Bool = last.map { self.isDismissed(.slower, $0, moment) } ?? false
+        let isDismissed: Bool = last.map { moment.isDismissed(.slower, $0) } ?? false
         if let incident = journal[key] {
             if incident.cause.recentMicroseconds == 0 ? isTooLong : slowdown != nil {
                 if isDismissed { journal.close(key, .dismissed, moment.time) }
@@ -359,36 +382,25 @@ struct MonitoredJob: Sendable {
         }
         guard let last, !isDismissed else { return }
         let isFirstLook: Bool = !isSettled && moment.isNew
-        if isTooLong, isRecent(last, moment),
+        if isTooLong, moment.isRecent(last),
             isFirstLook || isNews && run?.sequence == last.sequence
         {
             var cause: IncidentCause = IncidentCause(run: last.sequence)
             cause.usualMicroseconds = runs.usualMicroseconds(without: last.sequence)
             cause.limitMicroseconds = limit
             journal.open(key, cause, moment.time)
-        } else if let slowdown, isFirstLook || isRecent(last, moment) {
+        } else if let slowdown, isFirstLook || moment.isRecent(last) {
             journal.open(key, slowdown, moment.time)
         }
     }
 
     // MARK: Shared conditions
 
-    private func key(_ problem: ScriptProblem, _ moment: JobMoment) -> IncidentKey {
+    func key(_ problem: ScriptProblem, _ moment: JobMoment) -> IncidentKey {
         IncidentKey(monitor: moment.monitor, problem: problem, subject: subject)
     }
 
     private mutating func wake(at time: Timestamp) { wakeAt = min(wakeAt, time) }
-
-    private func isRecent(_ run: TrackedRun, _ moment: JobMoment) -> Bool {
-        moment.now <= run.end.advanced(byMicroseconds: MonitorPeriod.recent)
-    }
-
-    private func isDismissed(_ problem: ScriptProblem, _ run: TrackedRun, _ moment: JobMoment)
-        -> Bool
-    {
-        moment.book.dismissal(of: run.script, problem)?.covers(run: run.sequence, now: moment.now)
-            ?? false
-    }
 
     /// Clients get one grace period after an outage to post what they could not.
     private func endOfOutage(_ moment: JobMoment, grace: Int?) -> Timestamp {
