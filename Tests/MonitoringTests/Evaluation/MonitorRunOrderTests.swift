@@ -75,13 +75,10 @@ struct MonitorRunOrderTests {
     }
 
     @Test(arguments: [false, true])
-    func `runs from the future neither hide a problem nor are one`(reloads: Bool) {
-        var bench: MonitorBench = bench { $0.maxDurationSeconds = 60 }
-        bench.post("failed", start: 3_100, notes: failure)
-        bench.post("open", start: 3_200, lasting: nil)
-        look(&bench, reloads: reloads)
-        #expect(bench.incidents == [])
+    func `runs from the future hide no later failure`(reloads: Bool) {
+        var bench: MonitorBench = bench { _ in }
         for number in 0..<30 { bench.post("\(number)", start: 3_000 + number) }
+        bench.wait(20)
         bench.post("now", notes: failure)
         look(&bench, reloads: reloads)
         look(&bench, reloads: reloads, after: 4_000)
@@ -92,14 +89,22 @@ struct MonitorRunOrderTests {
     }
 
     @Test(arguments: [false, true])
-    func `a run from the future does not take back an announcement`(reloads: Bool) {
-        var bench: MonitorBench = bench { $0.schedule = .observed }
-        let due: String = RFC3339.text(MonitorBench.time(1_000))
-        bench.post("1", notes: #"[{"next_due":"\#(due)"}]"#)
+    func `a host whose clock is an hour ahead fails and recovers`(reloads: Bool) {
+        var bench: MonitorBench = bench { _ in }
+        bench.post("1", start: 3_600, lasting: 1, notes: failure)
+        look(&bench, reloads: reloads, after: 10)
+        #expect(bench.incidents == ["failing"])
+        bench.post("2", start: 3_620, lasting: 1)
+        look(&bench, reloads: reloads)
+        #expect(bench.incidents == ["failing recovered"])
+    }
+
+    @Test(arguments: [false, true])
+    func `a run from the future satisfies no later due time`(reloads: Bool) {
+        var bench: MonitorBench = bench { $0.schedule = .interval(seconds: 600) }
         bench.post("future", start: 3_000)
         look(&bench, reloads: reloads)
         look(&bench, reloads: reloads, after: 1_400)
-        look(&bench, reloads: reloads, after: 2_000)
         #expect(bench.incidents == ["overdue"])
     }
 

@@ -46,9 +46,16 @@ extension CountedRun {
         hasStopped || duration == Self.withoutDuration && !revision.isFailed
     }
 
-    /// Whether it started so long after it was recorded that its host's clock or zone must be wrong.
-    func isMisdated(recordedAt: Timestamp) -> Bool {
-        startedAt > recordedAt.advanced(byMicroseconds: 60 * MonitorPeriod.second)
+    /// A run that starts over a minute after it was recorded has a wrong clock or zone. It is taken to
+    /// have ended at its recording, so that it hides no later run and its failure counts.
+    func dated(recordedAt: Timestamp) -> CountedRun {
+        guard startedAt > recordedAt.advanced(byMicroseconds: 60 * MonitorPeriod.second),
+            HistoryWindow(now: recordedAt).plausibleStarts.contains(startedAt)
+        else { return self }
+        let length: Int = hasStopped ? min(Int(clamping: duration), MonitorPeriod.day) : 0
+        return CountedRun(
+            sequence: sequence, startedAt: recordedAt.advanced(byMicroseconds: -length),
+            duration: duration, isFailed: isFailed)
     }
 }
 

@@ -133,13 +133,12 @@ struct LiveMonitors: Sendable {
         guard let plan = states[id]?.plan, let next = states[id]?.next, item.sequence >= next
         else { return 1 }
         var readBytes: Int = 0
-        let isAccepted: Bool = plan.accepts(
+        let isSelected: Bool = plan.accepts(
             item.record, in: bytes, recordedAt: item.recordedAt, work: &readBytes)
         let earlier: Watch? = event.watches.last { $0.monitor == id }
         var work: Int = 4 + readBytes / 16
-        guard isAccepted || earlier != nil else { return work }
+        guard isSelected || earlier != nil else { return work }
         let selected: SelectedRun = Self.run(&event, item, in: bytes, plan)
-        let isSelected: Bool = isAccepted && !selected.run.counted.isMisdated(recordedAt: time.now)
         let watch: Watch? = states[id].map {
             Watch(
                 monitor: id,

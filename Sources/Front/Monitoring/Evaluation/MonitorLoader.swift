@@ -20,7 +20,7 @@ struct LoadedRuns: Sendable {
 ///
 /// After the runs it reads which of them meet the `failed_query`, then the records of open runs and of each
 /// host's last runs, and then the stops of those whose newest revision may be a start that came late. Only
-/// a record tells whether its run was in the future when it was recorded. Such runs are left out.
+/// a record tells whether its run was in the future when it was recorded. Such runs are moved back.
 struct MonitorLoader: Sendable {
     private enum Step: Sendable { case runs, failures, records, stops }
 
@@ -53,8 +53,8 @@ struct MonitorLoader: Sendable {
     private var unread: [Sequence] = []
     /// Runs whose records have been asked for.
     private var asked: Set<Sequence> = []
-    /// Of the records that are being read.
-    private var misdated: Set<Sequence> = []
+    /// Of the records that are being read, with their corrected starts.
+    private var misdated: [Sequence: CountedRun] = [:]
     private var dueTimes: [Sequence: Timestamp] = [:]
     /// The least number of a host's last runs that are read together. It grows while some are misdated.
     private var width: Int = 1
@@ -184,10 +184,7 @@ struct MonitorLoader: Sendable {
         let bytes: [UInt8] = records.bytes
         for item in records.items {
             let run: CountedRun = plan.run(of: item, in: bytes.span)
-            guard !run.isMisdated(recordedAt: min(item.recordedAt, now)) else {
-                misdated.insert(item.sequence)
-                continue
-            }
+            if run.startedAt != item.record.startedAt { misdated[item.sequence] = run }
             if let notes = item.record.notes {
                 dueTimes[item.sequence] = RunNotes(bytes.span.copy(notes))
                     .nextDue(after: run.startedAt)
@@ -204,24 +201,20 @@ struct MonitorLoader: Sendable {
         revised = Array(revised.suffix(Self.revisedLimit))
         while let sequence = unread.last, sequence < next { unread.removeLast() }
         guard unread.isEmpty else { return }
-        if !misdated.isEmpty { removeMisdatedRuns() }
+        if !misdated.isEmpty { moveMisdatedRuns() }
         askForRecords(with: [])
     }
 
-    private mutating func removeMisdatedRuns() {
-        let gone: Set<Sequence> = misdated
-        misdated = []
+    private mutating func moveMisdatedRuns() {
+        let moved: [Sequence: CountedRun] = misdated
+        misdated = [:]
         for script in loaded.histories.indices {
-            for host in loaded.histories[script].hosts.indices {
-                let last: CountedRun? = loaded.histories[script].hosts[host].runs.last
-                if let last, gone.contains(last.sequence) {
-                    loaded.histories[script].hosts[host].nextDue = nil
-                }
-                loaded.histories[script].hosts[host].runs.removeAll { gone.contains($0.sequence) }
+            for (offset, host) in loaded.histories[script].hosts.enumerated() {
+                guard let last = host.runs.last, moved[last.sequence] != nil else { continue }
+                loaded.histories[script].hosts[offset].nextDue = nil
             }
-            loaded.histories[script].hosts.removeAll { $0.runs.isEmpty }
         }
-        loaded.histories.removeAll { $0.hosts.isEmpty }
+        changeRuns { $0 = moved[$0.sequence] ?? $0 }
     }
 
     /// A run that has become its host's last one brings its own announcement.
@@ -240,9 +233,7 @@ struct MonitorLoader: Sendable {
         var stop: CountedRun?
         for item in records.items where item.sequence >= stop?.sequence ?? .zero {
             let run: CountedRun = plan.run(of: item, in: bytes.span)
-            if run.outlasts(openRevision: open.run), !run.isMisdated(recordedAt: item.recordedAt) {
-                stop = run
-            }
+            if run.outlasts(openRevision: open.run) { stop = run }
         }
         if let stop {
             stops[open.run.sequence] = stop

@@ -146,7 +146,8 @@ package final class MonitorPlan: Sendable {
         }
         return CountedRun(
             sequence: item.sequence, startedAt: item.record.startedAt, duration: duration,
-            isFailed: isFailed(item.record, in: bytes, recordedAt: item.recordedAt))
+            isFailed: isFailed(item.record, in: bytes, recordedAt: item.recordedAt)
+        ).dated(recordedAt: item.recordedAt)
     }
 
     func isFailed(_ record: RecordView, in bytes: Span<UInt8>, recordedAt: Timestamp) -> Bool {
