@@ -53,7 +53,7 @@ import Testing
         let known = try service.connect()
         #expect(
             try known.ask(
-                "GET /v1/cluster HTTP/1.1\r\nHost: t\r\nAuthorization: Bearer \(service.token)"
+                "GET /v1/self HTTP/1.1\r\nHost: t\r\nAuthorization: Bearer \(service.token)"
                     + "\r\n\r\n"
             ).contains("200 OK"))
         let request = "GET /health/live HTTP/1.1\r\nHost: t\r\n\r\n"
