@@ -67,8 +67,9 @@ struct WeeklySearch {
             rival: rival, earliness: min(PatternFit.grace(jitter: jitter), closest / 3),
             followsUTC: followsUTC)
         let delay: Int = rows.reduce(0) { max($0, $1.delay) }
-        // It may be a reliable person after all, who takes a day off.
-        let dayOff: Int = couldBeHabit && !isPunctual ? Seconds.day : 0
+        // It may be a reliable person after all, who takes a day off. Hardly anybody works seven days a week.
+        let hasFreeDays: Bool = rows.contains { $0.due != .all }
+        let dayOff: Int = couldBeHabit && !isPunctual && hasFreeDays ? Seconds.day : 0
         var fit: PatternFit = PatternFit(
             pattern: .weekly(pattern),
             graceSeconds: PatternFit.grace(jitter: jitter, delay: delay) + dayOff,
