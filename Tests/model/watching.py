@@ -25,7 +25,9 @@ class Monitor:
     muted_until: int | None = None
 
     def job_of(self, entry: Entry) -> Job:
-        size: int = {"all": 0, "script": 2, "host": 3}[self.row["per"]]
+        """With a schedule, each host of a script is judged on its own."""
+        script: int = 3 if self.row.get("interval_seconds") else 2
+        size: int = {"all": 0, "script": script, "host": 3}[self.row["per"]]
         return tuple(entry.row[name] for name in ("application", "script_name", "host_name")[:size])
 
     def selects(self, entry: Entry) -> bool:
