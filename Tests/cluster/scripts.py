@@ -293,10 +293,9 @@ def check_changes(suite: Suite, server: Server, runs: list[Run]) -> None:
     with suite.check("reads are recorded"):
         command(server, "settings", "record_reads=true")
         get(server, search="recorded?")
-        record: Any = server.ask("GET", "/v1/events?resource=administration").lines[-2]
-        equal(
-            (record["action"], record["details"]), ("audit_events_fmp/index", {"search": "recorded?"}), "it"
-        )
+        records: Any = server.ask("GET", "/v1/events?resource=administration").lines
+        reads: list[Any] = [row["details"] for row in records if row["action"] == "audit_events_fmp/index"]
+        equal(reads, [{"search": "recorded?"}], "the recorded reads")
     with suite.check("the command joins all pages"):
         before: int = get(server, limit=1)["total"]
         server.append([Run(f"many {number}", NOW).event() for number in range(1_000)])
