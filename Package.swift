@@ -40,8 +40,8 @@ let groups: [String: [String]] = [
         "CZstd", "Linux",
     ],
     "Formats": [
-        "Bytes", "Compression", "Crypto", "EventFiles", "HTTPWire", "JSON", "Records", "Tar",
-        "Transparency",
+        "Bytes", "Compression", "Crypto", "EventFiles", "FileMakerLogs", "HTTPWire", "JSON",
+        "Records", "Tar", "Transparency",
     ],
     "Storage": [
         "Columns", "Compaction", "Maintenance", "RevisionTables", "SegmentInspection", "SegmentLog",
@@ -80,8 +80,8 @@ func program(_ name: String, path: String? = nil, imports: [String]) -> Target {
 let fuzzProgram: Target = program(
     "fuzz", path: "tools/fuzzer",
     imports: [
-        "Bytes", "Columns", "Compression", "Consensus", "Crypto", "ExportVerification", "Gateway",
-        "HTTPWire", "JSON",
+        "Bytes", "Columns", "Compression", "Consensus", "Crypto", "EventFiles",
+        "ExportVerification", "FileMakerLogs", "Gateway", "HTTPWire", "JSON",
         "Ledger", "Maintenance", "Monitoring", "PeerWire", "Reading", "Records", "Replica",
         "RevisionTables", "SegmentLog", "Simulation", "Tar", "Transparency",
     ])
@@ -132,6 +132,7 @@ let package = Package(
         module("JSON", imports: ["Bytes"]),
         module("EventFiles", imports: ["Bytes", "CIconv", "Compression", "JSON"]),
         module("Records", imports: ["Bytes", "Crypto", "JSON"]),
+        module("FileMakerLogs", imports: ["Bytes", "Crypto", "JSON", "Records"]),
         module("Tar"),
         module("Transparency", imports: ["Bytes", "Crypto"]),
 
@@ -234,8 +235,8 @@ let package = Package(
         program(
             "daybook",
             imports: [
-                "Bytes", "Columns", "CCommit", "Consensus", "Crypto", "EventFiles",
-                "ExportVerification",
+                "Bytes", "Columns", "CCommit", "CConsole", "Consensus", "Crypto", "EventFiles",
+                "ExportVerification", "FileMakerLogs",
                 "ClusterClient", "Delivery", "RevisionTables",
                 "Gateway", "HTTPWire", "JSON", "Linux", "Maintenance", "Monitoring", "Records",
                 "Replica",
@@ -260,6 +261,7 @@ let package = Package(
         tests(of: "JSON", imports: ["Bytes"]),
         tests(of: "EventFiles", imports: ["Bytes", "Compression", "JSON"]),
         tests(of: "Records", imports: ["Bytes", "Crypto", "JSON"], resources: [.copy("Golden")]),
+        tests(of: "FileMakerLogs", imports: ["Bytes", "Crypto", "JSON", "Records"]),
         tests(of: "Tar"),
         tests(
             of: "Monitoring", imports: ["Bytes", "Crypto", "JSON", "Ledger", "PeerWire", "Records"]),

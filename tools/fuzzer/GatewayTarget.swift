@@ -101,9 +101,9 @@ import Records
         case .append:
             precondition(isKnown, "let in without a token")
             checkRecords(core.features.events.draft)
-        case .bulk(let credential, let order), .dryRun(let credential, let order):
+        case .bulk(let credential, let options), .dryRun(let credential, let options):
             precondition(isKnown, "let in without a token")
-            readEvents(connection, credential, order, &core)
+            readEvents(connection, credential, options, &core)
         default: precondition(isKnown, "let in without a token")
         }
     }
@@ -124,13 +124,13 @@ import Records
 
     private static func readEvents(
         _ connection: borrowing HTTPConnection, _ credential: Credential,
-        _ order: TimeConventions.DateOrder?, _ core: inout GatewayCore
+        _ options: BulkOptions, _ core: inout GatewayCore
     ) {
         let isArray = BulkParsing.isArray(connection.head, connection.bytes.span)
         guard
             var bulk = try? BulkParsing(
                 connection.bytes, in: connection.body, isArray: isArray, credential: credential,
-                dateOrder: order),
+                options: options),
             (try? bulk.check()) != nil
         else { return }
         while true {

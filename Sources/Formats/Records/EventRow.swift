@@ -25,7 +25,10 @@ package enum EventRow {
                 if let details = record.notes { row.append(json: bytes.extracting(details)) }
             } else {
                 appendParameters(record, bytes, noteBytes: noteBytes, to: &row)
-                if includesOutcome { OutcomeDecision(of: record, in: bytes).append(to: &row) }
+                if includesOutcome {
+                    OutcomeDecision(of: record, in: bytes).append(to: &row)
+                    if record.suppressesAlerts { row.append(",\"alerts_suppressed\":true") }
+                }
             }
             appendPlace(record, sequence, to: &row)
             row.append(",\"recorded_at\":\"")

@@ -26,7 +26,7 @@ extension PermissionHolder {
 package enum Permission {
     /// Actions that no `resource/*` has: what cannot be made good again, and what touches the record of
     /// others. They are given by name, or by `*`.
-    private static let apart = ["erase", "revise"]
+    private static let apart = ["erase", "revise", "suppress_alerts"]
 
     /// Services of the whole cluster, which `*` has only where its holder administers the cluster.
     private static let clusterResources = [
@@ -56,6 +56,8 @@ package enum Permission {
     /// events. `*` as the action: whether any of the resource's does.
     package static func isOfCluster(_ resource: String, _ action: String) -> Bool {
         switch resource {
+        // Alert rules and monitors are the cluster's.
+        case "events": action == "suppress_alerts"
         case "users": !["index", "read", "update"].contains(action)
         case "applications": !["index", "read", "update"].contains(action)
         default: clusterResources.contains(resource)

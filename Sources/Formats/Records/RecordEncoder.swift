@@ -70,6 +70,11 @@ package enum RecordEncoder {
         return record
     }
 
+    /// Sets `RecordView.suppressesAlerts` of the stored record at `offset`.
+    package static func suppressAlerts(at offset: Int, in bytes: inout [UInt8]) {
+        bytes[offset + RecordLayout.flagsOffset] |= RecordLayout.suppressesAlertsFlag
+    }
+
     /// Writes what the leader decided over the stored record at `offset`. It keeps the salt of one that
     /// has it. `foreignOwner`: as in `RecordView`.
     package static func decide(

@@ -26,15 +26,19 @@ enum RecordLayout {
     // The fixed part.
     static let lengthOffset = 0
     static let resourceOffset = 4
-    /// 1 where somebody else than the event's owner wrote the record; the number of the owner's
-    /// application stands behind it, in 16 bits.
-    static let foreignOffset = 5
+    static let flagsOffset: Int = 5
+    /// With `foreignFlag`: the number of the owner's application, in 16 bits.
     static let ownerOffset = 6
     static let startTimeOffset = 8
     static let stopTimeOffset = 16
     static let digestOffset = 24
     static let saltOffset = 56
     static let canonicalOffset = 72
+
+    /// Somebody else than the event's owner wrote the record.
+    static let foreignFlag: UInt8 = 1
+    /// From rules 4 on: the record was posted with `alerts=false`.
+    static let suppressesAlertsFlag: UInt8 = 2
 
     // Inside the canonical record.
     static let canonicalFormatOffset = 0
@@ -49,11 +53,13 @@ enum RecordLayout {
 
     /// Whose application owns the event of the record or stub at `offset`, where somebody else wrote it.
     static func foreignOwner(_ bytes: Span<UInt8>, at offset: Int) -> UInt16? {
-        bytes[offset + foreignOffset] == 0 ? nil : bytes.littleEndian(at: offset + ownerOffset)
+        bytes[offset + flagsOffset] & foreignFlag == 0
+            ? nil : bytes.littleEndian(at: offset + ownerOffset)
     }
 
     static func put(foreignOwner: UInt16?, at offset: Int, in bytes: inout [UInt8]) {
-        bytes[offset + foreignOffset] = foreignOwner == nil ? 0 : 1
+        bytes[offset + flagsOffset] &= suppressesAlertsFlag
+        if foreignOwner != nil { bytes[offset + flagsOffset] |= foreignFlag }
         bytes.put(littleEndian: foreignOwner ?? 0, at: offset + ownerOffset)
     }
 }

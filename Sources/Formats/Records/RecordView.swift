@@ -9,6 +9,8 @@ package struct RecordView: Equatable, Sendable {
     /// owner wrote this revision; 0: the directory did not have that application. nil: the owner's
     /// side wrote it, and the event is that of `application`.
     package let foreignOwner: UInt16?
+    /// Whether this revision raises no alert and opens no incident.
+    package let suppressesAlerts: Bool
     package internal(set) var startedAt: Timestamp
     package internal(set) var stoppedAt: Timestamp
     /// SHA-256 of the content; zero in administrative records.
@@ -38,6 +40,8 @@ package struct RecordView: Equatable, Sendable {
         range = offset..<cursor.end
         resource = cursor.resource
         foreignOwner = RecordLayout.foreignOwner(bytes, at: offset)
+        suppressesAlerts =
+            bytes[offset + RecordLayout.flagsOffset] & RecordLayout.suppressesAlertsFlag != 0
         startedAt = Timestamp(
             microseconds: bytes.littleEndian(at: offset + RecordLayout.startTimeOffset))
         stoppedAt = Timestamp(

@@ -10,14 +10,14 @@ import Records
 extension GatewayServer {
     /// `isDryRun`: events are read, and none is recorded.
     func beginBulk(
-        _ credential: Credential, dateOrder: TimeConventions.DateOrder?, isDryRun: Bool,
+        _ credential: Credential, _ options: BulkOptions, isDryRun: Bool,
         _ connection: ClientConnection, now: Instant
     ) {
         let isArray = BulkParsing.isArray(connection.http.head, connection.http.bytes.span)
         do throws(Refusal) {
             let (bytes, body) = connection.http.takeBody()
             let reading = try BulkParsing(
-                bytes, in: body, isArray: isArray, credential: credential, dateOrder: dateOrder)
+                bytes, in: body, isArray: isArray, credential: credential, options: options)
             let bulk: BulkExchange = BulkExchange(
                 reading: reading, isDryRun: isDryRun, isStrict: connection.http.handling.isStrict,
                 window: cluster.bulkWindow)
@@ -73,9 +73,7 @@ extension GatewayServer {
     }
 
     private func headers(of bulk: BulkExchange) -> [(StaticString, String)] {
-        guard let order = bulk.reading.dateOrder else { return Response.noStore }
-        // Older gateways ignore the parameter, so clients look for this confirmation.
-        return Response.noStore + [("Daybook-Date-Order", order.slug)]
+        Response.noStore + bulk.reading.options.headers
     }
 
     /// Sends the lines of a decided window, or holds them back for a strict request.

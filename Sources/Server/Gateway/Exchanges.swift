@@ -183,10 +183,10 @@ extension GatewayServer {
         switch plan {
         case .respond(let answer): respond(answer, on: connection, now: now)
         case .append(let event): append(event, connection, now: now)
-        case .bulk(let credential, let order):
-            beginBulk(credential, dateOrder: order, isDryRun: false, connection, now: now)
-        case .dryRun(let credential, let order):
-            beginBulk(credential, dateOrder: order, isDryRun: true, connection, now: now)
+        case .bulk(let credential, let options):
+            beginBulk(credential, options, isDryRun: false, connection, now: now)
+        case .dryRun(let credential, let options):
+            beginBulk(credential, options, isDryRun: true, connection, now: now)
         case .read(let read):
             begin(.read(read), connection)
             cluster.query(

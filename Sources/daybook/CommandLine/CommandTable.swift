@@ -6,6 +6,9 @@ enum CommandTable {
             "Events", AppendCommand.commands, ReplayCommand.commands, ExportCommand.commands,
             HistoryCommand.commands, SearchCommand.commands, ReportCommand.commands),
         group(
+            "Jobs and FileMaker", RunCommand.commands, CollectCommand.commands,
+            FileMakerScriptsCommand.commands),
+        group(
             "Scripts and monitors", ScriptsCommand.commands, DismissCommand.commands,
             MonitorCommand.commands, IncidentCommand.commands),
         group(

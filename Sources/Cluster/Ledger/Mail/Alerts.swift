@@ -39,6 +39,7 @@ struct Alerts: Equatable, Sendable {
             let id: UInt64 = marks.mark(of: bytes, in: record.uniqueID).start.0
             stops.insert(id: id, startedAt: record.startedAt)
         }
+        guard !record.suppressesAlerts else { return }
         for rule in rules.alerts where rule.matches(record, in: bytes, by: version) {
             let event = AlertedEvent(record, in: bytes, sequence: sequence, rule: rule)
             if let delay = rule.delay {

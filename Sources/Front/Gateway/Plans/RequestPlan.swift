@@ -9,9 +9,9 @@ package enum RequestPlan: Sendable {
     /// Send an event to the leader. Its record is in `FeatureState.events`.
     case append(EventPlan)
     /// Read the events of a bulk body, and send them.
-    case bulk(Credential, dateOrder: TimeConventions.DateOrder?)
+    case bulk(Credential, BulkOptions)
     /// Read the events of a bulk body, and send none.
-    case dryRun(Credential, dateOrder: TimeConventions.DateOrder?)
+    case dryRun(Credential, BulkOptions)
     case read(ReadPlan)
     case replay(ReplayPlan)
     /// An export that proves its period.

@@ -18,6 +18,8 @@ struct TrackedRun: Equatable, Sendable {
     /// When its first revision was recorded; its start if that is unknown.
     var recordedAt: Timestamp
     var nextDue: Timestamp?
+    /// When this revision was recorded, if it was posted without alerts.
+    var suppressedAt: Timestamp?
 
     var start: Timestamp { counted.startedAt }
     var sequence: Sequence { counted.sequence }

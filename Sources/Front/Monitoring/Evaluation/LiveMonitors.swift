@@ -172,6 +172,7 @@ struct LiveMonitors: Sendable {
         var run: TrackedRun = TrackedRun(
             counted: plan.run(of: item, in: bytes),
             id: event.id, script: script, host: host, recordedAt: item.recordedAt)
+        if record.suppressesAlerts { run.suppressedAt = item.recordedAt }
         if plan.rule.schedule == .observed, let notes = record.notes {
             run.nextDue = RunNotes(bytes.copy(notes)).nextDue(after: record.startedAt)
         }

@@ -150,7 +150,7 @@ struct LoadQueue: Sendable {
                         next: current.from)
                 while work > 0, current.filledCount < runs.histories.count {
                     work -= state.load(
-                        runs.histories[current.filledCount], openRuns: runs.openRuns, environment)
+                        runs.histories[current.filledCount], of: runs, environment)
                     current.filledCount += 1
                 }
                 if current.filledCount < runs.histories.count {

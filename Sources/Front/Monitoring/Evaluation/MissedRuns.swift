@@ -50,6 +50,8 @@ struct MissedRuns: Sendable {
             let period: Int = Int(clamping: due.microseconds &- run.start.microseconds)
             self.init(first: due, .every(microseconds: period), grace: grace)
         } else if let pattern, let due = pattern.nextDue(afterRunAt: run.start) {
+            // A history that was imported without alerts may just end there.
+            if let imported = run.suppressedAt, due <= imported { return nil }
             self.init(first: due, .observed(pattern), grace: grace)
         } else {
             return nil

@@ -12,6 +12,8 @@ struct LoadedRuns: Sendable {
 
     var histories: [ScriptHistory] = []
     var openRuns: [Sequence: OpenRun] = [:]
+    /// `TrackedRun.suppressedAt` of the runs whose records were read.
+    var suppressed: [Sequence: Timestamp] = [:]
     /// False if a limit has cut the histories.
     var isComplete: Bool = true
 }
@@ -75,7 +77,7 @@ struct MonitorLoader: Sendable {
     }
 
     var heldBytes: Int {
-        reader.heldBytes + loaded.openRuns.count * 48 + asked.count * 16
+        reader.heldBytes + loaded.openRuns.count * 48 + (asked.count + loaded.suppressed.count) * 16
             + loaded.histories.reduce(0) { sum, history in
                 history.hosts.reduce(sum) {
                     $0 + 128 + $1.runs.count * MemoryLayout<CountedRun>.stride
@@ -166,6 +168,10 @@ struct MonitorLoader: Sendable {
             let newest: ArraySlice<CountedRun> = host.runs.suffix(JobRuns.resultLimit)
             let tail: ArraySlice<CountedRun> =
                 newest[(newest.lastIndex(where: \.hasSucceeded) ?? newest.startIndex)...]
+            // Failures that overlap that success still count (`JobRuns.failures`).
+            last += newest[..<tail.startIndex].filter {
+                $0.isFailed && $0.sequence > tail.first?.sequence ?? .zero
+            }.map(\.sequence)
             guard tail.contains(where: { !asked.contains($0.sequence) }) else { continue }
             last += host.runs.suffix(max(tail.count, width)).map(\.sequence)
         }
@@ -185,6 +191,7 @@ struct MonitorLoader: Sendable {
         for item in records.items {
             let run: CountedRun = plan.run(of: item, in: bytes.span)
             if run.startedAt != item.record.startedAt { misdated[item.sequence] = run }
+            if item.record.suppressesAlerts { loaded.suppressed[item.sequence] = item.recordedAt }
             if let notes = item.record.notes {
                 dueTimes[item.sequence] = RunNotes(bytes.span.copy(notes))
                     .nextDue(after: run.startedAt)
@@ -236,6 +243,11 @@ struct MonitorLoader: Sendable {
             if run.outlasts(openRevision: open.run) { stop = run }
         }
         if let stop {
+            if let item = records.items.first(where: { $0.sequence == stop.sequence }),
+                item.record.suppressesAlerts
+            {
+                loaded.suppressed[stop.sequence] = item.recordedAt
+            }
             stops[open.run.sequence] = stop
             loaded.openRuns[stop.sequence] = loaded.openRuns.removeValue(forKey: open.run.sequence)
         } else if next > .zero {

@@ -171,7 +171,7 @@ package struct MonitorRehearsal: Sendable {
                         mark: history.key.mark(host: host.hostName)))
             }
             if runCount > countBefore { scriptCount += 1 }
-            work -= state.load(earlier, openRuns: [:], environment)
+            work -= state.load(earlier, of: LoadedRuns(), environment)
         }
         steps.sort { $1.precedes($0) }
         work -= 64 + steps.count

@@ -89,8 +89,7 @@ struct MonitorState: Sendable {
 
     /// Adds the runs of a script that its query may select. Returns its work.
     mutating func load(
-        _ history: ScriptHistory, openRuns: [Sequence: LoadedRuns.OpenRun],
-        _ environment: MonitorEnvironment
+        _ history: ScriptHistory, of loaded: LoadedRuns, _ environment: MonitorEnvironment
     ) -> Int {
         var work: Int = history.hosts.count
         for host in history.hosts where plan.mayAccept(history.key, host: host.hostName) {
@@ -102,11 +101,12 @@ struct MonitorState: Sendable {
             }
             for offset in found {
                 jobs[offset].runs.load(runs, host: mark) { run in
-                    let open: LoadedRuns.OpenRun? = openRuns[run.sequence]
+                    let open: LoadedRuns.OpenRun? = loaded.openRuns[run.sequence]
                     return TrackedRun(
                         counted: run, id: open?.id ?? 0, script: script, host: mark,
                         recordedAt: open?.recordedAt ?? run.startedAt,
-                        nextDue: run == host.runs.last ? host.nextDue : nil)
+                        nextDue: run == host.runs.last ? host.nextDue : nil,
+                        suppressedAt: loaded.suppressed[run.sequence])
                 }
                 work +=
                     256 + (runs.count + (jobs[offset].runs.history?.hosts[0]?.count ?? 0)) / 4

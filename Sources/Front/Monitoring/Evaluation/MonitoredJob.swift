@@ -19,15 +19,18 @@ struct JobMoment {
 
     var now: Timestamp { time.now }
 
-    func isRecent(_ run: TrackedRun) -> Bool {
-        now <= run.end.advanced(byMicroseconds: MonitorPeriod.recent)
+    /// Whether its result is worth an incident: it is recent, and was not posted without alerts.
+    func isReportable(_ run: TrackedRun) -> Bool {
+        run.suppressedAt == nil && now <= run.end.advanced(byMicroseconds: MonitorPeriod.recent)
     }
 
     func isDismissed(_ problem: ScriptProblem, _ run: TrackedRun) -> Bool {
         book.dismissal(of: run.script, problem)?.covers(run: run.sequence, now: now) ?? false
     }
 
-    func isNews(failure run: TrackedRun) -> Bool { isRecent(run) && !isDismissed(.failing, run) }
+    func isNews(failure run: TrackedRun) -> Bool {
+        isReportable(run) && !isDismissed(.failing, run)
+    }
 }
 
 /// How far the evaluation has come.
@@ -353,7 +356,7 @@ struct MonitoredJob: Sendable {
     private func isWatched(_ run: TrackedRun, limit: UInt64, _ moment: JobMoment) -> Bool {
         let deadline: Timestamp = run.start.advanced(byMicroseconds: Int(clamping: limit))
         let period: Int = (moment.plan.historyDays - 1) * MonitorPeriod.day
-        return !run.hasResult
+        return !run.hasResult && run.suppressedAt == nil
             && run.recordedAt <= deadline.advanced(byMicroseconds: MonitorPeriod.recent)
             && moment.now <= run.start.advanced(byMicroseconds: period)
     }
@@ -382,14 +385,14 @@ struct MonitoredJob: Sendable {
         }
         guard let last, !isDismissed else { return }
         let isFirstLook: Bool = !isSettled && moment.isNew
-        if isTooLong, moment.isRecent(last),
+        if isTooLong, moment.isReportable(last),
             isFirstLook || isNews && run?.sequence == last.sequence
         {
             var cause: IncidentCause = IncidentCause(run: last.sequence)
             cause.usualMicroseconds = runs.usualMicroseconds(without: last.sequence)
             cause.limitMicroseconds = limit
             journal.open(key, cause, moment.time)
-        } else if let slowdown, isFirstLook || moment.isRecent(last) {
+        } else if let slowdown, isFirstLook || moment.isReportable(last) {
             journal.open(key, slowdown, moment.time)
         }
     }

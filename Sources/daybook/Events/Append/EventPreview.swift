@@ -79,9 +79,14 @@ struct EventPreview {
 
 extension HTTPRequest {
     /// A post of events, one a line.
-    static func events(_ path: String, body: [UInt8], dateOrder: DateOrder?) -> HTTPRequest {
-        HTTPRequest(
-            method: "POST", target: path + (dateOrder.map { "?date_order=\($0.slug)" } ?? ""),
+    static func events(
+        _ path: String, body: [UInt8], dateOrder: DateOrder?, suppressesAlerts: Bool = false
+    ) -> HTTPRequest {
+        var query: [String] = dateOrder.map { ["date_order=\($0.slug)"] } ?? []
+        if suppressesAlerts { query.append("alerts=false") }
+        return HTTPRequest(
+            method: "POST",
+            target: path + (query.isEmpty ? "" : "?") + query.joined(separator: "&"),
             contentType: "application/x-ndjson", body: body)
     }
 }
@@ -89,4 +94,7 @@ extension HTTPRequest {
 extension HTTPResponseHead {
     /// Whether the gateway used the request's `date_order`. Up to release 0.2 it is ignored.
     var confirmsDateOrder: Bool { value("daybook-date-order") != nil }
+
+    /// Whether the gateway used the request's `alerts=false`. Up to release 0.2 it is ignored.
+    var confirmsSuppressedAlerts: Bool { value("daybook-alerts") == "false" }
 }

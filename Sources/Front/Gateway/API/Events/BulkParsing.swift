@@ -34,11 +34,12 @@ package struct BulkParsing: Sendable {
     /// What of it was not looked at yet.
     private var unchecked: JSONElements?
     let credential: Credential
-    /// Replaces the applications' date order for these events. Records store the resulting moments.
-    package let dateOrder: TimeConventions.DateOrder?
+    package let options: BulkOptions
     /// By what the request was admitted.
     package var access: EventAccess {
-        EventAccess(credential: credential, use: .append, reach: .all)
+        EventAccess(
+            credential: credential, use: options.suppressesAlerts ? .appendWithoutAlerts : .append,
+            reach: .all)
     }
 
     /// Bytes of memory.
@@ -47,12 +48,12 @@ package struct BulkParsing: Sendable {
     /// Takes over the buffer and what stands in `body` of it; `check` comes before the first event. Throws when it is JSON and no array.
     package init(
         _ bytes: [UInt8], in body: Range<Int>, isArray: Bool, credential: Credential,
-        dateOrder: TimeConventions.DateOrder? = nil
+        options: BulkOptions = BulkOptions()
     ) throws(Refusal) {
         let body = try BodyText.range(bytes.span, body)
         self.bytes = bytes
         self.credential = credential
-        self.dateOrder = dateOrder
+        self.options = options
         self.body = body
         offset = body.lowerBound
         lineStart = offset

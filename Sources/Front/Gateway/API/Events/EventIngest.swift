@@ -44,19 +44,21 @@ package struct EventIngest {
         _ warnings: inout SettingWarnings, _ state: GatewayState
     ) throws(Refusal) -> BulkParsing.Next {
         try bulkParameters.read(bulk.bytes.span, body: range, query: nil)
-        let credential: Credential = try acting(bulk.credential, state)
+        let credential: Credential = try acting(bulk.credential, bulk.options, state)
         var reading: TimeReading = times.reading(of: credential.application, state)
-        if let order = bulk.dateOrder {
+        if let order = bulk.options.dateOrder {
             reading = ApplicationTimes.reading(of: credential.application, in: order, state)
         }
         parsing.read(&bulkParameters, bulk.bytes.span, times: reading)
         let refusal: Refusal? = try validate(for: credential.application, state)
         if isDryRun, let refusal { throw refusal }
         // A request with its own date order says nothing about the application's setting.
-        if !isDryRun, bulk.dateOrder == nil {
+        if !isDryRun, bulk.options.dateOrder == nil {
             warnings.checkDateOrder(of: parsing, bulkParameters, credential.application, state)
         }
+        let offset: Int = draft.count
         appendRecord(bulkParameters.text, by: credential, state)
+        if bulk.options.suppressesAlerts { RecordEncoder.suppressAlerts(at: offset, in: &draft) }
         return .event(
             uniqueID: Array(bulkParameters.text[parsing.parameters.uniqueID]),
             expected: parsing.expected, refusalOfNew: refusal)
@@ -75,11 +77,14 @@ package struct EventIngest {
 
     /// The bulk request's credential as it acts for the current event's application.
     private mutating func acting(
-        _ credential: Credential, _ state: GatewayState
+        _ credential: Credential, _ options: BulkOptions, _ state: GatewayState
     ) throws(Refusal) -> Credential {
         let acting: Credential = try authenticator.acting(credential, bulkParameters, state)
         if acting.application != credential.application {
             try Authorization.authorize(acting.authority, ("audit_events_fmp", "create"))
+            if options.suppressesAlerts {
+                try Authorization.authorize(acting.authority, Authorization.suppressAlerts)
+            }
         }
         return acting
     }

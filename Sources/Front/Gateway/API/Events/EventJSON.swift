@@ -14,6 +14,7 @@ enum EventJSON {
             .optional("start_time_utc", .time), .optional("stop_time_utc", .time),
             .optional("duration_seconds", .number), .optional("outcome", outcome),
             .optional("outcome_note", .integer()), .optional("outcome_rule", outcomeRule),
+            .optional("alerts_suppressed", .constant(true)),
             .optional("erased", .constant(true)), .optional("compacted", .constant(true)),
             .required("sequence", .integer()), .optional("revision", .integer()),
             .required("recorded_at", .time), .required("leaf_hash", .hexadecimal(64)),

@@ -39,19 +39,19 @@ package enum EventRoutes {
 
     static let bulk: Route = Route(
         [.post], "/v1/events", summary: "Record many events, with one response line for each",
-        permission: ("audit_events_fmp", "create"), query: [dateOrder], body: .events,
-        options: .streaming, response: .media("application/x-ndjson")
-    ) { request, _, _, _ throws(Refusal) in
-        .bulk(request.credential, dateOrder: try dateOrder(in: request.query))
+        permission: ("audit_events_fmp", "create"), query: BulkOptions.parameters,
+        body: .events, options: .streaming, response: .media("application/x-ndjson")
+    ) { request, _, state, _ throws(Refusal) in
+        .bulk(request.credential, try BulkOptions(request, state))
     }
 
     /// It has its own path, so that a gateway that does not know dry runs records nothing.
     static let dryRun: Route = Route(
         [.post], "/v1/events/dry-run", summary: "Validate many events without recording them",
-        permission: ("audit_events_fmp", "create"), query: [dateOrder], body: .events,
-        options: .streaming, response: .media("application/x-ndjson")
-    ) { request, _, _, _ throws(Refusal) in
-        .dryRun(request.credential, dateOrder: try dateOrder(in: request.query))
+        permission: ("audit_events_fmp", "create"), query: BulkOptions.parameters,
+        body: .events, options: .streaming, response: .media("application/x-ndjson")
+    ) { request, _, state, _ throws(Refusal) in
+        .dryRun(request.credential, try BulkOptions(request, state))
     }
 
     static let nativeRead: Route = Route(
@@ -66,20 +66,5 @@ package enum EventRoutes {
         response: .json(EventJSON.schema) + .media("application/x-ndjson")
     ) { request, bytes, state, _ throws(Refusal) in
         .read(try ReadPlan.native(request, bytes, state))
-    }
-
-    private static let dateOrder: NativeParameter = .query(
-        "date_order", .words(TimeConventions.DateOrder.allCases.map(\.slug)),
-        "how to read dates such as 02/11/2026 in this request; the application's order by default")
-
-    private static func dateOrder(
-        in query: NativeQuery
-    ) throws(Refusal) -> TimeConventions.DateOrder? {
-        guard let slug = query.word("date_order") else { return nil }
-        guard let order = TimeConventions.DateOrder.allCases.first(where: { $0.slug == slug })
-        else {
-            throw Refusal.judging([ParameterFault("date_order", .unrecognized, "mdy, dmy or ymd")])
-        }
-        return order
     }
 }

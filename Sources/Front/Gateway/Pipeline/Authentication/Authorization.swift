@@ -99,7 +99,15 @@ package enum Authorization {
                 .permissionDenied,
                 "The token does not hold \(permission.resource)/\(permission.action).")
         }
+        // An application's administrator can give a token `*`, but must not silence the cluster.
+        guard permission == suppressAlerts, !authority.mayAdminister,
+            !authority.permissions.contains("events/suppress_alerts")
+        else { return }
+        throw Refusal(
+            .permissionDenied, "An application's token must hold events/suppress_alerts by name.")
     }
+
+    static let suppressAlerts: Route.Permission = ("events", "suppress_alerts")
 }
 
 extension Refusal {

@@ -6,7 +6,7 @@ package import Records
 
 /// What a request does with events.
 package enum EventUse: Equatable, Sendable {
-    case append, read, history, index
+    case append, appendWithoutAlerts, read, history, index
     case replay(EventFilter.Resources)
     case export(EventFilter.Resources)
     /// Of all applications' audit events and administrative events.
@@ -19,14 +19,14 @@ package enum EventUse: Equatable, Sendable {
         switch self {
         case .replay(let resources), .export(let resources): resources != .auditEvents
         case .completeExport: true
-        case .append, .read, .history, .index, .subscription: false
+        case .append, .appendWithoutAlerts, .read, .history, .index, .subscription: false
         }
     }
 
     fileprivate func permissions(whereOwnersAreKnown: Bool) -> [Route.Permission] {
         let own: Route.Permission =
             switch self {
-            case .append: ("audit_events_fmp", "create")
+            case .append, .appendWithoutAlerts: ("audit_events_fmp", "create")
             case .read: ("audit_events_fmp", "read")
             case .history: ("audit_events_fmp", "history")
             case .index: ("audit_events_fmp", "index")
@@ -34,6 +34,7 @@ package enum EventUse: Equatable, Sendable {
             case .export, .completeExport: ("events", "export")
             case .subscription: ("events", "subscribe")
             }
+        if self == .appendWithoutAlerts { return [own, Authorization.suppressAlerts] }
         guard whereOwnersAreKnown, readsAdministration else { return [own] }
         return [own, ("administration", "replay")]
     }
@@ -82,7 +83,7 @@ extension EventAccess {
             if state.knowsOwners { try Authorization.requireDeployed(permission, state) }
             try Authorization.authorize(authority, permission)
         }
-        guard state.knowsOwners, use != .append else { return .all }
+        guard state.knowsOwners, use != .append, use != .appendWithoutAlerts else { return .all }
         let reaches = permissions.map { authority.reach($0.resource, $0.action) ?? .own }
         if use == .completeExport, reaches.contains(.own) {
             throw Refusal(

@@ -28,6 +28,7 @@ extension PermittedOperation {
     static let partial = [
         (resource: "audit_events_fmp", action: "revise"),
         (resource: "administration", action: "replay"),
+        (resource: "events", action: "suppress_alerts"),
     ]
 
     /// One for each permission, in the order of the routes.

@@ -1,0 +1,4 @@
+// PLACEHOLDER
+enum CollectCommand {
+    static let commands: [Command] = []
+}

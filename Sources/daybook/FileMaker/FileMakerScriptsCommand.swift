@@ -1,0 +1,4 @@
+// PLACEHOLDER
+enum FileMakerScriptsCommand {
+    static let commands: [Command] = []
+}

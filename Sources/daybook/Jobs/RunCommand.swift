@@ -1,0 +1,4 @@
+// PLACEHOLDER
+enum RunCommand {
+    static let commands: [Command] = []
+}
