@@ -26,7 +26,7 @@ enum RelativeFilter {
             return "\(parts[0]):\(RFC3339.text(day, secondsAhead: secondsAhead).prefix(10))"
         }
         let length: String = String(parts[1].trimmingPrefix("-"))
-        guard let seconds = try? ScheduleInterval.seconds(length, flag: "filter") else {
+        guard let seconds = try? WrittenDuration.seconds(length, flag: "filter") else {
             return filter
         }
         let time: Timestamp = now.advanced(byMicroseconds: -Int(seconds) * 1_000_000)

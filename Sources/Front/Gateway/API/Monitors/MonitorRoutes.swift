@@ -174,7 +174,8 @@ enum MonitorRoutes {
             throw Refusal.judging([ParameterFault("until", .notATime, detail)])
         }
         guard until > request.time.wall else {
-            let detail: String = "a time in the future; it is \(RFC3339.text(request.time.wall))"
+            let detail: String =
+                "it must be in the future; now is \(RFC3339.text(request.time.wall))"
             throw Refusal.judging([ParameterFault("until", .notAllowed, detail)])
         }
         return until
