@@ -130,7 +130,8 @@ let package = Package(
         module("Compression", imports: ["CZlib", "CZstd"]),
         module("Crypto", imports: ["Bytes", "COpenSSL"]),
         module("JSON", imports: ["Bytes"]),
-        module("EventFiles", imports: ["Bytes", "CIconv", "Compression", "JSON"]),
+        module(
+            "EventFiles", imports: ["Bytes", "CIconv", "Compression", "Crypto", "JSON", "Records"]),
         module("Records", imports: ["Bytes", "Crypto", "JSON"]),
         module("FileMakerLogs", imports: ["Bytes", "Crypto", "JSON", "Records"]),
         module("Tar"),
@@ -259,7 +260,7 @@ let package = Package(
         tests(of: "Compression", imports: ["Bytes"]),
         tests(of: "Crypto", imports: ["Bytes"]),
         tests(of: "JSON", imports: ["Bytes"]),
-        tests(of: "EventFiles", imports: ["Bytes", "Compression", "JSON"]),
+        tests(of: "EventFiles", imports: ["Bytes", "Compression", "JSON", "Records"]),
         tests(of: "Records", imports: ["Bytes", "Crypto", "JSON"], resources: [.copy("Golden")]),
         tests(of: "FileMakerLogs", imports: ["Bytes", "Crypto", "JSON", "Records"]),
         tests(of: "Tar"),

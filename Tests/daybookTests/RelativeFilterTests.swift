@@ -6,6 +6,7 @@ import Testing
 @Suite struct RelativeFilterTests {
     @Test(arguments: [
         ("since:24h", "since:2026-11-23T23:30:00"), ("until:-90m", "until:2026-11-24T22:00:00"),
+        ("since:90s", "since:2026-11-24T23:28:30"), ("since:1h30m", "since:2026-11-24T22:00:00"),
         ("recorded_since:today", "recorded_since:2026-11-25"),
         ("since:yesterday", "since:2026-11-24"), ("script_name:24h", "script_name:24h"),
         ("since:2026-01-02", "since:2026-01-02"), ("since:99999999999d", "since:99999999999d"),

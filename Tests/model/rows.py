@@ -10,6 +10,7 @@ from violations import Violation, brief
 CHECKED = (
     *(*CONTENT, "start_time_utc", "stop_time_utc", "duration_seconds", "erased", "compacted", "action"),
     *outcome_rules.MEMBERS,
+    "alerts_suppressed",
 )
 
 

@@ -87,12 +87,14 @@ def post_many(world, writer, events, meanwhile=None):
     """`meanwhile` is a thread that disturbs the cluster while the request is under way."""
     body = b"".join(encode(event) + b"\n" for event in events)
     is_strict = world.random.random() < 0.4
+    is_suppressed = writer.application is None and world.random.random() < 0.5
     epoch = world.epoch()
     if meanwhile:
         meanwhile.start()
 
     def attempt():
-        path = "/v1/events?strict=true" if is_strict else "/v1/events"
+        options = ["strict=true"] * is_strict + ["alerts=false"] * is_suppressed
+        path = f"/v1/events?{'&'.join(options)}".removesuffix("?")
         response = world.request(writer, "POST", path, body, NDJSON, accept=has_results)
         results = expect_status(response, *((200, 422, 503) if is_strict else (200,))).lines
         if is_strict:
@@ -112,6 +114,8 @@ def post_many(world, writer, events, meanwhile=None):
     posted = []
     for event, result in zip(events, results):
         posted += apply(world, writer, event, result, may_be_repeated)
+    for entry in posted if is_suppressed else ():
+        entry.row["alerts_suppressed"] = True
     sequences = [entry.sequence for entry in posted]
     if sequences != sorted(sequences) and not may_be_repeated():
         raise Violation("equal", "a bulk post loses its order", str(sequences))

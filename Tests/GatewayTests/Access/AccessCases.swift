@@ -68,6 +68,9 @@ enum AccessCases {
         token("for planox2, with reach all", here + ",\"reach\":\"all\""),
         token("for planox2, with *", here + ",\"permissions\":[\"*\"]"),
         token("for planox2, with an expiry", here + ",\"expires_at\":\"2030-01-01T00:00:00Z\""),
+        token(
+            "for planox2, to suppress alerts",
+            here + ",\"permissions\":[\"events/suppress_alerts\"]"),
         token("for planoorder, by default", there),
         token("an administrator's, with *", "\"kind\":\"admin\""),
         token(
@@ -228,6 +231,9 @@ enum AccessCases {
     private static let native: [AccessCase] = [
         AccessCase(
             route: "POST /v1/events", meaning: "a new event", body: event("new")),
+        AccessCase(
+            route: "POST /v1/events", meaning: "without alerts", path: "?alerts=false",
+            body: event("new")),
         AccessCase(route: "POST /v1/events/dry-run", body: event("new")),
         AccessCase(route: "GET /v1/events", meaning: "audit events"),
         AccessCase(

@@ -20,6 +20,8 @@ struct MonitoredLog {
     var sliceLimit: Int = 50
     /// Reads of histories that select this script meet damage.
     var damagedScript: String?
+    /// Whether events are posted with `alerts=false`.
+    var suppressesAlerts: Bool = false
 
     var end: Sequence { Sequence(UInt64(events.count)) }
 
@@ -52,6 +54,7 @@ struct MonitoredLog {
             parameters, values: values, application: Array("app".utf8), writtenBy: [],
             hash: SHA256(),
             to: &bytes)
+        if suppressesAlerts { RecordEncoder.suppressAlerts(at: 0, in: &bytes) }
         revisions[id, default: 0] += 1
         RecordEncoder.decide(
             revision: Revision(revisions[id] ?? 1),
