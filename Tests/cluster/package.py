@@ -193,6 +193,7 @@ def use(suite, machine, deb):
                 load.until_more(20)
                 manage(machine, "install", "/newer.deb")
                 units = "daybook-node.service daybook-gateway.service daybook-serve.service"
+                units += " daybook-collect@*.service"
                 equal(
                     machine.asked(),
                     ["systemctl --system daemon-reload", f"deb-systemd-invoke try-restart {units}"],
