@@ -36,6 +36,9 @@ static const unsigned char compaction_js[] = {
 static const unsigned char completion_js[] = {
 #embed "files/completion.js"
 };
+static const unsigned char connect_js[] = {
+#embed "files/connect.js"
+};
 static const unsigned char day_charts_js[] = {
 #embed "files/day-charts.js"
 };
@@ -72,11 +75,29 @@ static const unsigned char exports_js[] = {
 static const unsigned char facets_js[] = {
 #embed "files/facets.js"
 };
+static const unsigned char filemaker_files_js[] = {
+#embed "files/filemaker-files.js"
+};
+static const unsigned char filemaker_macos_txt[] = {
+#embed "files/filemaker-macos.txt"
+};
+static const unsigned char filemaker_scripts_xml[] = {
+#embed "files/filemaker-scripts.xml"
+};
+static const unsigned char filemaker_table_xml[] = {
+#embed "files/filemaker-table.xml"
+};
+static const unsigned char filemaker_windows_txt[] = {
+#embed "files/filemaker-windows.txt"
+};
 static const unsigned char filter_js[] = {
 #embed "files/filter.js"
 };
 static const unsigned char forms_js[] = {
 #embed "files/forms.js"
+};
+static const unsigned char gateway_address_js[] = {
+#embed "files/gateway-address.js"
 };
 static const unsigned char highlight_js[] = {
 #embed "files/highlight.js"
@@ -228,6 +249,7 @@ static const struct daybook_console_file files[] = {
     FILE_OF(compaction_preview_js, "compaction-preview.js"),
     FILE_OF(compaction_js, "compaction.js"),
     FILE_OF(completion_js, "completion.js"),
+    FILE_OF(connect_js, "connect.js"),
     FILE_OF(day_charts_js, "day-charts.js"),
     FILE_OF(directory_js, "directory.js"),
     FILE_OF(dom_js, "dom.js"),
@@ -240,8 +262,14 @@ static const struct daybook_console_file files[] = {
     FILE_OF(events_js, "events.js"),
     FILE_OF(exports_js, "exports.js"),
     FILE_OF(facets_js, "facets.js"),
+    FILE_OF(filemaker_files_js, "filemaker-files.js"),
+    FILE_OF(filemaker_macos_txt, "filemaker-macos.txt"),
+    FILE_OF(filemaker_scripts_xml, "filemaker-scripts.xml"),
+    FILE_OF(filemaker_table_xml, "filemaker-table.xml"),
+    FILE_OF(filemaker_windows_txt, "filemaker-windows.txt"),
     FILE_OF(filter_js, "filter.js"),
     FILE_OF(forms_js, "forms.js"),
+    FILE_OF(gateway_address_js, "gateway-address.js"),
     FILE_OF(highlight_js, "highlight.js"),
     FILE_OF(holds_js, "holds.js"),
     FILE_OF(incidents_js, "incidents.js"),

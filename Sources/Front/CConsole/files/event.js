@@ -102,6 +102,7 @@ function sent(row) {
     ["Recorded", [whole(row.recorded_at), make("small", null, `entry ${row.sequence.toLocaleString("en")}, revision ${row.revision}, by ${row.written_by_name ?? row.written_by}${row.application ? ` for ${row.application}` : ""}`)]]];
   if (row.updated_in) parts.push(["Updated in", row.updated_in]);
   parts.push(["Outcome", explainOutcome(row)]);
+  if (row.alerts_suppressed) parts.push(["Alerts", "Suppressed: this revision was imported without alerts"]);
   if (row.notes?.length) parts.push(["Notes", notes(row)]);
   return definitions(parts);
 }

@@ -3,6 +3,7 @@
 import { Refusal, ask, session, settings } from "./api.js";
 import { showChanges } from "./changes.js";
 import { showCluster, showHealth } from "./cluster.js";
+import { showConnect } from "./connect.js";
 import { copy, find, make, say } from "./dom.js";
 import { showEvent } from "./event.js";
 import { showEvents } from "./events.js";
@@ -39,6 +40,7 @@ const PAGES = [
   { name: "retention", title: "Retention", needs: ["holds/index", "audit_events_fmp/erase", "compactions/index"], show: showRetention },
   { name: "export", title: "Export", needs: ["events/export"], show: showExport },
   { name: "welcome", show: showWelcome },
+  { name: "connect", tab: "scripts", show: showConnect },
 ];
 
 /** The first one is the start page. */

@@ -51,7 +51,8 @@ export async function showScripts(parameters, signal) {
     await reload().catch((error) => { status.textContent = ""; results.replaceChildren(notice(`The scripts could not be read: ${errorText(error)}`)); });
   };
   draw(first);
-  find("main").replaceChildren(make("div", { class: "page-head" }, make("h1", null, "Scripts"), status, filterForm(filter, first, apply, signal)),
+  find("main").replaceChildren(make("div", { class: "page-head" }, make("h1", null, "Scripts"), status,
+    make("a", { href: "#/connect" }, "Connect a server or job"), filterForm(filter, first, apply, signal)),
     keepFresh(reload, signal), problems.undoBanner, results);
 }
 

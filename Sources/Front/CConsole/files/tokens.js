@@ -16,13 +16,15 @@ const WARNING_DAYS = 14;
 
 export const POST = "audit_events_fmp/create";
 const READ = ["audit_events_fmp/read", "audit_events_fmp/history", "audit_events_fmp/index", "events/replay"];
+const SUPPRESS_ALERTS = "events/suppress_alerts";
 /** An application's token can use no others: it never administers or erases. */
-const FOR_APPLICATIONS = [POST, "audit_events_fmp/revise", ...READ, "events/export", "events/subscribe"];
+const FOR_APPLICATIONS = [POST, "audit_events_fmp/revise", ...READ, "events/export", "events/subscribe", SUPPRESS_ALERTS];
 
 const PRESETS = [
   { value: "post", title: "Post events", hint: "For a FileMaker server or another sender. It reads nothing.", permissions: [POST] },
   { value: "read", title: "Read and search", hint: "For reports and dashboards. It records nothing.", permissions: READ },
   { value: "both", title: "Post and read", hint: "For a sender that also looks events up.", permissions: [POST, ...READ] },
+  { value: "collect", title: "Collect logs", hint: "For daybook collect filemaker. It can record old runs without alerts.", permissions: [POST, "audit_events_fmp/read", SUPPRESS_ALERTS] },
   { value: "admin", title: "Administer", hint: "Everything in the whole cluster, like the founding token.", permissions: ["*"] },
   { value: "custom", title: "Custom", hint: "Choose single permissions on events.", permissions: [] },
 ];
@@ -76,6 +78,7 @@ function describe(given) {
     post: `can post events for ${application} and revise that application's events, but read none`,
     read: `can read and search ${reachText(reach, application)}`,
     both: `can post events for ${application}, and read and search ${reachText(reach, application)}`,
+    collect: `can post events for ${application}, also without raising alerts, and read that application's events by their id`,
     admin: "can do everything in every application: read and erase events, and change users, tokens and the cluster",
     custom: `${permissionsText(permissions)}. It reaches ${reachText(reach, application)}`,
   };
@@ -85,8 +88,10 @@ function describe(given) {
 
 /** @param {import("./directory.js").Applications} applications @param {import("./directory.js").Authority} authority */
 export async function makeToken(applications, authority) {
-  const presets = PRESETS.filter(({ value, permissions }) => (value === "admin" ? authority.administersCluster : permissions.every(may)));
-  const grantable = FOR_APPLICATIONS.filter((name) => may(name === "audit_events_fmp/revise" ? POST : name));
+  // `may` knows only the permissions of whole routes.
+  const holds = (/** @type {string} */ name) => (name === SUPPRESS_ALERTS ? authority.holds(name) : may(name));
+  const presets = PRESETS.filter(({ value, permissions }) => (value === "admin" ? authority.administersCluster : permissions.every(holds)));
+  const grantable = FOR_APPLICATIONS.filter((name) => holds(name === "audit_events_fmp/revise" ? POST : name));
   const application = select("application", "For the application", applications.options, applications.usual);
   const permissions = choices("permissions", "Permissions", grantable, [POST]);
   const reach = select("reach", "Reaches", Object.entries(REACHES).filter(([value]) => value === "own" || grantable.some(authority.reachesAll)));
@@ -100,7 +105,7 @@ export async function makeToken(applications, authority) {
     const preset = given.get("preset");
     showFields(application, preset !== "admin");
     showFields(permissions, preset === "custom");
-    showFields(reach, preset !== "admin" && preset !== "post");
+    showFields(reach, !["admin", "post", "collect"].includes(String(preset)));
     showFields(date, given.get("lifetime") === "date");
     // `given` lacks the fields that have just appeared.
     const form = application.closest("form");
@@ -134,13 +139,13 @@ async function showSecret(made) {
     : posts ? ["This command records a test event, which stays in the log:", postCommand(made.token)] : ["This command shows what it may do:", curl("/v1/self", made.token)];
   const { dialog, closed } = openDialog("The token", [
     make("p", null, "Copy it now: nobody can see it again."), copyBlock(made.token, "Token", "secret"), await expiryNote(made),
-    make("p", null, "The gateway's address is ", make("code", null, baseURL()), `. ${purpose}`), copyBlock(command, "Command", "command"), posts && fileMakerHint(),
+    make("p", null, "The gateway's address is ", make("code", null, baseURL()), `. ${purpose}`), copyBlock(command, "Command", "command"), posts && connectHint(),
     make("div", { class: "actions" }, make("button", { class: "main", onclick: () => dialog.close() }, "I have it"))]);
   await closed;
 }
 
 /** @param {string} text */
-const shellQuoted = (text) => `'${text.replaceAll("'", "'\\''")}'`;
+export const shellQuoted = (text) => `'${text.replaceAll("'", "'\\''")}'`;
 
 /** @param {string} path @param {string} token @param {string[]} more */
 const curl = (path, token, ...more) => [`curl -sS ${shellQuoted(baseURL() + path)}`, `-H "Authorization: Bearer ${token}"`, ...more].join(" \\\n  ");
@@ -155,8 +160,9 @@ export function postCommand(token) {
   return curl("/api/v1/audit_events_fmp/create", token, "-H 'Content-Type: application/json'", `-d ${shellQuoted(JSON.stringify(event))}`);
 }
 
-export const fileMakerHint = () => make("p", null, make("b", null, "In FileMaker, "), "set ", make("code", null, "$$DaybookURL"), " to ", make("code", null, `${baseURL()}/api/v1/`),
-  " and ", make("code", null, "$$DaybookToken"), " to the token. The scripts are in the manual, in ", make("code", null, "docs/guides/filemaker.md"), ".");
+/** The link opens a new tab, because the token beside it is shown only once. */
+export const connectHint = () => make("p", null, make("b", null, "For FileMaker or a cron job, "), "the page ", make("a", { href: "#/connect", target: "_blank" }, "Connect"),
+  " has scripts to paste and commands to copy. It opens in a new tab.");
 
 /** @param {Row} token */
 export async function revokeToken(token) {

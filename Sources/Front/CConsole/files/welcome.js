@@ -8,7 +8,7 @@ import { actionForm, copyBlock, errorText, field, newPassword, newPasswordFields
 import { show } from "./lists.js";
 import { firstStepsKey, logInAs, may, who } from "./session.js";
 import { currentZone, whole } from "./time.js";
-import { POST, fileMakerHint, isExpired, postCommand } from "./tokens.js";
+import { POST, connectHint, isExpired, postCommand } from "./tokens.js";
 
 /**
  * @typedef {import("./api.js").Row} Row
@@ -127,7 +127,7 @@ function eventStep({ application }, arrival) {
     secret ? [make("p", null, "This is the token. Copy it now: after a reload nobody can see it again."), copyBlock(secret, "Token", "secret")]
       : make("p", null, "Set ", make("code", null, "DAYBOOK_TOKEN"), ` to a token of ${application}. `, source),
     make("p", null, "Run this in a terminal. It records a test event, which stays in the log:"), copyBlock(postCommand(secret ?? "$DAYBOOK_TOKEN"), "Command", "command"),
-    fileMakerHint(), arrival] };
+    connectHint(), arrival] };
 }
 
 /**

@@ -36,9 +36,7 @@ package struct Console: Sendable {
                 answers[Self.path] = Self.answer(
                     "text/html; charset=utf-8", Array(page.utf8), isKept: false)
             } else {
-                let type: StaticString =
-                    name.hasSuffix(".css")
-                    ? "text/css; charset=utf-8" : "text/javascript; charset=utf-8"
+                let type: StaticString = Self.contentType(of: name)
                 answers["\(Self.path)\(build)/\(name)"] = Self.answer(type, bytes, isKept: true)
             }
         }
@@ -53,6 +51,12 @@ package struct Console: Sendable {
             "application/json; charset=utf-8", json, isKept: false)
         answers["/console"] = Response(
             status: 308, contentType: nil, body: [], headers: [("Location", Self.location)])
+    }
+
+    /// Templates, also those in XML, are plain text, so that a browser never renders one.
+    private static func contentType(of name: String) -> StaticString {
+        if name.hasSuffix(".js") { return "text/javascript; charset=utf-8" }
+        return name.hasSuffix(".css") ? "text/css; charset=utf-8" : "text/plain; charset=utf-8"
     }
 
     private static func answer(_ type: StaticString, _ bytes: [UInt8], isKept: Bool) -> Response {

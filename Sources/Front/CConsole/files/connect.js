@@ -1,0 +1,118 @@
+// Three ways to get runs into Daybook, with the gateway's address filled in. The page never shows a token.
+
+import { baseURL } from "./api.js";
+import { copy, make, offer } from "./dom.js";
+import { fillTemplates, readTemplates } from "./filemaker-files.js";
+import { copyBlock, errorText, field, notes } from "./forms.js";
+import { parseAddress } from "./gateway-address.js";
+import { show } from "./lists.js";
+import { may } from "./session.js";
+import { shellQuoted } from "./tokens.js";
+
+/**
+ * @typedef {import("./dom.js").Child} Child
+ * @typedef {import("./filemaker-files.js").Files} Files
+ * @typedef {import("./gateway-address.js").Address} Address
+ */
+
+const LOG_FOLDER = "/opt/FileMaker/FileMaker Server/Logs";
+const LOADERS = /** @type {const} */ ([
+  { system: "macos", title: "macOS", file: "daybook-paste.sh", shell: "Terminal", command: "sh ~/Downloads/daybook-paste.sh" },
+  { system: "windows", title: "Windows", file: "daybook-paste.ps1", shell: "PowerShell", command: 'powershell -STA -ExecutionPolicy Bypass -File "$HOME\\Downloads\\daybook-paste.ps1"' },
+]);
+
+/** @param {URLSearchParams} _ @param {AbortSignal} signal */
+export async function showConnect(_, signal) {
+  /** @type {Files | string} */
+  const templates = await readTemplates(signal).catch(errorText);
+  if (signal.aborted) return;
+  const remark = make("p", { id: "address-remark", role: "status" });
+  const label = field("address", "The gateway's address, as the other machine reaches it", baseURL(),
+    { autocomplete: "off", spellcheck: "false", inputmode: "url", "aria-describedby": remark.id });
+  const input = /** @type {HTMLInputElement} */ (label.querySelector("input"));
+  const ways = make("div");
+  const update = () => {
+    try {
+      const address = parseAddress(input.value.trim());
+      Object.assign(remark, { textContent: address.warning, className: "warn" });
+      ways.replaceChildren(collectorWay(address), jobWay(address), scriptsWay(templates, address));
+    } catch (error) {
+      Object.assign(remark, { textContent: errorText(error), className: "bad" });
+      ways.replaceChildren();
+    }
+    input.setAttribute("aria-invalid", String(!ways.hasChildNodes()));
+  };
+  input.oninput = update;
+  update();
+  show("Connect a server or job", "Choose one of three ways to record runs.", make("div", { class: "connect admin" }, label, remark, tokenSource(), ways));
+}
+
+function tokenSource() {
+  return make("p", null, "Each way needs an application's token that can post events. ", may("tokens/create") && may("users/index")
+    ? ["Make one on the page ", make("a", { href: "#/people" }, "People"), "."] : "An administrator can make one for you.");
+}
+
+/** @param {string} id @param {string} title @param {string} summary @param {(Child | Child[])[]} parts */
+const way = (id, title, summary, ...parts) => make("section", { id, "aria-labelledby": `${id}-title` },
+  make("h2", { id: `${id}-title` }, title), make("p", { class: "soft" }, summary), ...parts);
+
+/**
+ * Each word is a box, because a browser would break a line after the dash of a flag.
+ * @param {string} command @param {string} what @param {string} id
+ */
+function commandBlock(command, what, id) {
+  const block = copyBlock(command, what, id);
+  block.querySelector("pre")?.replaceChildren(...command.split(/( )/).map((word) => (word === " " ? word : make("span", null, word))));
+  return block;
+}
+
+/** @param {Address} address */
+const connection = ({ to }) => `--to ${to.includes("[") ? shellQuoted(to) : to || "https://GATEWAY:7400"} --token-file /etc/daybook/token`;
+
+/** @param {Address} address */
+const pathNote = ({ to }) => !to && make("p", { class: "warn" }, "This command cannot use an address with a path. Replace GATEWAY:7400 with the gateway's own host and port.");
+
+/** @param {Address} address */
+function collectorWay(address) {
+  return way("collector", "Read FileMaker Server's logs", "Records scheduled runs and their errors. No script has to change.",
+    commandBlock(`daybook collect filemaker ${shellQuoted(LOG_FOLDER)} --follow ${connection(address)}`, "Collector command", "collector-command"), pathNote(address),
+    notes(["Run it on Linux. For a server on macOS or Windows, give it a shared or copied log folder.",
+      "Save the token in the file of `--token-file`. The token needs `audit_events_fmp/create` and `audit_events_fmp/read`; with `events/suppress_alerts`, old runs raise no alerts. The preset “Collect logs” has all three.",
+      "To see first what it would record, use `--dry-run` in place of `--follow`. The manual has more in `docs/guides/filemaker-logs.md`."]));
+}
+
+/** @param {Address} address */
+function jobWay(address) {
+  return way("job", "Record a cron job", "Records the start, stop, exit code and last output of any command on Linux.",
+    commandBlock(`daybook run --script 'Nightly backup' ${connection(address)} -- /usr/local/bin/backup`, "Job command", "job-command"), pathNote(address),
+    notes(["Give the job's own name, and its command after `--`. Save the token in the file of `--token-file`.",
+      "The job runs even if Daybook is down, and its events are sent later. The manual has more in `docs/guides/jobs.md`."]));
+}
+
+/** @param {Files | string} templates or why they are missing @param {Address} address */
+function scriptsWay(templates, address) {
+  const parts = typeof templates === "string" ? [make("p", { class: "bad", role: "alert" }, `The scripts could not be loaded. ${templates}`)]
+    : pasteSteps(fillTemplates(templates, address), address);
+  return way("filemaker", "Paste scripts into a FileMaker file", "Records the scripts that you choose, also on people's computers, with account and outcome.", parts);
+}
+
+/** @param {Files} files @param {Address} address */
+function pasteSteps(files, address) {
+  const loaders = LOADERS.map(({ system, title, file, shell, command }) => make("div", null,
+    make("button", { class: "main", onclick: () => offer(file, [files[system]]) }, `Download for ${title}`),
+    make("p", null, `Then run in ${shell}:`), commandBlock(command, `Command for ${title}`, `${system}-command`)));
+  const xml = /** @type {const} */ (["table", "scripts"]).flatMap((part) => [
+    make("button", { onclick: () => copy(files[part], `XML of the ${part}`) }, `Copy the ${part}`),
+    make("button", { onclick: () => offer(`daybook-${part}.xml`, [files[part]]) }, `Download the ${part}`)]);
+  const code = (/** @type {string} */ text) => make("code", null, text);
+  return [
+    make("p", null, "FileMaker does not paste text, so a small file puts the objects on the clipboard. The scripts post to ", code(address.apiURL), "."),
+    make("div", { class: "side-by-side" }, loaders),
+    make("ol", { class: "remarks" },
+      make("li", null, "In FileMaker Pro, open File > Manage > Database > Tables, and click Paste and OK. Check that a layout ", code("DaybookWaiting"), " shows the new table."),
+      make("li", null, "Press Enter in the terminal. Open Scripts > Script Workspace, click into the list of scripts, and paste."),
+      make("li", null, "In the script ", code("Daybook Settings"), ", replace ", code("PASTE-TOKEN-HERE"), " with the token."),
+      make("li", null, "Set the privileges, schedule ", code("Daybook Send Waiting"), " every minute, and call ", code("Daybook Event"), " from your scripts, as ", code("docs/guides/filemaker.md"), " shows.")),
+    make("p", { class: "soft" }, "These files follow public examples of FileMaker's clipboard format, but have not been tried in FileMaker. Look through the scripts after pasting."),
+    make("details", null, make("summary", null, "XML for a clipboard tool such as SharpFM"), make("div", { class: "actions" }, xml))];
+}
