@@ -1,37 +1,36 @@
 #!/usr/bin/env python3
-"""The scripts of docs/guides/filemaker.md, carried out as US, German and Japanese files would, against a
-running gateway.
+"""The scripts of docs/guides/filemaker.md, run as US, German and Japanese files would, against a gateway.
 
-This is no FileMaker (filemaker_scripts.py says what it is), but it runs the text of the guide.
+This is no FileMaker (support/filemaker_scripts.py says what it is), but it runs the text of the guide. Each
+check gets a new file, and its docstring is its name. Those of outages are in support/filemaker_outages.py.
 """
 
+import contextlib
+import itertools
 import json
-import os
-import socket
 import sys
-import tempfile
 from datetime import datetime, timedelta
 
-from support import harness
-from support.filemaker_calculations import Region
-from support.filemaker_scripts import File, milliseconds
-from support.harness import Daybook, Suite, until
-from support.ports import allocate
-from support.wire import ask, equal, holds, post
+from support import filemaker_outages
+from support.filemaker_guide import scripts, steps
+from support.filemaker_network import Request, Response, forward, milliseconds
+from support.filemaker_records import BROWSE, FIND, UNAVAILABLE_COMMAND
+from support.filemaker_scripts import Frame, Session
+from support.filemaker_site import MINUTE, PASSWORD, WORK_MILLISECONDS, Gateway, Site
+from support.filemaker_values import Region
+from support.harness import Suite, until
+from support.single_server import Server, serving
+from support.wire import equal, holds, post
 
-PORT = allocate(10)
-URL = f"http://127.0.0.1:{PORT}/api/v1/"
 # Era dates in full-width digits: the worst that a file can make of a date.
 WIDE = str.maketrans("0123456789", "".join(chr(0xFF10 + digit) for digit in range(10)))
-# With the name of an audited script.
 REGIONS = [
-    (Region("US", ".", lambda day: f"{day.month}/{day.day}/{day.year}"), "Import Orders"),
-    (Region("German", ",", lambda day: f"{day:%d.%m.%Y}"), "Aufträge übernehmen"),
-    (
-        Region("Japanese", ".", lambda day: f"令和{day.year - 2018}年{day:%m月%d日}".translate(WIDE)),
-        "受注取込",
-    ),
+    Region("US", ".", lambda day: f"{day.month}/{day.day}/{day.year}"),
+    Region("German", ",", lambda day: f"{day:%d.%m.%Y}"),
+    Region("Japanese", ".", lambda day: f"令和{day.year - 2018}年{day:%m月%d日}".translate(WIDE)),
 ]
+NAMES = {"US": 'Import "Orders"', "German": "Aufträge übernehmen", "Japanese": "受注取込"}
+ACCOUNT = {"account": "robot"}
 
 
 def written(count: int) -> str:
@@ -39,16 +38,39 @@ def written(count: int) -> str:
     return (datetime(1, 1, 1) + timedelta(milliseconds=count)).isoformat(timespec="milliseconds") + "Z"
 
 
-def begin(file: File, name: str = "Import") -> str:
-    """Posts a start; returns the event."""
-    return str(file.run("Daybook Event", name))
+def log_in(session: Session, name: str, password: str = PASSWORD) -> str:
+    parameter = {"email": f"{name}@example.com", "password": password, "application": "planox2"}
+    return str(session.run("Daybook Log In", json.dumps(parameter, ensure_ascii=False)))
 
 
-def recorded(file: File, event: str) -> list[dict[str, object]]:
-    return file.history(json.loads(event)["unique_id"])
+def check_example(site: Site) -> None:
+    """the example records start, stop, outcome and account, and the error only of a failure"""
+    name, session = NAMES[site.region.name], site.session("Jörg")
+    site.scripts[name] = site.scripts["Import Orders"]
+    good, failed = site.audit(session, script=name), site.audit(session, 301, name)
+    first, last = json.loads(str(session.run("Daybook History", good)))["data"]["results"]
+    equal((first["outcome"], first["notes"]), ("running", [{"account": "Jörg"}]), "the start")
+    equal((last["outcome"], last["notes"]), ("ok", [{"account": "Jörg", "outcome": "ok"}]), "the stop")
+    equal(
+        (last["script_name"], last["file_name"], last["written_by_name"]), (name, site.name, "fm1"), "names"
+    )
+    equal(last["duration_seconds"], WORK_MILLISECONDS / 1000, "the duration")
+    last = site.history(failed)[1]
+    equal(last["notes"], [{"account": "Jörg", "error": 301, "outcome": "failed"}], "a failure")
+    equal((last["outcome"], last["outcome_rule"]), ("failed", "stated"), "its outcome")
+    equal((session.windows_opened, site.network.requests), (0, 5), "windows and requests")
+    equal(session.dialogs, [("Work", 301)], "errors that the user sees")
+    equal(session.errors, session.dialogs, "errors that a server logs")
+    # The two revisions of a run have different starts, and must still be one run.
+    rows = site.gateway.server.call("GET", "/v1/scripts")["scripts"]
+    (row,) = [row for row in rows if (row["script_name"], row["file_name"]) == (name, site.name)]
+    equal((row["runs"], row["failures"], row["problems"]), (2, 1, ["failing"]), "the script's summary")
+    session.work = lambda _: 301
+    equal((session.run(name), session.last_error), (301, 0), "the script's result and last error")
 
 
-def check_times(file: File) -> None:
+def check_times(site: Site) -> None:
+    """times are UTC, and every name stays a name"""
     # An example of Claris' documentation, and ends of days, months and years.
     equal(written(63568967107528), "2015-06-03T22:25:07.528Z", "the count begins with the year 1")
     moments = [
@@ -56,115 +78,222 @@ def check_times(file: File) -> None:
         datetime(2027, 1, 1),
         datetime(2026, 12, 31, 9, 5, 7, 40000),
     ]
-    for count in [63568967107528, *map(milliseconds, moments)]:
-        file.clock = lambda count=count: count
-        # A name that looks like a number stays a text.
-        (row,) = recorded(file, begin(file, "123"))
-        equal((row["start_time"], row["script_name"]), (written(count), "123"), "start and name")
+    for count, name in zip(
+        [63568967107528, *map(milliseconds, moments)], ["123", "{x}", "?", "[1]"], strict=True
+    ):
+        site.clock.now = count
+        (row,) = site.history(json.loads(str(site.session().run("Daybook Event", name)))["unique_id"])
+        equal((row["start_time"], row["script_name"]), (written(count), name), "start and name")
 
 
-def check_example(file: File, name: str) -> None:
-    """The guide's audited script, under a name in the file's language."""
-    file.scripts[name] = file.scripts["Import Orders"]
-    begun = written(file.clock())
-    file.run(name)
-    equal(file.waiting, [], "what was refused")
-    token = file.globals["$$DaybookToken"]
-    answer = post(PORT, "/api/v1/audit_events_fmp/index", {"token": token, "search.term": name})
-    (newest,) = answer.json["data"]["results"]
-    first, last = file.history(newest["unique_id"])
-    equal([first["revision"], last["revision"]], [1, 2], "the start, then the stop")
-    holds("stop_time" not in first and begun <= last["start_time"] <= last["stop_time"], f"{last}")
-    equal((last["script_name"], last["file_name"]), (name, f"{file.region.name} Orders"), "names")
-    equal(last["written_by_name"], "fm1", "who wrote it")
+def check_notes(site: Site) -> None:
+    """the caller's notes follow Daybook's, and a stop without an error states no outcome"""
+    failed = {**ACCOUNT, "outcome": "failed"}
+    cases = [
+        ('"notes[0].orders" ; 12 ; JSONNumber', [ACCOUNT, {"orders": 12}], "ok"),
+        ('"notes[0].outcome" ; "failed" ; JSONString', [ACCOUNT, {"outcome": "failed"}], "failed"),
+        ('"notes" ; "[1,2]" ; JSONArray', [ACCOUNT, 1, 2], "ok"),
+        ('"notes" ; "[]" ; JSONArray', [ACCOUNT], "ok"),
+        ('"notes" ; "[x] 3 errors" ; JSONString', [ACCOUNT, "[x] 3 errors"], "failed"),
+        ('"notes.orders" ; 12 ; JSONNumber', [ACCOUNT, {"orders": 12}], "ok"),
+        ('"error" ; "0" ; JSONString', [{**ACCOUNT, "outcome": "ok"}], "ok"),
+        ('"error" ; "disk 2" ; JSONString', [{**failed, "error": "disk 2"}], "failed"),
+        (
+            '[ "error" ; -1 ; JSONNumber ] ; [ "message" ; "a" & Char ( 13 ) & "\\"b" ; JSONString ]',
+            [{**failed, "error": -1, "message": 'a\r"b'}],
+            "failed",
+        ),
+    ]
+    for change, notes, outcome in cases:
+        last = site.history(site.stop_with(f"JSONSetElement ( $event ; {change} )"))[-1]
+        equal((last["notes"], last["outcome"]), (notes, outcome), change)
+    equal(site.history(site.audit(script="Old Import"))[1]["notes"], [ACCOUNT], "a caller of release 0.2.0")
 
 
-def check_refused(file: File) -> None:
-    """Events wait without the token, and are sent with a good one; a start does not replace its stop."""
-    token = file.globals["$$DaybookToken"]
-    file.globals["$$DaybookToken"] = "dbk_app_old"
-    waiting, late = begin(file), begin(file)
-    equal(len(file.waiting), 2, "events that wait")
-    holds("dbk_" not in str([row["Event"] for row in file.waiting]), "no token is kept")
-    holds("invalid-token" in str(file.waiting[0]["Reason"]), f"the reason: {file.waiting[0]}")
-    file.run("Daybook Send Waiting")
-    equal(len(file.waiting), 2, "events that still wait")
-    file.globals["$$DaybookToken"] = token
-    file.run("Daybook Event", late)
-    file.run("Daybook Send Waiting")
-    equal(file.waiting, [], "what waits")
-    equal([row["revision"] for row in recorded(file, waiting)], [1], "the start that waited")
-    (row,) = recorded(file, late)
-    holds("stop_time" in row, "its stop came first, and stays")
-    file.run("Daybook Show Waiting")
-    equal(file.windows, 1, "windows: the one that shows what waits")
-
-
-def check_unreachable(file: File) -> None:
-    with socket.socket() as silent:
-        silent.bind(("127.0.0.1", 0))
-        file.globals["$$DaybookURL"] = URL.replace(str(PORT), str(silent.getsockname()[1]))
-        event = begin(file)
-        begin(file)
-    equal([row["Reason"] for row in file.waiting], ["no answer"] * 2, "why they wait")
-    file.waiting[0]["Event"] = str(file.waiting[0]["Event"]).replace("start_time", "begun")
-    file.globals["$$DaybookURL"] = URL
-    file.run("Daybook Send Waiting")
-    (refused,) = file.waiting
-    holds('"attr":"begun"' in str(refused["Reason"]), f"what is wrong with it: {refused}")
-    refused["Event"] = str(refused["Event"]).replace("begun", "start_time")
-    file.run("Daybook Send Waiting")
-    equal((file.waiting, len(recorded(file, event))), ([], 1), "what waits, and is recorded")
-
-
-def check_login(file: File) -> None:
-    file.run("Daybook Log In", email="ada@example.com", password="pässword 令和")
-    (row,) = recorded(file, begin(file))
-    equal(row["written_by_name"], "Ada Müller", "who wrote it")
-
-
-def prepare(admin: str) -> str:
-    """Makes a user, and a token for the files."""
-
-    def make(route: str, **parameters: object) -> dict[str, str]:
-        answer = post(PORT, "/api/v1/" + route, {"token": admin, **parameters})
-        equal(answer.status, 200, f"{answer.body!r}")
-        return dict(answer.json["data"])
-
-    make(
-        "users/create",
-        email="ada@example.com",
-        password="pässword 令和",
-        first_name="Ada",
-        last_name="Müller",
-        records=["employee"],
+def run_caller(site: Site, capture: str, abort: str, mode: int) -> None:
+    """Calls each script from one with these settings, in a window with a found set and changes."""
+    calls = [
+        '"Daybook Event" ; Parameter: "Caller" ]\nSet Variable [ $event ; Value: Get ( ScriptResult )',
+        '"Other" ]\nPerform Script [ "Daybook Event" ; Parameter: JSONSetElement ( $event ; "error" ; 0 ; 2 )',
+        '"Daybook Send Waiting"',
+        '"Daybook History" ; Parameter: "none"',
+        '"Daybook Log In" ; Parameter: "{}"',
+    ]
+    text = f"Set Error Capture [ {capture} ]\nAllow User Abort [ {abort} ]\nWork\n"
+    site.scripts["Caller"] = list(
+        steps(text + "".join(f"Perform Script [ {each} ]\nWork\n" for each in calls))
     )
-    token = make("tokens/create", application="planox2", name="fm1")["token"]
+    site.scripts["Other"] = list(steps('Exit Script [ Text Result: "other" ]'))
+    session, states, results = site.session(), [], []
+    session.window.found.pop(0)
+    session.window.mode = mode
+    equal(session.window.set_field("Orders", "Total", 99), 0, "the user's change")
+
+    def observe(frame: Frame) -> int:
+        states.append(
+            (session.captures_errors, session.allows_abort, [each.state() for each in session.windows])
+        )
+        results.append(frame.result)
+        return 0
+
+    session.work = observe
+    session.run("Caller")
+    equal(states, [states[0]] * 6, f"the state with capture {capture}, abort {abort} and mode {mode}")
+    equal(results[2], "other", "the script result after the stop")
+    equal((session.dialogs, session.pauses, session.globals.get("$$DaybookLost")), ([], 0, None), "trouble")
+    session.window.revert()
+
+
+def check_caller(site: Site) -> None:
+    """the caller keeps its settings, window, mode, found set, open record and script result"""
+    for failure in (None, TimeoutError(), Response(400, "{}")):
+        for settings in itertools.product(("On", "Off"), ("On", "Off"), (BROWSE, FIND)):
+            with site.failing(failure) if failure else contextlib.nullcontext():
+                run_caller(site, *settings)
+            equal((len(site.waiting), site.schedule()), (2 if failure else 0, ""), "what waited, and is left")
+    session, allowed = site.session(), []
+
+    def route(request: Request) -> Response:
+        allowed.append(session.allows_abort)
+        return forward(request)
+
+    site.network.route = route
+    site.audit(session)
+    equal(allowed, [False, False], "whether the user can cancel before the event is safe")
+
+
+def check_settings(site: Site) -> None:
+    """variables of an opening script are kept, without their line ends"""
+    session = site.session(token=site.gateway.token + "\n")
+    session.globals["$$DaybookURL"] = site.gateway.url + "\r\n"
+    site.scripts["Daybook Settings"] = scripts()["Daybook Settings"]
+    equal(len(site.history(site.audit(session))), 2, "revisions")
+    equal(log_in(session, "ada"), "action-successful", "a login in a file without a token")
+
+
+def check_login(site: Site) -> None:
+    """a person is named, also by an event that waited, and never after another's failed login"""
+    ada, bob = site.session("ada"), site.session("bob")
+    equal([log_in(ada, "ada"), log_in(bob, "bob")], ["action-successful"] * 2, "logins")
+    equal({row["written_by_name"] for row in site.history(site.audit(ada))}, {"ada Müller"}, "the sender")
+    with site.failing(TimeoutError()):
+        waited = site.audit(ada)
+    site.clock.now += 6 * MINUTE
+    site.audit(bob)
+    equal(len(site.waiting), 2, "what another person's stop leaves waiting")
+    site.schedule()
+    names = [(row["notes"][0]["account"], row["written_by_name"]) for row in site.history(waited)]
+    equal(names, [("ada", "fm1")] * 2, "account and sender")
+    # The application owns a run whose start it has sent, so the person may not stop it.
+    with site.failing(TimeoutError()):
+        event = str(ada.run("Daybook Event", "Long"))
+    site.schedule()
+    site.clock.now += 6 * MINUTE
+    ada.run("Daybook Event", event)
+    holds(str(site.waiting[0]["Reason"]).startswith("refused: 403"), f"{site.waiting}")
+    equal((site.schedule(), len(site.history(json.loads(event)["unique_id"]))), ("", 2), "the stop")
+    equal(log_in(ada, "bob", "wrong"), "invalid-password", "a failed login")
+    equal(site.history(site.audit(ada))[1]["written_by_name"], "fm1", "the sender after it")
+    with site.failing(Response(502, "<html>")):
+        equal((log_in(bob, "ada"), bob.run("Daybook History", waited)), ("unavailable", ""), "results")
+    equal(site.history(site.audit(bob))[1]["written_by_name"], "fm1", "the sender after that")
+
+
+def released_session(site: Site) -> Session:
+    """Gives the file the scripts and the table of release 0.2.0."""
+    site.scripts.update(site.released)
+    site.queue.fields = ["Event", "Reason", "Since"]
+    session = site.session(token=site.gateway.token)
+    session.globals["$$DaybookURL"] = site.gateway.url
+    return session
+
+
+def check_upgrade(site: Site) -> None:
+    """the scripts of 0.2.0 still work, and the new ones send what those left waiting"""
+    new_scripts, new_fields = dict(site.scripts), site.queue.fields
+    session = released_session(site)
+    session.run("Daybook Log In", email="bob@example.com", password=PASSWORD)
+    runs = [site.audit(session, script="Old Import")]
+    with site.dead_port(listens=False):
+        runs.append(site.audit(session, script="Old Import"))
+    session.run("Daybook Send Waiting")
+    equal(json.loads(str(session.run("Daybook History", runs[1])))["code"], 200, "the history")
+    with site.dead_port(listens=False):
+        runs.append(site.audit(session, script="Old Import"))
+    site.scripts = new_scripts
+    with site.dead_port(listens=False):
+        runs.append(site.audit(session, script="Old Import"))
+    equal(len(site.waiting), 4, "what waits, also while the new field is missing")
+    site.queue.fields = new_fields
+    equal(site.schedule(), "", "what is left")
+    senders = [[row["written_by_name"] for row in site.history(run)] for run in runs]
+    equal(senders, [["bob Müller"] * 2] * 2 + [["fm1"] * 2] * 2, "the senders")
+
+
+def check_known_faults(site: Site) -> None:
+    """the interpreter shows the faults of the scripts of 0.2.0"""
+    session = released_session(site)
+    session.work = lambda _: 401
+    session.run("Old Import")
+    equal((session.errors, session.dialogs, session.last_error), ([("Work", 401)], [], 0), "a hidden error")
+    with site.failing(TimeoutError()):
+        delay, run = site.delay(session, "Old Import")
+    session.run("Daybook Send Waiting")
+    equal((delay, session.pauses, site.history(run)[1]["duration_seconds"]), (102_000, 4, 52.5), "an outage")
+    session.run("Daybook Log In", email="ada@example.com", password=PASSWORD)
+    session.run("Daybook Log In", email="bob@example.com", password=PASSWORD + "?")
+    equal(
+        site.history(site.audit(session, script="Old Import"))[1]["written_by_name"], "ada Müller", "a login"
+    )
+    session.globals["$$DaybookToken"] = site.gateway.token + "\n"
+    session.window.mode = FIND
+    lost = site.audit(session, script="Old Import")
+    equal((site.history(lost), site.waiting), ([], []), "a token with a line end, in Find mode")
+    session.window.mode, session.window_error = BROWSE, UNAVAILABLE_COMMAND
+    session.run("Daybook Event", "Import")
+    equal((len(site.orders.records), session.windows), (4, []), "the user's records and windows")
+
+
+def prepare(server: Server) -> Gateway:
+    """Makes two users, and a token for the files. A client may revise only their own events."""
+    for name, record in (("ada", "client"), ("bob", "employee")):
+        user = {
+            "email": f"{name}@example.com",
+            "password": PASSWORD,
+            "first_name": name,
+            "last_name": "Müller",
+        }
+        server.call("POST", "/api/v1/users/create", {**user, "records": [record]})
+    token = server.call("POST", "/api/v1/tokens/create", {"application": "planox2", "name": "fm1"})["data"][
+        "token"
+    ]
     body = {"token": token, "unique_id": "none"}
-    until(lambda: post(PORT, "/api/v1/audit_events_fmp/read", body).status == 400, 60, "the token is known")
-    return token
+    until(
+        lambda: post(server.port, "/api/v1/audit_events_fmp/read", body).status == 400,
+        60,
+        "the token is known",
+    )
+    return Gateway(server, token)
 
 
 def main() -> int:
     suite = Suite()
-    with (
-        tempfile.TemporaryDirectory(prefix="daybook-") as directory,
-        Daybook("serve", "--data", directory, "--listen", f"127.0.0.1:{PORT}") as server,
-    ):
-        until(lambda: "serves" in server.said(), 60, "it serves")
-        until(lambda: ask(PORT, "GET", "/health/ready").status == 200, 60, "it is ready")
-        token = prepare(harness.read_text(os.path.join(directory, "admin-token")).strip())
-        for region, name in REGIONS:
-            with suite.check(f"{region.name}: a script's start and stop are recorded"):
-                check_example(File(region, URL, token), name)
-            with suite.check(f"{region.name}: times are UTC, whatever the clock says"):
-                check_times(File(region, URL, token))
-            with suite.check(f"{region.name}: refused events wait, and are sent again"):
-                check_refused(File(region, URL, token))
-            with suite.check(f"{region.name}: so do events that met no gateway"):
-                check_unreachable(File(region, URL, token))
-            with suite.check(f"{region.name}: a person logs in, and is named"):
-                check_login(File(region, URL, token))
+    checks = (
+        check_example,
+        check_times,
+        check_notes,
+        check_caller,
+        check_settings,
+        check_login,
+        check_upgrade,
+    )
+    with serving() as server:
+        gateway = prepare(server)
+        for region, check in itertools.product(REGIONS, (*checks, *filemaker_outages.CHECKS)):
+            with suite.check(f"{region.name}: {check.__doc__}"):
+                check(Site(region, gateway))
+        with suite.check(str(check_known_faults.__doc__)):
+            check_known_faults(Site(REGIONS[0], gateway))
     return suite.finish()
 
 

@@ -1,88 +1,70 @@
-"""FileMaker calculations, as a file of some region evaluates them.
+"""FileMaker calculations: their syntax, operators, `Let` and `Case`.
 
-By Claris' documentation, and only what docs/guides/filemaker.md uses. Anything else is an error, and so is a
-text that is read as a date: that depends on the region.
+Only what the guide's scripts use. An unknown function or name is an error, as in FileMaker's editor.
 """
 
-import base64
-import json
+import functools
+import operator
 import re
 from collections.abc import Callable
-from dataclasses import dataclass
-from datetime import date
-from decimal import Decimal
-from typing import Any
+from typing import Any, Protocol
 
-Value = str | int | Decimal | date
-Expression = Callable[["Scope"], Any]
+from support.filemaker_functions import FUNCTIONS, JSON_TYPES
+from support.filemaker_guide import STRING
+from support.filemaker_values import COMPARISONS, Region, Value
 
-TOKEN = re.compile(r'\s*("(?:\\.|[^"\\])*"|\d+|\$?\$?[A-Za-z]\w*(?:::\w+)?|[-+*/&=≠<>≤≥();\[\]])', re.DOTALL)
-# From the loosest to the tightest.
-OPERATORS = [("or",), ("and",), ("=", "≠", "<", ">", "≤", "≥"), ("&",), ("+", "-"), ("*", "/")]
-
-
-@dataclass(frozen=True)
-class Region:
-    """How a file writes numbers and dates, since the day it was made."""
-
-    name: str
-    decimal: str
-    date: Callable[[date], str]
-
-    def text(self, value: Value) -> str:
-        if isinstance(value, date):
-            return self.date(value)
-        return str(value).replace(".", self.decimal) if isinstance(value, Decimal) else str(value)
-
-    def number(self, value: Value) -> int | Decimal:
-        if isinstance(value, date):
-            return value.toordinal()
-        if isinstance(value, str):
-            digits = re.sub(rf"[^\d{re.escape(self.decimal)}-]", "", value, flags=re.ASCII)
-            return Decimal(digits.replace(self.decimal, ".") or 0)
-        return value
+TOKEN = re.compile(rf"\s*({STRING}|\d+|\$?\$?[A-Za-z]\w*(?:::\w+)?|<[>=]|>=|[-+*&=≠<>≤≥();\[\]])", re.DOTALL)
+# From the loosest to the tightest. `not` is tighter than all of them.
+OPERATORS = [("or",), ("and",), tuple(COMPARISONS), ("&",), ("+", "-"), ("*",)]
+ARITHMETIC = {"+": operator.add, "-": operator.sub, "*": operator.mul}
 
 
-class Scope:
-    """What a calculation sees: variables, fields, and what `Get` tells."""
+class Scope(Protocol):
+    """What a calculation sees of the script that evaluates it."""
 
-    def __init__(self, region: Region) -> None:
-        self.region = region
-        self.variables: dict[str, Value] = {}
+    region: Region
 
-    def get(self, name: str) -> Value:
-        raise NotImplementedError(name)
+    def get(self, name: str) -> Value: ...
 
-    def field(self, name: str) -> Value:
-        raise NotImplementedError(name)
+    def variable(self, name: str) -> Value: ...
 
-    def value(self, name: str) -> Value:
-        return self.field(name) if "::" in name else self.variables.get(name, "")
+    def field(self, name: str) -> Value: ...
+
+    def sql(self, query: str, arguments: list[Value]) -> str: ...
+
+
+# The second parameter has the names that `Let` has bound.
+Expression = Callable[[Scope, dict[str, Value]], Any]
 
 
 def evaluate(text: str, scope: Scope) -> Value:
+    return compiled(text)(scope, {})
+
+
+@functools.cache
+def compiled(text: str) -> Expression:
     parser = Parser(text)
     expression = parser.binary(0)
     if parser.tokens:
         raise SyntaxError(f"{parser.tokens} is left of {text!r}")
-    return expression(scope)
+    return expression
 
 
 class Parser:
     def __init__(self, text: str) -> None:
         self.tokens: list[str] = []
-        place = 0
-        while text[place:].strip():
-            found = TOKEN.match(text, place)
+        offset = 0
+        while text[offset:].strip():
+            found = TOKEN.match(text, offset)
             if not found:
-                raise SyntaxError(f"no calculation: {text[place:]!r}")
+                raise SyntaxError(f"no calculation: {text[offset:]!r}")
             self.tokens.append(found[1])
-            place = found.end()
+            offset = found.end()
 
-    def take(self, expected: str | None = None) -> str:
+    def take(self, *expected: str) -> str:
         token = self.tokens.pop(0)
-        if expected and token != expected:
-            raise SyntaxError(f"{token} in place of {expected}")
+        if expected and token not in expected:
+            raise SyntaxError(f"{token} in place of {' or '.join(expected)}")
         return token
 
     def binary(self, level: int) -> Expression:
@@ -99,30 +81,38 @@ class Parser:
             inner = self.binary(0)
             self.take(")")
             return inner
-        if token == "not":
+        if token in ("not", "-"):
             operand = self.single()
-            return lambda scope: int(not scope.region.number(operand(scope)))
+            if token == "-":
+                return lambda scope, names: -scope.region.number(operand(scope, names))
+            return lambda scope, names: int(not scope.region.is_true(operand(scope, names)))
         if token.startswith('"'):
             text = re.sub(r"\\(.)", r"\1", token[1:-1])
-            return lambda _: text
-        if token.isdigit():
-            return lambda _: int(token)
+            return lambda *_: text
+        if token.isdigit() or token in JSON_TYPES:
+            return lambda *_: JSON_TYPES.get(token) or int(token)
         if self.tokens and self.tokens[0] == "(":
             return self.call(token)
-        if token.startswith("JSON"):
-            return lambda _: token
-        return lambda scope: scope.value(token)
+        if token.startswith("$"):
+            return lambda scope, _: scope.variable(token)
+        return lambda scope, names: scope.field(token) if "::" in token else names[token]
 
     def call(self, name: str) -> Expression:
         self.take("(")
         if name == "Get":
             what = self.take()
             self.take(")")
-            return lambda scope: scope.get(what)
+            return lambda scope, _: scope.get(what)
         if name == "Let":
             return self.let()
         arguments = self.listed(")")
-        return lambda scope: FUNCTIONS[name](scope.region, *[argument(scope) for argument in arguments])
+        if name == "Case":
+            return functools.partial(case, arguments)
+        values = all_of(arguments)
+        if name == "ExecuteSQL":
+            return lambda scope, names: execute_sql(scope, *values(scope, names))
+        function = FUNCTIONS[name]
+        return lambda scope, names: function(scope.region, *values(scope, names))
 
     def listed(self, end: str) -> list[Expression]:
         """Expressions between semicolons; one in brackets is a list itself."""
@@ -130,17 +120,16 @@ class Parser:
         while True:
             if self.tokens[0] == "[":
                 self.take()
-                inner = self.listed("]")
-                found.append(lambda scope, inner=inner: [part(scope) for part in inner])
+                found.append(all_of(self.listed("]")))
             else:
                 found.append(self.binary(0))
-            if self.take() == end:
+            if self.take(";", end) == end:
                 return found
 
     def let(self) -> Expression:
         self.take("[")
         bound: list[tuple[str, Expression]] = []
-        while not bound or self.take() == ";":
+        while not bound or self.take(";", "]") == ";":
             name = self.take()
             self.take("=")
             bound.append((name, self.binary(0)))
@@ -148,85 +137,43 @@ class Parser:
         result = self.binary(0)
         self.take(")")
 
-        def expression(scope: Scope) -> Value:
+        def expression(scope: Scope, outer: dict[str, Value]) -> Value:
+            names = dict(outer)
             for name, value in bound:
-                scope.variables[name] = value(scope)
-            return result(scope)
+                names[name] = value(scope, names)
+            return result(scope, names)
 
         return expression
 
 
-def combined(operator: str, left: Expression, right: Expression) -> Expression:
-    def expression(scope: Scope) -> Value:
-        one, other = left(scope), right(scope)
-        if operator == "&":
-            return scope.region.text(one) + scope.region.text(other)
-        if isinstance(one, str) and isinstance(other, str) and operator in ("=", "≠"):
-            return int((one.casefold() == other.casefold()) == (operator == "="))
-        return ARITHMETIC[operator](scope.region.number(one), scope.region.number(other))
+def all_of(expressions: list[Expression]) -> Expression:
+    return lambda scope, names: [expression(scope, names) for expression in expressions]
+
+
+def execute_sql(scope: Scope, query: str, _columns: str, _rows: str, *arguments: Value) -> str:
+    """The separators do not matter, since every query returns one count."""
+    return scope.sql(query, list(arguments))
+
+
+def case(arguments: list[Expression], scope: Scope, names: dict[str, Value]) -> Value:
+    for test, result in zip(arguments[::2], arguments[1::2], strict=False):
+        if scope.region.is_true(test(scope, names)):
+            return result(scope, names)
+    return arguments[-1](scope, names) if len(arguments) % 2 else ""
+
+
+def combined(symbol: str, left: Expression, right: Expression) -> Expression:
+    def expression(scope: Scope, names: dict[str, Value]) -> Value:
+        region, one = scope.region, left(scope, names)
+        if symbol == "and":
+            return int(region.is_true(one) and region.is_true(right(scope, names)))
+        if symbol == "or":
+            return int(region.is_true(one) or region.is_true(right(scope, names)))
+        other = right(scope, names)
+        if symbol == "&":
+            return region.text(one) + region.text(other)
+        if symbol in COMPARISONS:
+            return region.compare(one, symbol, other)
+        return "" if one == other == "" else ARITHMETIC[symbol](region.number(one), region.number(other))
 
     return expression
-
-
-ARITHMETIC: dict[str, Callable[[Any, Any], Any]] = {
-    "or": lambda one, other: int(bool(one or other)),
-    "and": lambda one, other: int(bool(one and other)),
-    "=": lambda one, other: int(one == other),
-    "≠": lambda one, other: int(one != other),
-    "<": lambda one, other: int(one < other),
-    ">": lambda one, other: int(one > other),
-    "≤": lambda one, other: int(one <= other),
-    "≥": lambda one, other: int(one >= other),
-    "+": lambda one, other: one + other,
-    "-": lambda one, other: one - other,
-    "*": lambda one, other: one * other,
-    "/": lambda one, other: Decimal(one) / Decimal(other),
-}
-
-
-def get_as_date(_: Region, value: Value) -> date:
-    if isinstance(value, str):
-        raise TypeError(f"{value!r} is a date in some files only")
-    return date.fromordinal(int(value))
-
-
-def json_set(region: Region, text: str, *elements: Any) -> str:
-    found = json.loads(text or "{}")
-    for name, value, kind in elements if isinstance(elements[0], list) else [elements]:
-        found[name] = {"JSONString": region.text, "JSONNumber": region.number}[kind](value)
-    return json.dumps(found, ensure_ascii=False)
-
-
-def json_get(_: Region, text: str, path: str) -> Value:
-    try:
-        found = json.loads(text) if text else {}
-        for name in re.findall(r"[^.\[\]]+", path):
-            found = found[int(name)] if isinstance(found, list) else found[name]
-    except ValueError:
-        return "? * Line 1, Column 1\n  Syntax error: value, object or array expected."
-    except (KeyError, IndexError, TypeError):
-        return ""
-    return found if isinstance(found, str | int) else json.dumps(found)
-
-
-def case(_: Region, *parts: Any) -> Value:
-    tests = zip(parts[::2], parts[1::2], strict=False)
-    return next((value for test, value in tests if test), parts[-1] if len(parts) % 2 else "")
-
-
-FUNCTIONS: dict[str, Callable[..., Any]] = {
-    "Base64EncodeRFC": lambda region, _, value: base64.b64encode(region.text(value).encode()).decode(),
-    "Case": case,
-    "Day": lambda _, value: value.day,
-    "Div": lambda _, one, other: int(one // other),
-    "GetAsDate": get_as_date,
-    "GetAsNumber": lambda region, value: region.number(value),
-    "IsEmpty": lambda region, value: int(not region.text(value)),
-    "JSONGetElement": json_get,
-    "JSONSetElement": json_set,
-    "Left": lambda region, value, count: region.text(value)[:count],
-    "Mod": lambda _, one, other: one % other,
-    "Month": lambda _, value: value.month,
-    "Right": lambda region, value, count: region.text(value)[-count:],
-    "Year": lambda _, value: value.year,
-}

@@ -1,219 +1,284 @@
-"""FileMaker scripts, carried out as a file of some region would.
+"""An interpreter for the script steps that the FileMaker guide uses. It is no FileMaker.
 
-Steps do what Claris' documentation says of them, and only those of docs/guides/filemaker.md are here;
-filemaker_calculations.py has the functions. Errors that FileMaker would show to nobody stop the check.
+The guide's last section names its sources and assumptions. The rules that scripts most often get wrong:
+
+- Error capture and Allow User Abort belong to the session. A subscript inherits them, its changes outlast it,
+  and the end of the top script resets them.
+- Every step sets the last error, to 0 if it succeeds, except comments and control steps. After Perform Script
+  it is that of the subscript's last such step.
+- A script's result changes only when a subscript exits with one.
+- `$$` variables belong to the session. Each run of a schedule is a new session.
 """
 
-import json
-import re
-import shlex
+from __future__ import annotations
+
 import uuid
-from collections.abc import Callable, Iterator
-from datetime import UTC, datetime, timedelta
-from pathlib import Path
-from typing import Any, cast
-from urllib.parse import urlsplit
+from collections.abc import Callable
 
-from support import harness
-from support.filemaker_calculations import Region, Scope, Value, evaluate
-from support.wire import ask, equal, holds
+from support.filemaker_calculations import evaluate
+from support.filemaker_guide import Step
+from support.filemaker_network import Clock, Network
+from support.filemaker_records import BROWSE, LAYOUT_MISSING, Record, Table, Window
+from support.filemaker_values import Region, Value
+from support.wire import equal, holds
 
-GUIDE = Path(harness.ROOT) / "docs" / "guides" / "filemaker.md"
-# Of the documented options those that the guide uses.
-CURL = {"--max-time", "--header", "--FM-text-encoding", "--data-binary"}
-
-Step = tuple[str, list[str]]
-
-
-def parts(text: str) -> Iterator[str]:
-    """What stands between the semicolons of a step's brackets."""
-    depth, start = 0, 0
-    for found in re.finditer(r'"(?:\\.|[^"\\])*"|[()\[\];]', text, re.DOTALL):
-        depth += {"(": 1, "[": 1, ")": -1, "]": -1}.get(found[0], 0)
-        if found[0] == ";" and not depth:
-            yield text[start : found.start()].strip()
-            start = found.end()
-    yield text[start:].strip()
-
-
-def steps(text: str) -> Iterator[Step]:
-    lines = ""
-    for line in text.splitlines():
-        lines += line + "\n"
-        bare = re.sub(r'"(?:\\.|[^"\\])*"', "", lines)
-        if line.strip().startswith("#"):
-            lines = ""
-        elif lines.strip() and bare.count("[") == bare.count("]"):
-            name, bracket, rest = lines.strip().partition(" [")
-            yield name, list(parts(rest.rstrip()[:-1])) if bracket else []
-            lines = ""
-    equal(lines.strip(), "", "an unfinished step")
-
-
-def scripts() -> dict[str, list[Step]]:
-    found = re.findall(r"\*\*Script `([^`]+)`\*\*.*?```\n(.*?)```", GUIDE.read_text("utf-8"), re.DOTALL)
-    return {name: list(steps(text)) for name, text in found}
-
-
-class Run(Scope):
-    """One script on its way."""
-
-    def __init__(self, file: "File", name: str, parameter: Value, variables: dict[str, Value]) -> None:
-        super().__init__(file.region)
-        self.file = file
-        self.variables = dict(variables)
-        self.told: dict[str, Value] = {"ScriptName": name, "ScriptParameter": parameter, "ScriptResult": ""}
-        self.captures_errors = False
-
-    def get(self, name: str) -> Value:
-        if name in self.told:
-            return self.told[name]
-        return self.file.get(name)
-
-    def field(self, name: str) -> Value:
-        return self.file.waiting[self.file.place][name.split("::")[1]]
-
-    def value(self, name: str) -> Value:
-        return self.file.globals.get(name, "") if name.startswith("$$") else super().value(name)
-
-    def assign(self, name: str, value: Value) -> None:
-        (self.file.globals if name.startswith("$$") else self.variables)[name] = value
-
-    def carry_out(self, script: list[Step]) -> Value:
-        place = 0
-        while place < len(script):
-            name, options = script[place]
-            place += 1
-            if name == "Exit Script":
-                return self.option(options, "Text Result")
-            if name == "If" and not self.region.number(evaluate(options[0], self)):
-                place = behind(script, place, {"Else", "End If"})
-            elif name == "Else":
-                place = behind(script, place, {"End If"})
-            elif name == "Exit Loop If" and self.region.number(evaluate(options[0], self)):
-                place = behind(script, place, {"End Loop"})
-            elif name == "End Loop":
-                place = max(at for at in range(place) if script[at][0] == "Loop") + 1
-            elif name not in ("If", "End If", "Loop", "Exit Loop If"):
-                STEPS[name](self, options)
-        return ""
-
-    def option(self, options: list[str], name: str) -> Value:
-        text = next(option for option in options if option.startswith(name + ":"))
-        return evaluate(text.removeprefix(name + ":"), self)
-
-    # Steps
-
-    def capture_errors(self, options: list[str]) -> None:
-        self.captures_errors = options == ["On"]
-
-    def set_variable(self, options: list[str]) -> None:
-        self.assign(options[0], self.option(options, "Value"))
-
-    def perform(self, options: list[str]) -> None:
-        name = cast(str, evaluate(options[0], self))
-        self.told["ScriptResult"] = self.file.run(name, self.option(options, "Parameter"))
-
-    def insert_from_url(self, options: list[str]) -> None:
-        holds("Verify SSL Certificates" in options, "the certificate is verified")
-        holds(self.captures_errors, "nobody is asked whether to connect anyway")
-        holds({"Select", "With dialog: Off"} <= set(options), "the variable is replaced, without a dialog")
-        target = next(option for option in options if option.startswith("Target:")).split()[1]
-        words = shlex.split(str(self.option(options, "cURL options")))
-        given = list(zip(words[::2], words[1::2], strict=True))
-        equal({name for name, _ in given} - CURL, set(), "options that FileMaker does not know")
-        body = str(self.value(dict(given)["--data-binary"].removeprefix("@")))
-        headers = [tuple(value.split(": ", 1)) for name, value in given if name == "--header"]
-        url = urlsplit(str(evaluate(options[4], self)))
-        encoding = dict(given).get("--FM-text-encoding", "ascii")
-        try:
-            answer = ask(url.port, "POST", url.path, body.encode(encoding), headers)
-        except OSError:
-            return
-        self.assign(target, answer.body.decode())
-
-
-def behind(script: list[Step], place: int, ends: set[str]) -> int:
-    """Behind the next of these steps that belongs to the block at `place`."""
-    depth = 0
-    while depth or script[place][0] not in ends:
-        name = script[place][0]
-        is_same_block = "End Loop" in ends and name == "Loop" or "End If" in ends and name == "If"
-        is_end = "End Loop" in ends and name == "End Loop" or "End If" in ends and name == "End If"
-        depth += is_same_block - is_end
-        place += 1
-    return place + 1
-
-
-def milliseconds(moment: datetime) -> int:
-    """Since the year 1, as FileMaker counts."""
-    return (moment - datetime(1, 1, 1)) // timedelta(milliseconds=1)
+SCRIPT_MISSING = 104
+QUEUE = "DaybookWaiting"
+# Ends a script that would never end.
+STEP_LIMIT = 200_000
+BLOCKS = {"If": 1, "Loop": 1, "End If": -1, "End Loop": -1}
 
 
 class File:
-    """A FileMaker file with the guide's scripts and its table of events that wait."""
+    """What all sessions share: scripts, tables, the clock and the network."""
 
-    def __init__(self, region: Region, url: str, token: str) -> None:
+    def __init__(self, region: Region, scripts: dict[str, list[Step]], fields: list[str]) -> None:
         self.region = region
-        self.scripts = scripts()
-        self.globals: dict[str, Value] = {"$$DaybookURL": url, "$$DaybookToken": token}
-        self.waiting: list[dict[str, Value]] = []
-        self.place = 0
-        self.windows = 0
-        self.clock: Callable[[], int] = lambda: milliseconds(datetime.now(UTC).replace(tzinfo=None))
+        self.name = f"{region.name} Orders"
+        self.scripts = dict(scripts)
+        self.orders = Table("Orders", ["Total"], [Record({"Total": total}) for total in (10, 20, 30)])
+        self.queue = Table(QUEUE, fields)
+        self.layouts = {QUEUE: self.queue}
+        self.clock = Clock()
+        self.network = Network(self.clock)
+
+    @property
+    def waiting(self) -> list[dict[str, Value]]:
+        return [record.values for record in self.queue.records]
+
+
+class Session:
+    """One client's connection to the file, or one run of a schedule."""
+
+    def __init__(self, file: File, account: str = "robot") -> None:
+        self.file, self.account = file, account
+        self.globals: dict[str, Value] = {}
+        self.windows = [Window("Orders", file.orders, BROWSE, set())]
+        self.captures_errors, self.allows_abort, self.last_error = False, True, 0
+        # What a check makes fail: uses of the queue's table, and New Window.
+        self.denied: set[str] = set()
+        self.window_error = 0
+        # What the step `Work` does in place of an audited script's own steps; it returns their error.
+        self.work: Callable[[Frame], int] = lambda _: 0
+        # Failed steps, which a server logs; of those, the ones that a client would show.
+        self.errors: list[tuple[str, int]] = []
+        self.dialogs: list[tuple[str, int]] = []
+        self.windows_opened = self.pauses = 0
+
+    @property
+    def window(self) -> Window:
+        return self.windows[-1]
 
     def run(self, name: str, parameter: Value = "", **variables: Value) -> Value:
-        given = {"$" + name: value for name, value in variables.items()}
-        return Run(self, name, parameter, given).carry_out(self.scripts[name])
+        """Runs a top script. `variables` stand for steps that set `$` variables at its beginning."""
+        self.last_error = 0
+        frame = Frame(self, name, parameter)
+        frame.variables = {"$" + key: value for key, value in variables.items()}
+        result = frame.execute()
+        self.captures_errors, self.allows_abort = False, True
+        return "" if result is None else result
+
+    def finish_step(self, name: str, error: int) -> None:
+        self.last_error = error
+        if error:
+            self.errors.append((name, error))
+            if not self.captures_errors:
+                self.dialogs.append((name, error))
+
+
+class Frame:
+    """One script on the session's stack."""
+
+    def __init__(self, session: Session, name: str, parameter: Value) -> None:
+        self.session, self.file, self.region = session, session.file, session.file.region
+        self.name, self.parameter = name, parameter
+        self.result: Value = ""
+        self.variables: dict[str, Value] = {}
+
+    # What calculations see
 
     def get(self, name: str) -> Value:
-        return {
-            "CurrentTimeUTCMilliseconds": self.clock,
-            "UUID": lambda: str(uuid.uuid4()).upper(),
-            "HostName": lambda: "fms-01",
-            "FileName": lambda: self.region.name + " Orders",
-            "FoundCount": lambda: len(self.waiting),
-            "LastError": lambda: 0,
-        }[name]()
+        return GET[name](self)
 
-    def history(self, unique_id: str) -> list[dict[str, Any]]:
-        answer = json.loads(str(self.run("Daybook History", unique_id)))
-        equal(answer["status"], "action-successful", f"{answer}")
-        return cast(list[dict[str, Any]], answer["data"]["results"])
+    def variable(self, name: str) -> Value:
+        return self.variables_of(name).get(name, "")
+
+    def field(self, name: str) -> Value:
+        return self.session.window.read(*name.split("::"))
+
+    def sql(self, query: str, arguments: list[Value]) -> str:
+        return "?" if "view" in self.session.denied else self.file.queue.count(query, arguments)
+
+    def variables_of(self, name: str) -> dict[str, Value]:
+        return self.session.globals if name.startswith("$$") else self.variables
+
+    def option(self, options: list[str], name: str) -> Value:
+        found = [option.removeprefix(name + ":") for option in options if option.startswith(name + ":")]
+        return evaluate(found[0], self) if found else ""
+
+    # Control
+
+    def execute(self) -> Value | None:
+        """Returns None if the script ends without a result."""
+        script, index = self.file.scripts[self.name], 0
+        for _ in range(STEP_LIMIT):
+            if index == len(script):
+                return None
+            name, options = script[index]
+            if name == "Exit Script":
+                return self.option(options, "Text Result") if options else None
+            if name == "Perform Script":
+                self.perform(options)
+            elif name in STEPS:
+                self.session.finish_step(name, STEPS[name](self, options) or 0)
+            else:
+                index = self.jump(script, index)
+            index += 1
+        raise AssertionError(f"{self.name} does not end")
+
+    def jump(self, script: list[Step], index: int) -> int:
+        """The index of the step after which a control step continues."""
+        name, options = script[index]
+        if name == "If":
+            while script[index][0] in ("If", "Else If") and not self.is_true(script[index][1]):
+                index = matching(script, index, 1, {"Else If", "Else", "End If"})
+        elif name in ("Else If", "Else"):
+            index = matching(script, index, 1, {"End If"})
+        elif name == "Exit Loop If":
+            index = matching(script, index, 1, {"End Loop"}) if self.is_true(options) else index
+        elif name == "End Loop":
+            index = matching(script, index, -1, {"Loop"})
+        else:
+            holds(name in ("#", "Loop", "End If"), f"an unknown step: {name}")
+        return index
+
+    def is_true(self, options: list[str]) -> bool:
+        (condition,) = options
+        return self.region.is_true(evaluate(condition, self))
+
+    def perform(self, options: list[str]) -> None:
+        name, parameter = str(evaluate(options[0], self)), self.option(options, "Parameter")
+        self.session.finish_step("Perform Script", 0 if name in self.file.scripts else SCRIPT_MISSING)
+        if (
+            name in self.file.scripts
+            and (result := Frame(self.session, name, parameter).execute()) is not None
+        ):
+            self.result = result
 
     # Steps
 
-    def open(self) -> None:
-        self.windows += 1
+    def set_variable(self, options: list[str]) -> None:
+        self.variables_of(options[0])[options[0]] = self.option(options, "Value")
 
-    def close(self) -> None:
-        self.windows -= 1
+    def pause(self, options: list[str]) -> None:
+        self.session.pauses += 1
+        self.file.clock.now += int(self.region.number(self.option(options, "Duration (seconds)")) * 1000)
 
-    def add(self) -> None:
-        self.waiting.append({})
-        self.place = len(self.waiting) - 1
+    def insert_from_url(self, options: list[str]) -> int:
+        holds("Verify SSL Certificates" in options, "the certificate is verified")
+        holds(self.session.captures_errors, "nobody is asked whether to connect anyway")
+        holds({"Select", "With dialog: Off"} <= set(options), "the variable is replaced, without a dialog")
+        target = next(option for option in options if option.startswith("Target:")).split()[1]
+        url, curl = str(evaluate(options[4], self)), str(self.option(options, "cURL options"))
+        error, body, variables = self.file.network.insert_from_url(
+            url, curl, lambda name: str(self.variable(name))
+        )
+        # Without a response the target keeps its value.
+        self.variables.update(variables, **{target: body} if body else {})
+        return error
+
+    def new_window(self, options: list[str]) -> int:
+        """It has the old one's mode, its found set in the same table, and its layout for a missing one."""
+        session, old = self.session, self.session.window
+        if session.window_error:
+            return session.window_error
+        table = self.file.layouts.get(str(self.option(options, "Using layout")))
+        denied = session.denied if table else set()
+        session.windows.append(
+            Window(str(self.option(options, "Name")), table or old.table, old.mode, denied)
+        )
+        if session.window.table is old.table:
+            session.window.found = list(old.found)
+        session.windows_opened += 1
+        return 0 if table else LAYOUT_MISSING
+
+    def close_window(self, options: list[str]) -> int:
+        """A window whose record cannot be committed stays open."""
+        equal(options, ["Current Window"], "the window")
+        error = self.session.window.commit()
+        if not error:
+            self.session.windows.pop()
+        return error
+
+    def go_to(self, options: list[str]) -> int:
+        window = self.session.window
+        if options in (["First"], ["Next"]):
+            return window.go_to(1 if options == ["First"] else window.record_number() + 1)
+        return window.go_to(int(self.region.number(evaluate(options[1], self))))
+
+    def set_field(self, options: list[str]) -> int:
+        table, name = options[0].split("::")
+        return self.session.window.set_field(table, name, evaluate(options[1], self))
 
 
-def set_field(run: Run, options: list[str]) -> None:
-    run.file.waiting[run.file.place][options[0].split("::")[1]] = evaluate(options[1], run)
+def matching(script: list[Step], index: int, direction: int, names: set[str]) -> int:
+    """The nearest of these steps in that direction, passing over whole blocks."""
+    depth = 0
+    while True:
+        index += direction
+        holds(0 <= index < len(script), f"a block without {names}")
+        if not depth and script[index][0] in names:
+            return index
+        depth = max(depth + direction * BLOCKS.get(script[index][0], 0), 0)
 
 
-def go_to(run: Run, options: list[str]) -> None:
-    run.file.place = int(run.region.number(evaluate(options[1], run))) - 1
+def switch(attribute: str) -> Callable[[Frame, list[str]], None]:
+    return lambda frame, options: setattr(frame.session, attribute, {"On": True, "Off": False}[options[0]])
 
 
-STEPS: dict[str, Callable[[Run, list[str]], object]] = {
-    "Set Error Capture": Run.capture_errors,
-    "Set Variable": Run.set_variable,
-    "Perform Script": Run.perform,
-    "Insert from URL": Run.insert_from_url,
-    "Pause/Resume Script": lambda run, options: run.option(options, "Duration (seconds)"),
-    "New Window": lambda run, _: run.file.open(),
-    "Close Window": lambda run, _: run.file.close(),
-    "Show All Records": lambda *_: None,
-    "New Record/Request": lambda run, _: run.file.add(),
-    "Set Field": set_field,
-    "Commit Records/Requests": lambda *_: None,
-    "Go to Record/Request/Page": go_to,
-    "Delete Record/Request": lambda run, _: run.file.waiting.pop(run.file.place),
+def in_window(step: Callable[[Window], int], *required: str) -> Callable[[Frame, list[str]], int]:
+    def execute(frame: Frame, options: list[str]) -> int:
+        equal(options, list(required), "options that keep the step from waiting for the user")
+        return step(frame.session.window)
+
+    return execute
+
+
+STEPS: dict[str, Callable[[Frame, list[str]], int | None]] = {
+    "Allow User Abort": switch("allows_abort"),
+    "Close Window": Frame.close_window,
+    "Commit Records/Requests": in_window(Window.commit, "With dialog: Off"),
+    "Delete Record/Request": in_window(Window.delete, "With dialog: Off"),
+    "Enter Browse Mode": in_window(Window.browse, "Pause: Off"),
+    "Go to Record/Request/Page": Frame.go_to,
+    "Insert from URL": Frame.insert_from_url,
+    "New Record/Request": in_window(Window.new_record),
+    "New Window": Frame.new_window,
+    "Open Record/Request": in_window(Window.open_record),
+    "Pause/Resume Script": Frame.pause,
+    "Revert Record/Request": in_window(Window.revert, "With dialog: Off"),
+    "Set Error Capture": switch("captures_errors"),
+    "Set Field": Frame.set_field,
+    "Set Variable": Frame.set_variable,
+    "Show All Records": in_window(Window.show_all),
+    "Work": lambda frame, _: frame.session.work(frame),
+}
+
+GET: dict[str, Callable[[Frame], Value]] = {
+    "AccountName": lambda frame: frame.session.account,
+    "AllowAbortState": lambda frame: int(frame.session.allows_abort),
+    "CurrentTimeUTCMilliseconds": lambda frame: frame.file.clock.now,
+    "ErrorCaptureState": lambda frame: int(frame.session.captures_errors),
+    "FileName": lambda frame: frame.file.name,
+    "FoundCount": lambda frame: frame.session.window.found_count(),
+    "HostName": lambda _: "fms-01",
+    "LastError": lambda frame: frame.session.last_error,
+    "LayoutTableName": lambda frame: frame.session.window.table.name,
+    "RecordNumber": lambda frame: frame.session.window.record_number(),
+    "ScriptName": lambda frame: frame.name,
+    "ScriptParameter": lambda frame: frame.parameter,
+    "ScriptResult": lambda frame: frame.result,
+    "UUID": lambda _: str(uuid.uuid4()).upper(),
+    "WindowMode": lambda frame: frame.session.window.mode,
+    "WindowName": lambda frame: frame.session.window.name,
 }
