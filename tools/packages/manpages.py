@@ -54,7 +54,8 @@ def paragraphs(lines: list[str]) -> list[str]:
 
 def synopsis(command: Command) -> list[str]:
     arguments = "".join(f" \\fI{escaped(word)}\\fR" for word in command.arguments)
-    return [f"\\fBdaybook {escaped(command.name)}\\fR{arguments} [\\fIFLAGS\\fR]"]
+    flags = "" if "[FLAGS]" in command.arguments else " [\\fIFLAGS\\fR]"
+    return [f"\\fBdaybook {escaped(command.name)}\\fR{arguments}{flags}"]
 
 
 def one_command(command: Command) -> list[str]:

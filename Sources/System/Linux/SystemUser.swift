@@ -8,6 +8,8 @@ package struct SystemUser: Sendable {
 
     package static var isRoot: Bool { geteuid() == 0 }
 
+    package static var effectiveID: UInt32 { geteuid() }
+
     /// Why the effective user cannot open the file for reading; nil if it can.
     package static func readError(of path: String) -> SystemError? {
         guard unsafe faccessat(AT_FDCWD, path, R_OK, AT_EACCESS) != 0 else { return nil }

@@ -13,6 +13,8 @@ struct Command: Sendable {
     var isLastOptional: Bool = false
     /// Whether the last operand may be given any number of times.
     var repeatsLast: Bool = false
+    /// Whether the operands are another command, which comes after the flags and `--`.
+    var isWrapper: Bool = false
     let summary: String
     var details: String = ""
     let flags: [Flag]

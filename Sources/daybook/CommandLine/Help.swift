@@ -26,6 +26,7 @@ enum Help {
 
     static func text(_ command: Command) -> String {
         let operands = command.operands.isEmpty ? "" : " " + command.operands
+        let usage: String = command.isWrapper ? " [FLAGS] --\(operands)" : "\(operands) [FLAGS]"
         let flags = command.flags.map {
             (title(of: $0), $0.summary + ($0.isRequired ? " (required)" : ""))
         }
@@ -37,7 +38,7 @@ enum Help {
         let exampleLines: [String] = command.examples.map { "  \($0)\n" }
         let sections: [String] = [
             "daybook \(command.name): \(command.summary)\n",
-            "usage: daybook \(command.name)\(operands) [FLAGS]\n", aliases.joined(),
+            "usage: daybook \(command.name)\(usage)\n", aliases.joined(),
             command.details.isEmpty ? "" : "\(command.details)\n",
             "flags:\n\(flagLines.joined())", "examples:\n\(exampleLines.joined())",
         ]

@@ -110,6 +110,10 @@ int daybook_room(int descriptor, struct daybook_room *room);
 int64_t daybook_file_system_type(const char *path);
 /// Appends all that follows in one regular file to another; a file system that can shares the bytes.
 int daybook_copy_file(int from, int to);
+/// Locks one byte until this open file is closed (F_OFD_SETLK). Returns 1, or 0 if another has the lock.
+int daybook_lock_byte(int descriptor, int offset, int waits);
+/// 1 if another open file has locked the byte, else 0.
+int daybook_byte_is_locked(int descriptor, int offset);
 
 // The process.
 /// Blocks SIGTERM, SIGINT and SIGHUP for this thread and those it starts later, ignores SIGPIPE,
@@ -136,6 +140,45 @@ uint64_t daybook_clock(int which);
 const char *daybook_argument(int position);
 /// The environment's string number `position`, NULL past the end.
 const char *daybook_environment(size_t position);
+
+// The job of `daybook run`. Only the first thread calls these. `position` is that of the job's program
+// among the arguments of `main`.
+enum {
+    /// Bytes that are kept of the end of each stream.
+    DAYBOOK_OUTPUT_BYTES = 8192,
+};
+struct daybook_job_end {
+    int exit_code;
+    /// The signal that ended it, or 0.
+    int signal;
+    /// The errno if its program could not be started, or 0.
+    int exec_error;
+    /// Whether the wrapper got SIGTERM, SIGINT or SIGQUIT meanwhile.
+    int was_asked_to_end;
+};
+/// Keeps files from getting the numbers of closed standard streams, and ignores SIGPIPE and SIGXFSZ.
+void daybook_job_prepare(void);
+/// Creates the job's process, which waits for daybook_job_run, and returns its id. This process loses its
+/// standard input and output. No other thread may have been started.
+int daybook_job_fork(int position, int keeps_output);
+/// Lets the job start, and forwards signals until it has ended.
+struct daybook_job_end daybook_job_run(void);
+/// Replaces this process by the job, with the signal state that it inherited. Returns only an errno.
+int daybook_job_exec(int position);
+/// After the job: 1 once the descriptor is readable, 0 after the timeout (negative: none), -EINTR after
+/// SIGTERM, SIGINT or SIGQUIT.
+int daybook_job_await(int descriptor, int milliseconds);
+/// A descriptor that becomes readable when all that the job wrote to standard output (0) or error (1) has
+/// been passed on; -1 if there is nothing to wait for.
+int daybook_output_drain(int index);
+/// Writes the last DAYBOOK_OUTPUT_BYTES of that stream at most, and the count of all its bytes.
+size_t daybook_output_tail(int index, uint8_t *bytes, uint64_t *total);
+/// Ends this process by the signal, without a core file. Returns only in process 1.
+void daybook_end_by_signal(int number);
+/// Such as "TERM"; NULL for a signal without a name.
+const char *daybook_signal_name(int number);
+/// Nanoseconds since the machine started, including the time that it was suspended.
+uint64_t daybook_boot_clock(void);
 
 // Crashes.
 /// Makes traps and other fatal signals write a log line before they end the process.

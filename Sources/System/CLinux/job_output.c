@@ -1,0 +1,214 @@
+// The end of a job's output.
+//
+// A file stays the job's own descriptor, so that it can seek, sync and see a full disk; its end is read
+// back. A pipe, a socket or /dev/null gets a process that copies to it. That process lives as long as
+// anybody can write, so neither a killed wrapper nor a job in the background meets a closed pipe.
+// Terminals and other devices are left alone.
+
+#define _GNU_SOURCE
+#include "job_output.h"
+#include "clinux.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <stdbool.h>
+#include <sys/ioctl.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/sysmacros.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+enum { COPY_BYTES = 65536 };
+
+/// Memory that a copier shares with the wrapper.
+struct tail {
+    uint64_t total;
+    bool copier_exits;
+    uint8_t ring[DAYBOOK_OUTPUT_BYTES];
+};
+
+struct capture {
+    /// Of a file: a descriptor to read it, and its size before the job.
+    int file;
+    off_t start;
+    /// Of a copier. The wrapper shuts `control` down when the job has ended, and the copier closes it
+    /// when it has passed on all that was written until then.
+    struct tail *tail;
+    pid_t copier;
+    int pipe, control;
+};
+
+static struct capture captures[2] = {
+    {.file = -1, .pipe = -1, .control = -1}, {.file = -1, .pipe = -1, .control = -1}};
+/// Whether both streams go to one place. They then share the first capture, which keeps their order.
+static bool is_merged;
+
+// The copier: 0 is the job's pipe, 1 the real stream, 2 the control socket.
+
+static void write_all(const uint8_t *bytes, size_t count, struct tail *tail) {
+    while (count > 0) {
+        ssize_t written = write(1, bytes, count);
+        if (written >= 0) {
+            bytes += written;
+            count -= (size_t)written;
+        } else if (errno == EAGAIN) {
+            poll(&(struct pollfd){.fd = 1, .events = POLLOUT}, 1, -1);
+        } else if (errno != EINTR) {
+            tail->copier_exits = true;
+            _exit(0);
+        }
+    }
+}
+
+/// Copies once. Returns the count, which is 0 at the end of the input.
+static ssize_t copy(struct tail *tail, bool keeps) {
+    static uint8_t buffer[COPY_BYTES];
+    ssize_t count = read(0, buffer, sizeof buffer);
+    if (count <= 0) return 0;
+    if (keeps) {
+        ssize_t first = count > DAYBOOK_OUTPUT_BYTES ? count - DAYBOOK_OUTPUT_BYTES : 0;
+        for (ssize_t i = first; i < count; i++)
+            tail->ring[(tail->total + (uint64_t)i) % DAYBOOK_OUTPUT_BYTES] = buffer[i];
+        tail->total += (uint64_t)count;
+    }
+    write_all(buffer, (size_t)count, tail);
+    return count;
+}
+
+/// Copies what is in the pipe now. Returns whether more can come.
+static bool drain(struct tail *tail) {
+    int waiting = 0;
+    ioctl(0, FIONREAD, &waiting);
+    while (waiting > 0) {
+        ssize_t count = copy(tail, true);
+        if (count == 0) return false;
+        waiting -= (int)count;
+    }
+    struct pollfd input = {.fd = 0, .events = POLLIN};
+    return poll(&input, 1, 0) <= 0 || input.revents != POLLHUP;
+}
+
+static void close_from(int first) {
+#ifdef SYS_close_range
+    if (syscall(SYS_close_range, first, ~0u, 0) == 0) return;
+#endif
+    for (long number = first, end = sysconf(_SC_OPEN_MAX); number < end; number++) close((int)number);
+}
+
+static _Noreturn void run_copier(int input, int stream, int control, struct tail *tail) {
+    dup2(input, 0);
+    dup2(stream, 1);
+    dup2(control, 2);
+    close_from(3);
+    prctl(PR_SET_NAME, "job-output");
+    // The real stream is watched for errors only: when its reader leaves, the job's pipe closes too.
+    struct pollfd watched[] = {{.fd = 0, .events = POLLIN}, {.fd = 1}, {.fd = 2, .events = POLLIN}};
+    for (;;) {
+        if (poll(watched, 3, -1) < 0) continue;
+        if (watched[2].revents) {
+            if (!drain(tail)) break;
+            close(2);
+            watched[2].fd = -1;
+        } else if (watched[0].revents) {
+            if (copy(tail, watched[2].fd >= 0) == 0) break;
+        } else if (watched[1].revents) {
+            break;
+        }
+    }
+    tail->copier_exits = true;
+    _exit(0);
+}
+
+// The wrapper.
+
+static void start_copier(struct capture *capture, int stream) {
+    // Without a reader, the job's first write must fail.
+    if (poll(&(struct pollfd){.fd = stream}, 1, 0) != 0) return;
+    struct tail *tail =
+        mmap(NULL, sizeof *tail, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    int ends[2] = {-1, -1}, control[2] = {-1, -1};
+    pid_t copier = -1;
+    if (tail != MAP_FAILED && pipe2(ends, O_CLOEXEC) == 0 &&
+        socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, control) == 0)
+        copier = fork();
+    if (copier == 0) run_copier(ends[0], stream, control[1], tail);
+    close(ends[0]);
+    close(control[1]);
+    if (copier < 0) {
+        close(ends[1]);
+        close(control[0]);
+        return;
+    }
+    *capture = (struct capture){
+        .file = -1, .tail = tail, .copier = copier, .pipe = ends[1], .control = control[0]};
+}
+
+static bool is_writable(int stream, struct stat *status) {
+    int flags = fcntl(stream, F_GETFL);
+    return flags >= 0 && (flags & O_ACCMODE) != O_RDONLY && fstat(stream, status) == 0;
+}
+
+static void prepare(struct capture *capture, int stream, const struct stat *status) {
+    bool is_null = S_ISCHR(status->st_mode) && status->st_rdev == makedev(1, 3);
+    if (S_ISFIFO(status->st_mode) || S_ISSOCK(status->st_mode) || is_null) {
+        start_copier(capture, stream);
+    } else if (S_ISREG(status->st_mode)) {
+        capture->start = status->st_size;
+        capture->file = open(stream == 1 ? "/proc/self/fd/1" : "/proc/self/fd/2", O_RDONLY | O_CLOEXEC);
+    }
+}
+
+void daybook_output_prepare(void) {
+    struct stat output, error;
+    bool has_output = is_writable(1, &output), has_error = is_writable(2, &error);
+    is_merged = has_output && has_error && output.st_dev == error.st_dev && output.st_ino == error.st_ino;
+    if (has_output) prepare(&captures[0], 1, &output);
+    if (has_error && !is_merged) prepare(&captures[1], 2, &error);
+}
+
+void daybook_output_redirect(void) {
+    int error = captures[is_merged ? 0 : 1].pipe;
+    if (captures[0].pipe >= 0) dup2(captures[0].pipe, 1);
+    if (error >= 0) dup2(error, 2);
+}
+
+void daybook_output_close_pipes(void) {
+    for (int i = 0; i < 2; i++) {
+        close(captures[i].pipe);
+        captures[i].pipe = -1;
+    }
+}
+
+int daybook_output_drain(int index) {
+    if (captures[index].control >= 0) shutdown(captures[index].control, SHUT_WR);
+    return captures[index].control;
+}
+
+static size_t read_back(const struct capture *capture, uint8_t *bytes, uint64_t *total) {
+    struct stat status;
+    if (fstat(capture->file, &status) < 0) return 0;
+    // A file that has shrunk was truncated meanwhile.
+    *total = (uint64_t)(status.st_size - (status.st_size < capture->start ? 0 : capture->start));
+    size_t count = *total < DAYBOOK_OUTPUT_BYTES ? (size_t)*total : DAYBOOK_OUTPUT_BYTES;
+    ssize_t found = pread(capture->file, bytes, count, status.st_size - (off_t)count);
+    return found < 0 ? 0 : (size_t)found;
+}
+
+size_t daybook_output_tail(int index, uint8_t *bytes, uint64_t *total) {
+    const struct capture *capture = &captures[index];
+    *total = 0;
+    if (capture->file >= 0) return read_back(capture, bytes, total);
+    if (capture->tail == NULL) return 0;
+    // Not every container has a first process that reaps orphans.
+    if (capture->tail->copier_exits) waitpid(capture->copier, NULL, 0);
+    *total = capture->tail->total;
+    size_t count = *total < DAYBOOK_OUTPUT_BYTES ? (size_t)*total : DAYBOOK_OUTPUT_BYTES;
+    for (size_t i = 0; i < count; i++)
+        bytes[i] = capture->tail->ring[(*total - count + i) % DAYBOOK_OUTPUT_BYTES];
+    return count;
+}
