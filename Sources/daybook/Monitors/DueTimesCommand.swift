@@ -53,7 +53,7 @@ enum DueTimesCommand {
         return .done
     }
 
-    private static func zone(named name: String) throws(CommandFailure) -> ZoneRules {
+    static func zone(named name: String) throws(CommandFailure) -> ZoneRules {
         if let utc = TimeZones.utc[name] { return utc }
         let zones: TimeZones
         do throws(SystemError) {

@@ -1,0 +1,20 @@
+package import Records
+
+/// What the user has said about the logs and their events.
+package struct CollectOptions: Sendable {
+    package static let standardFile: String = "FileMaker Server"
+    /// "Record is missing", which ends loops over records, and "No records match the request".
+    package static let standardIgnoredCodes: [Int] = [101, 401]
+
+    /// The server's zone, if it was stated.
+    package var zone: ZoneRules?
+    /// Without `zone`, the first of these that agrees with the log's offsets is used.
+    package var likelyZones: [ZoneRules] = []
+    package var dateOrder: TimeConventions.DateOrder?
+    /// Codes of a last step that do not fail a run.
+    package var ignoredCodes: [Int] = standardIgnoredCodes
+    package var defaultFile: String = standardFile
+    package var application: String?
+
+    package init() {}
+}

@@ -1,0 +1,81 @@
+import Bytes
+import Records
+
+/// One line, split into its columns.
+struct LogLine {
+    private static let byteOrderMark: [UInt8] = [0xEF, 0xBB, 0xBF]
+    /// The characters of the bytes 0x80 to 0x9F. The others are those of Unicode.
+    private static let windows1252: [Unicode.Scalar] = Array(
+        "€\u{FFFD}‚ƒ„…†‡ˆ‰Š‹Œ\u{FFFD}Ž\u{FFFD}\u{FFFD}‘’“”•–—˜™š›œ\u{FFFD}žŸ".unicodeScalars)
+
+    /// The line without white space at its ends.
+    let text: TextScanner
+    /// False if it was read as Windows-1252.
+    let isUnicode: Bool
+    /// nil if the line does not begin with a time.
+    let time: LineTime?
+    /// What follows the time.
+    private let columns: TextScanner
+
+    init(_ bytes: [UInt8], _ range: Range<Int>) {
+        var text: TextScanner = TextScanner(bytes, range)
+        text.trim()
+        if text.take(prefix: Self.byteOrderMark) { text.trim() }
+        isUnicode = UTF8Validation.firstDefect(bytes.span, in: text.start..<text.end) == nil
+        if !isUnicode { text = Self.convertedFromWindows1252(text) }
+        self.text = text
+        time = LineTime(taking: &text)
+        columns = text
+    }
+
+    /// Whether it has as many columns as a line of that log, or begins like a date.
+    func resemblesEntry(of log: LogKind) -> Bool {
+        var rest: TextScanner = text
+        if rest.number(digits: 4...4) != nil, rest.take("-"), rest.number(digits: 2...2) != nil {
+            return true
+        }
+        return (0..<(log == .script ? 2 : 4)).allSatisfy { _ in rest.field() != nil }
+    }
+
+    /// Sets the entry's id, and all else if the message is understood.
+    func parse(into entry: inout LogEntry) -> MessageParser.Result {
+        var rest: TextScanner = columns
+        guard rest.field() != nil, rest.field() != nil else {
+            return .notUnderstood(reason: "too few columns separated by tabs")
+        }
+        if entry.log == .script {
+            entry.id = MessageID.stepError
+            return MessageParser.parse(rest, into: &entry)
+        }
+        guard let idColumn = rest.field(), let hostColumn = rest.field() else {
+            return .notUnderstood(reason: "too few columns separated by tabs")
+        }
+        var (number, host): (TextScanner, TextScanner) = (
+            rest.part(idColumn), rest.part(hostColumn)
+        )
+        number.trim()
+        guard let id = number.number(digits: 1...9), number.isEmpty else {
+            return .notUnderstood(reason: "the third column is not a message id")
+        }
+        entry.id = id
+        rest.trim()
+        let result: MessageParser.Result = MessageParser.parse(rest, into: &entry)
+        guard case .understood = result else { return result }
+        host.trim()
+        guard !host.isEmpty, let name = host.text(limit: Limits.shortStringBytes) else {
+            return .notUnderstood(reason: "the host is empty or too long")
+        }
+        entry.host = name
+        return .understood
+    }
+
+    private static func convertedFromWindows1252(_ text: TextScanner) -> TextScanner {
+        var converted: [UInt8] = []
+        for byte in text.bytes[text.start..<text.end] {
+            let scalar: Unicode.Scalar =
+                byte & 0xE0 == 0x80 ? windows1252[Int(byte - 0x80)] : Unicode.Scalar(byte)
+            UTF8.encode(scalar) { converted.append($0) }
+        }
+        return TextScanner(converted, converted.indices)
+    }
+}

@@ -1,0 +1,278 @@
+// Invariants:
+// - the state depends only on the entries and their order, not on how they were split into reads
+// - a run is retired once, when no later line can change it; until then it is among `liveEvents`
+// - a schedule has at most one open run
+
+/// Turns the entries of all logs, in the order of their times, into runs.
+struct RunAssembler {
+    /// Hosts among which a step error's run is looked for: scriptEvent.log names none.
+    private static let hostLimit: Int = 8
+    /// A 146 line belongs to a run that starts within this time.
+    private static let requestMilliseconds: Int = 60_000
+
+    var schedules: ScheduleTable = ScheduleTable()
+    var sessions: SessionTable = SessionTable()
+    private var clock: ServerClock = ServerClock()
+    /// The most recent one comes first.
+    private var hosts: [String] = []
+    /// The time of the last entry.
+    private(set) var time: Int?
+    private(set) var hasRuns: Bool = false
+
+    /// Not stored: the caller sets the options, and takes the results.
+    var options: CollectOptions = CollectOptions()
+    var retired: [RunEvent] = []
+    var unmatched: UnmatchedLines = UnmatchedLines()
+
+    /// The runs that later lines may still change.
+    var liveEvents: [RunEvent] {
+        schedules.all.compactMap(event) + sessions.all.compactMap(\.event)
+    }
+
+    mutating func apply(_ entry: LogEntry) {
+        time = entry.time
+        clock.observe(entry)
+        if !entry.host.isEmpty, hosts.first != entry.host {
+            hosts = [entry.host] + hosts.filter { $0 != entry.host }.prefix(Self.hostLimit - 1)
+        }
+        for session in sessions.retire(at: entry.time) { retire(session.event, by: entry) }
+        let key: RunKey = RunKey(host: entry.host, name: entry.name)
+        switch entry.id {
+        case MessageID.other: break
+        case MessageID.gap, MessageID.serverStarted, MessageID.serverStopped,
+            MessageID.engineCrashed:
+            loseRuns(by: entry)
+        case MessageID.stepError: addStepError(entry)
+        case MessageID.connected, MessageID.fileOpened, MessageID.disconnected:
+            applyToSession(key, entry)
+        default: applyToSchedule(at: index(of: key, entry), entry)
+        }
+    }
+
+    private mutating func index(of key: RunKey, _ entry: LogEntry) -> Int {
+        if let index = schedules.index(of: key) { return index }
+        if schedules.isFull {
+            for schedule in schedules.removeIdle() { retire(event(of: schedule), by: entry) }
+        }
+        return schedules.insert(Schedule(key: key))
+    }
+
+    // MARK: Lines of schedules
+
+    private mutating func applyToSchedule(at index: Int, _ entry: LogEntry) {
+        schedules[index].lastSeen = entry.time
+        let isRunning: Bool = schedules[index].isRunning
+        switch entry.id {
+        case MessageID.running: start(at: index, entry)
+        case MessageID.runNow:
+            schedules[index].requestedBy = entry.subject
+            schedules[index].requestedAt = entry.time
+        case MessageID.scriptStarted where isRunning:
+            schedules[index].run?.hasScript = true
+            rename(at: index, entry) { $0.script = entry.subject }
+        case MessageID.scriptStarted:
+            rename(at: index, entry) { $0.script = $0.script ?? entry.subject }
+        case MessageID.overLimit where isRunning: schedules[index].run?.isOverLimit = true
+        case MessageID.skipped where isRunning: schedules[index].run?.skipped += 1
+        case MessageID.completed, MessageID.completedWithCode: end(at: index, .completed, entry)
+        case MessageID.abortedByUser, MessageID.abortedByLimit, MessageID.abortedByLogin:
+            end(at: index, .aborted, entry)
+        case MessageID.scheduledFor, MessageID.disabled, MessageID.enabled:
+            reschedule(at: index, entry)
+        default: break
+        }
+    }
+
+    private mutating func start(at index: Int, _ entry: LogEntry) {
+        var old: Schedule = schedules[index]
+        guard old.run?.start != entry.time else { return }
+        if let due = old.announcement { clock.learnDateOrder(from: due, start: entry) }
+        if old.isRunning { old.run?.end(.lost, by: entry) }
+        retire(event(of: old), by: entry)
+        var new: Schedule = Schedule(key: old.key, names: old.names, firstNames: old.firstNames)
+        let isByHand: Bool = abs(entry.time - old.requestedAt) <= Self.requestMilliseconds
+        new.run = Run(start: entry.time, startedBy: isByHand ? old.requestedBy : nil)
+        if let due = old.announcement,
+            new.run?.startedBy != nil || clock.isAhead(due, of: entry, options)
+        {
+            new.announcement = due
+        }
+        new.hasEarlierRuns = old.run != nil || old.hasEarlierRuns
+        new.lastSeen = entry.time
+        schedules[index] = new
+        hasRuns = true
+        // Access.log may have been written first.
+        if let early = sessions.remove(old.key), new.run?.covers(early.run.start) == true,
+            let file = early.file
+        {
+            schedules[index].run?.account = early.run.account
+            rename(at: index, entry) { $0.openedFile = file }
+        }
+        shareDueTimes(with: index, entry)
+    }
+
+    private mutating func end(at index: Int, _ ending: Run.Ending, _ entry: LogEntry) {
+        // A server that stops, or whose script engine crashed, may still log the end.
+        let cause: Int? = schedules[index].run?.messageID
+        if schedules[index].isRunning || cause == MessageID.serverStopped
+            || cause == MessageID.engineCrashed
+        {
+            schedules[index].run?.end(ending, by: entry)
+        } else if entry.isNew {
+            unmatched.endsWithoutStart += 1
+        }
+    }
+
+    private mutating func loseRuns(by entry: LogEntry) {
+        let isGap: Bool = entry.id == MessageID.gap
+        if !isGap || entry.log == .access {
+            sessions.loseAll(on: isGap ? nil : entry.host, by: entry)
+        }
+        guard !isGap || entry.log == .event else { return }
+        for index in schedules.all.indices where schedules[index].isRunning {
+            guard isGap || schedules[index].key.host == entry.host,
+                entry.id != MessageID.engineCrashed || schedules[index].names.script != nil
+            else { continue }
+            schedules[index].run?.end(.lost, by: entry)
+        }
+    }
+
+    private mutating func rename(
+        at index: Int, _ entry: LogEntry, _ change: (inout ScheduleNames) -> Void
+    ) {
+        var names: ScheduleNames = schedules[index].names
+        change(&names)
+        guard names != schedules[index].names else { return }
+        schedules.setNames(names, at: index)
+        shareDueTimes(with: index, entry)
+    }
+
+    // MARK: Due times
+
+    private mutating func reschedule(at index: Int, _ entry: LogEntry) {
+        if entry.id != MessageID.enabled {
+            schedules[index].announcement = entry.due.map {
+                Announcement(due: $0, time: entry.time, offset: entry.offset)
+            }
+        }
+        if let due = schedules[index].announcement { clock.learnDateOrder(from: due) }
+        let disabledBy: String? = entry.id == MessageID.disabled ? entry.subject : nil
+        if schedules[index].disabledBy != nil, schedules[index].disabledBy != disabledBy {
+            schedules[index].dueChangedAt = entry.time
+        }
+        schedules[index].disabledBy = disabledBy
+        shareDueTimes(with: index, entry)
+    }
+
+    /// Gives the script's last run the earliest due time of its schedules: monitors read no other run.
+    private mutating func shareDueTimes(with index: Int, _ entry: LogEntry) {
+        let group: [Int] = schedules.group(of: index)
+        var (last, start): (Int, Int) = (index, schedules[index].run?.start ?? .min)
+        for other in group {
+            guard let run = schedules[other].run, run.start > start else { continue }
+            (last, start) = (other, run.start)
+        }
+        guard schedules[last].run != nil else { return }
+        var earliest: (time: Int, due: Announcement)?
+        for other in group {
+            guard let due = schedules[other].announcement,
+                let time = clock.moment(of: due, options)?.time ?? (other == last ? .max : nil),
+                time > start, time <= earliest?.time ?? .max
+            else { continue }
+            earliest = (time, due)
+        }
+        let old: Announcement? = schedules[last].runDue
+        guard old?.due != earliest?.due.due else { return }
+        if old != nil { schedules[last].dueChangedAt = entry.time }
+        schedules[last].runDue = earliest?.due
+    }
+
+    // MARK: Lines of the other logs
+
+    private mutating func applyToSession(_ key: RunKey, _ entry: LogEntry) {
+        let index: Int? = schedules.index(of: key)
+        if let index, schedules[index].run?.covers(entry.time) == true,
+            schedules[index].isRunning || schedules[index].run?.account == nil
+        {
+            guard entry.id == MessageID.fileOpened, schedules[index].run?.account == nil else {
+                return
+            }
+            schedules[index].run?.account = entry.account
+            return rename(at: index, entry) { $0.openedFile = entry.subject }
+        }
+        switch entry.id {
+        case MessageID.connected: sessions.connect(key, entry)
+        case MessageID.fileOpened: sessions.openFile(key, entry, mayBeRun: index == nil)
+        default:
+            guard let session = sessions.end(key, .ended, by: entry) else { return }
+            if session.script != nil {
+                hasRuns = true
+            } else if index == nil, entry.isNew {
+                unmatched.sessionsWithoutRun += 1
+            }
+        }
+    }
+
+    private mutating func addStepError(_ entry: LogEntry) {
+        guard let step = entry.step else { return }
+        for host in entry.host.isEmpty ? hosts : [entry.host] {
+            let key: RunKey = RunKey(host: host, name: entry.name)
+            if let index = schedules.index(of: key),
+                schedules[index].run?.covers(entry.time) == true
+            {
+                schedules[index].run?.add(step)
+                guard !step.file.isEmpty else { return }
+                return rename(at: index, entry) { $0.stepFile = $0.stepFile ?? step.file }
+            }
+            if sessions.add(step, to: key, at: entry.time) { return }
+        }
+        if entry.isNew { unmatched.stepErrorsWithoutRun += 1 }
+    }
+
+    // MARK: Events
+
+    private mutating func retire(_ event: RunEvent?, by entry: LogEntry) {
+        guard var event else { return }
+        if event.run.isOpen, entry.isNew { unmatched.forgottenRuns += 1 }
+        event.isFinal = true
+        retired.append(event)
+    }
+
+    private func event(of schedule: Schedule) -> RunEvent? {
+        guard let run = schedule.run else { return nil }
+        var event: RunEvent = RunEvent(
+            key: schedule.key, isScheduled: true, run: run, script: schedule.names.script,
+            openedFile: schedule.names.openedFile, otherFile: schedule.names.stepFile)
+        event.due = NextDue(disabledBy: schedule.disabledBy, changedAt: schedule.dueChangedAt)
+        guard let announcement = schedule.runDue else { return event }
+        guard let moment = clock.moment(of: announcement, options) else {
+            event.dueWarning = .ambiguousDate
+            return event
+        }
+        guard moment.time > run.start else { return event }
+        event.due.time = moment.time
+        event.due.isOfOtherSchedule = announcement.due != schedule.announcement?.due
+        event.due.timeByOwnOffset = clock.localTime(of: announcement, options).map {
+            $0 - announcement.offset * 1_000
+        }
+        if moment.isByOffset {
+            event.dueWarning = .unknownZone
+        } else if options.zone?.has(offset: announcement.offset, at: announcement.time) == false {
+            event.dueWarning = .otherZone
+        }
+        return event
+    }
+}
+
+extension RunAssembler: StateValue {
+    static var blank: RunAssembler { RunAssembler() }
+
+    mutating func code(with coder: inout StateCoder) {
+        coder.code(&schedules)
+        coder.code(&sessions)
+        coder.code(&clock)
+        coder.code(&hosts)
+        coder.code(&time)
+        coder.code(&hasRuns)
+    }
+}

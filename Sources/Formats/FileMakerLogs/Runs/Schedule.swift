@@ -1,0 +1,72 @@
+/// The names under which a schedule's runs are recorded, as far as lines have shown them.
+struct ScheduleNames: Hashable {
+    var script: String?
+    /// Of a 94 line.
+    var openedFile: String?
+    /// Of the schedule's first step error. It counts only without `openedFile`.
+    var stepFile: String?
+
+    var file: String? { openedFile ?? stepFile }
+
+    /// Takes the names that it lacks from `other`.
+    mutating func complete(from other: ScheduleNames) {
+        script = script ?? other.script
+        openedFile = openedFile ?? other.openedFile
+        stepFile = stepFile ?? other.stepFile
+    }
+}
+
+/// One schedule, with its last run.
+struct Schedule {
+    var key: RunKey = RunKey()
+    /// The latest names.
+    var names: ScheduleNames = ScheduleNames()
+    /// The earliest names, which also go to the runs before their lines.
+    var firstNames: ScheduleNames = ScheduleNames()
+    var run: Run?
+    /// Whether it had a run before `run`.
+    var hasEarlierRuns: Bool = false
+    /// Its own next due time.
+    var announcement: Announcement?
+    /// The due time that `run` states, which may be that of another schedule of the same script.
+    var runDue: Announcement?
+    var disabledBy: String?
+    /// When `runDue` or `disabledBy` changed after the run had one of them.
+    var dueChangedAt: Int?
+    /// A 146 line whose run has not started.
+    var requestedBy: String?
+    var requestedAt: Int = 0
+    /// The time of its last line.
+    var lastSeen: Int = 0
+
+    var isRunning: Bool { run?.isOpen == true }
+}
+
+extension ScheduleNames: StateValue {
+    static var blank: ScheduleNames { ScheduleNames() }
+
+    mutating func code(with coder: inout StateCoder) {
+        coder.code(&script)
+        coder.code(&openedFile)
+        coder.code(&stepFile)
+    }
+}
+
+extension Schedule: StateValue {
+    static var blank: Schedule { Schedule() }
+
+    mutating func code(with coder: inout StateCoder) {
+        coder.code(&key)
+        coder.code(&names)
+        coder.code(&firstNames)
+        coder.code(&run)
+        coder.code(&hasEarlierRuns)
+        coder.code(&announcement)
+        coder.code(&runDue)
+        coder.code(&disabledBy)
+        coder.code(&dueChangedAt)
+        coder.code(&requestedBy)
+        coder.code(&requestedAt)
+        coder.code(&lastSeen)
+    }
+}
