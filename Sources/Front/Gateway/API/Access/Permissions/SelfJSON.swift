@@ -8,7 +8,7 @@ enum SelfJSON {
         .required("kind", .words(["token", "session"])), .required("id", .id),
         .required("application", .text()), .optional("email", .text()), .optional("name", .text()),
         .required("expires_at", .nullable(.time)), .required("permissions", .array(.text())),
-        .optional("may_export_complete", .flag),
+        .optional("may_export_complete", .flag), .optional("time_zone", .text()),
     ])
 
     static func object(_ credential: Credential, _ state: GatewayState) -> [UInt8] {
@@ -33,12 +33,15 @@ enum SelfJSON {
         object.member("permissions", permissions(of: credential.authority, state), to: &body)
         let mayExport: Bool = (try? EventAccess(credential, to: .completeExport, state)) != nil
         object.member("may_export_complete", mayExport, to: &body)
+        if let application = state.directory?.application(credential.application) {
+            object.member("time_zone", application.times.timeZone, to: &body)
+        }
         object.close(to: &body)
         return body
     }
 
     private static func permissions(of authority: Authority, _ state: GatewayState) -> [String] {
-        (state.router.names + ["administration/replay"]).filter { name in
+        (state.router.names + ["administration/replay", "events/suppress_alerts"]).filter { name in
             let parts: [String] = name.split(separator: "/").map(String.init)
             return (try? Authorization.authorize(authority, (parts[0], parts[1]))) != nil
         }
