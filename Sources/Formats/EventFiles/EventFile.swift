@@ -17,8 +17,29 @@ package struct EventFile {
         package var columns: ColumnNames?
         /// Whether somebody may still write the file.
         package var mayGrow = false
+        /// For events without a value. The last one of a parameter counts.
+        package var constants: [EventConstant] = []
+        /// Whether an event without a unique_id gets one that is derived from its row.
+        package var derivesID: Bool = false
+        /// Whether columns and members that are no parameter go into notes.
+        package var keepsOtherColumns: Bool = false
+        /// Whether `26-Nov-24` begins with its year.
+        package var isYearFirst: Bool = false
 
         package init(parameters: [EventParameter]) { self.parameters = parameters }
+
+        var assignments: [ColumnAssignment] {
+            if case .of(let assignments)? = columns { assignments } else { [] }
+        }
+
+        func constant(_ name: String) -> String? { constants.last { $0.name == name }?.value }
+
+        /// The required parameters that no flag supplies.
+        var neededParameters: [String] {
+            parameters.filter(\.isRequired).map(\.name).filter {
+                constant($0) == nil && !(derivesID && $0 == EventParameter.uniqueID)
+            }
+        }
     }
 
     private enum Form {
@@ -80,6 +101,11 @@ package struct EventFile {
         }
     }
 
+    /// Known once the file has been read from its beginning to its end.
+    package var alteredExport: AlteredExport? {
+        if case .table(let table)? = form { table.export?.altered } else { nil }
+    }
+
     /// Adds the bytes that follow.
     package mutating func append(_ piece: [UInt8]) {
         packed.removeSubrange(0..<packedOffset)
@@ -103,12 +129,10 @@ package struct EventFile {
         var warnings: [String] = []
         var hasUnlistedNames = columnNames.hasUnlisted
         switch form {
-        case .json(let events): hasUnlistedNames = events.hasUnlistedNames
-        case .table(let table):
-            if let line = table.unclosedQuoteLine {
-                warnings.append(
-                    "line \(line): missing closing quote; the opening quote is read as text")
-            }
+        case .json(let events):
+            hasUnlistedNames = events.hasUnlistedNames
+            warnings = events.completion.warnings
+        case .table(let table): warnings = table.warnings(isAtEnd: text.isAtEnd && text.isEmpty)
         case nil: break
         }
         if hasUnlistedNames {
@@ -241,11 +265,17 @@ package struct EventFile {
         if let name = ForeignFormat.markup(content) { throw UnreadableFile(name) }
         let isJSON = content.first == UInt8(ascii: "{") || content.first == UInt8(ascii: "[")
         if !isJSON, !content.isEmpty {
-            let columns = try TableColumns.find(text, options.parameters, options.columns)
+            let sample: TableSample = TableSample(text)
+            let columns: TableColumns?
+            do throws(UnreadableFile) {
+                columns = try TableColumns.find(sample, options)
+            } catch {
+                throw TableColumns.error(sample, options, cause: error)
+            }
             if let columns { return .table(table(columns)) }
             // Comments may stand above the first object, or a line that was cut off.
-            guard hasObjectLine else {
-                throw TableColumns.missing(text, options.parameters, options.columns)
+            guard hasObjectLine, !sample.isServerLog else {
+                throw TableColumns.error(sample, options, cause: nil)
             }
         }
         if let path = WrappedEvents.path(content, options.parameters) {
@@ -254,7 +284,7 @@ package struct EventFile {
                 "has its events under \(member): extract them with "
                     + "jq -c '\(path)' FILE | daybook append -")
         }
-        return .json(JSONEvents(options.parameters))
+        return .json(JSONEvents(options))
     }
 
     private var hasObjectLine: Bool {
@@ -266,9 +296,14 @@ package struct EventFile {
 
     private mutating func table(_ columns: TableColumns) -> TableEvents {
         text.read(to: columns.start)
-        for name in columns.unknown { columnNames.add(name, line: max(text.place.line - 1, 1)) }
-        return TableEvents(
-            columns, options.parameters, lineEnd: text.lineEnd, mayGrow: options.mayGrow)
+        let events: TableEvents = TableEvents(
+            columns, options, lineEnd: text.lineEnd,
+            isResumed: (start?.offset ?? 0) > text.place.offset)
+        // The further columns of an export are known.
+        for name in columns.layout.unknown where events.export == nil {
+            columnNames.add(name, line: max(text.place.line - 1, 1))
+        }
+        return events
     }
 
     // MARK: Where reading begins

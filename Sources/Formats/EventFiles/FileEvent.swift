@@ -10,6 +10,10 @@ package struct EventParameter: Equatable, Sendable {
         case values
     }
 
+    static let uniqueID: String = "unique_id"
+    static let notes: String = "notes"
+    static let times: [String] = ["start_time", "stop_time"]
+
     package let name: String
     package let form: Form
     package let isRequired: Bool

@@ -27,8 +27,14 @@ struct JSONEvents {
     private var depth = 0
     private var arrayLine: UInt64 = 0
     private var skip: Skip?
+    private let keepsOtherMembers: Bool
+    private(set) var completion: EventCompletion
 
-    init(_ parameters: [EventParameter]) { names = ParameterNames(parameters) }
+    init(_ options: EventFile.Options) {
+        names = ParameterNames(options.parameters)
+        keepsOtherMembers = options.keepsOtherColumns
+        completion = EventCompletion(options)
+    }
 
     /// Names that no parameter has, each once.
     mutating func takeUnknownNames() -> [UnknownName] { names.take() }
@@ -45,7 +51,10 @@ struct JSONEvents {
             let next = pass(text, &offset, throughOneLine: false)
             text.read(to: offset)
             switch next {
-            case .object: if let event = object(&text) { return event }
+            case .object:
+                if let event = object(&text) { return event }
+                // The closing line of an export was skipped.
+                if text.offset > offset { continue }
             case .unknown, .nothing: return text.isAtEnd ? unclosedArray(text) : nil
             case .other: skipOther(&text)
             }
@@ -99,7 +108,7 @@ struct JSONEvents {
 
     // MARK: One object
 
-    /// nil if more text is needed, or if the object is being skipped.
+    /// nil if more text is needed, or if the object is skipped.
     private mutating func object(_ text: inout TextWindow) -> FileEvent? {
         let (start, count) = (text.offset, text.bytes.count)
         do throws(JSONDefect) {
@@ -109,6 +118,10 @@ struct JSONEvents {
             // An event is whole when its line is, or when something else follows.
             if pass(text, &next, throughOneLine: true) == .unknown, !text.isAtEnd {
                 (depth, arrayLine) = before
+                return nil
+            }
+            guard !isEndOfExport(text.bytes) else {
+                text.read(to: next)
                 return nil
             }
             return event(&text, start..<end, next: next)
@@ -125,13 +138,36 @@ struct JSONEvents {
         _ text: inout TextWindow, _ range: Range<Int>, next: Int
     ) -> FileEvent {
         let line = text.place.line
-        names.check(document, text.bytes.span, line: line)
-        let content = Self.onOneLine(text.bytes[range])
+        if !keepsOtherMembers { names.check(document, text.bytes.span, line: line) }
+        var content = Self.onOneLine(text.bytes[range])
+        if content.count <= EventFile.eventBytes,
+            completion.isRequested || mayHaveMonthName("start_time", text.bytes)
+                || mayHaveMonthName("stop_time", text.bytes)
+        {
+            content = completion.complete(content, line: line)
+        }
         guard content.count <= EventFile.eventBytes else {
             return fault(&text, EventFile.tooLong, behind: next)
         }
         text.read(to: next)
         return FileEvent(line: line, .event(content), next: text.place, nextLine: text.nextLine)
+    }
+
+    private func mayHaveMonthName(_ name: StaticString, _ bytes: [UInt8]) -> Bool {
+        guard let node: Int = document.member(name, of: document.root, in: bytes.span),
+            document.kind(node) == .string
+        else { return false }
+        return MonthDate.mayHaveName(bytes[document[node].content])
+    }
+
+    /// Whether the object is `{"export":{"rows":…}}`.
+    private func isEndOfExport(_ bytes: [UInt8]) -> Bool {
+        guard let name: Int = document.firstChild(of: document.root),
+            document.nextName(after: name, in: document.root) == nil,
+            let totals: Int = document.member("export", of: document.root, in: bytes.span),
+            document.kind(totals) == .object
+        else { return false }
+        return document.member("rows", of: totals, in: bytes.span) != nil
     }
 
     /// The object without line breaks and the indentation behind them, which is white space: strings have

@@ -1,45 +1,56 @@
 import Bytes
-import JSON
 
-/// Events of a table: each row a JSON object of the cells that have a parameter and are not empty.
+/// Events of a table, one for each row.
 struct TableEvents {
-    private let columns: TableColumns
-    private let parameters: [EventParameter]
-    private let names: [[UInt8]]
+    private let separator: UInt8
+    private let width: Int
+    private var conversion: RowConversion
+    /// nil unless Daybook exported the table.
+    private(set) var export: ExportRows?
     /// Whether the file may still be written, so that a short last row is not whole.
     private let mayGrow: Bool
     private var rows: TableRows
-    private var document = JSONDocument()
-    private var scratch: [UInt8] = []
     /// Bytes that the current row must have before it is read again.
     private var retryBytes = 0
     /// Whether rows have ended with both CR and LF.
     private var hasMixedLineEnds = false
     /// Of the last quote that was taken as text because nothing closed it within the limit.
-    private(set) var unclosedQuoteLine: UInt64?
+    private var unclosedQuoteLine: UInt64?
 
     /// Cells beyond the last column that may have line breaks.
     private static let surplusCells = 64
 
-    init(
-        _ columns: TableColumns, _ parameters: [EventParameter], lineEnd: UInt8, mayGrow: Bool
-    ) {
-        self.columns = columns
-        self.parameters = parameters
-        self.mayGrow = mayGrow
-        names = parameters.map { Array("\"\($0.name)\":".utf8) }
+    /// `isResumed`: the first rows will not be read.
+    init(_ columns: TableColumns, _ options: EventFile.Options, lineEnd: UInt8, isResumed: Bool) {
+        separator = columns.separator
+        width = columns.layout.width
+        mayGrow = options.mayGrow
+        let export: ExportRows? = ExportRows(header: columns.names, isResumed: isResumed)
+        self.export = export
+        conversion = RowConversion(columns.layout, options, isExport: export != nil)
         rows = TableRows(separator: columns.separator, lineEnd: lineEnd)
-        rows.multilineCellLimit = columns.parameters.count + Self.surplusCells
+        rows.multilineCellLimit = width + Self.surplusCells
     }
 
     /// How its rows are read, for people.
     var summary: String {
-        switch columns.separator {
-        case 0x09: "table with tabs"
-        case 0x2C: "table with commas"
-        case 0x3B: "table with semicolons"
-        default: "table with \(Character(UnicodeScalar(columns.separator)))"
+        let kind: String = export == nil ? "table" : "Daybook export"
+        return switch separator {
+        case 0x09: "\(kind) with tabs"
+        case 0x2C: "\(kind) with commas"
+        case 0x3B: "\(kind) with semicolons"
+        default: "\(kind) with \(Character(UnicodeScalar(separator)))"
         }
+    }
+
+    /// `isAtEnd`: every row has been read.
+    func warnings(isAtEnd: Bool) -> [String] {
+        var warnings: [String] = conversion.completion.warnings
+        if let line: UInt64 = unclosedQuoteLine {
+            warnings.append(
+                "line \(line): missing closing quote; the opening quote is read as text")
+        }
+        return warnings + (export?.warnings(isAtEnd: isAtEnd) ?? [])
     }
 
     /// nil where the text must go on first, or is over.
@@ -63,9 +74,13 @@ struct TableEvents {
                     text.read(to: end)
                     continue
                 }
-                let isShort = rows.cells.count < columns.parameters.count
+                let isShort = rows.cells.count < width
                 if !isEnded, mayGrow, isShort { return text.readUnfinished() }
-                return event(&text, end, isEnded: isEnded)
+                switch export?.read(rows.cells, text.bytes, isEnded: isEnded) ?? .event {
+                case .event: return event(&text, end, isEnded: isEnded)
+                case .other: text.read(to: end)
+                case .fault(let reason): return fault(&text, reason, to: end)
+                }
             }
         }
         return nil
@@ -84,7 +99,7 @@ struct TableEvents {
         if hasMixedLineEnds, let row = readToAnyLineEnd(text) { return row }
         var next = rows.read(text.bytes, from: text.offset, isAtEnd: text.isAtEnd)
         let isEndless = text.bytes.count - text.offset > EventFile.endlessBytes
-        if next == .unfinished, isEndless, columns.separator == 0x09 {
+        if next == .unfinished, isEndless, separator == 0x09 {
             // Files with tabs need no quotes, so a single one is ordinary text there.
             unclosedQuoteLine = text.place.line
             rows.givesUpOnQuote = true
@@ -109,12 +124,12 @@ struct TableEvents {
         rows.acceptsAnyLineEnd = true
         defer { rows.acceptsAnyLineEnd = false }
         let next = rows.read(text.bytes, from: text.offset, isAtEnd: text.isAtEnd)
-        guard case .row = next, rows.cells.count == columns.parameters.count else { return nil }
+        guard case .row = next, rows.cells.count == width else { return nil }
         return next
     }
 
     private var hasSurplusCells: Bool {
-        rows.cells.dropFirst(columns.parameters.count).contains { !$0.isEmpty }
+        rows.cells.dropFirst(width).contains { !$0.isEmpty }
     }
 
     private func fault(_ text: inout TextWindow, _ reason: String, to end: Int) -> FileEvent {
@@ -137,100 +152,26 @@ struct TableEvents {
             let isLong = range.count > EventFile.eventBytes
             return fault(&text, reason, to: isLong ? end : text.endOfLine(from: text.offset) ?? end)
         }
-        var content: [UInt8] = []
-        content.reserveCapacity(range.count + names.count * 16)
-        for (cell, parameter) in zip(rows.cells, columns.parameters) {
-            guard let parameter, !cell.isEmpty else { continue }
-            // Doubled quotes shrink a cell to half at most.
-            guard content.count + cell.range.count / 2 <= EventFile.eventBytes else {
-                return fault(&text, EventFile.tooLong, to: end)
-            }
-            if parameters[parameter].form == .text, Self.isRounded(text.bytes[cell.range]) {
-                let number = TableRows.text(cell, text.bytes).abbreviated
-                return fault(
-                    &text,
-                    "\(number) is a number that the spreadsheet has shortened: "
-                        + "format the column as text", to: end)
-            }
-            content.append(content.isEmpty ? UInt8(ascii: "{") : UInt8(ascii: ","))
-            content.append(contentsOf: names[parameter])
-            append(cell, text.bytes, parameters[parameter].form, to: &content)
-        }
-        guard !content.isEmpty else {
-            return fault(&text, "the row has no value in any imported column", to: end)
-        }
-        content.append(UInt8(ascii: "}"))
-        guard content.count <= EventFile.eventBytes else {
-            return fault(&text, EventFile.tooLong, to: end)
-        }
+        let content: FileEvent.Content = conversion.event(
+            rows.cells, text.bytes, line: text.place.line)
+        if case .fault(let reason) = content { return fault(&text, reason, to: end) }
         // A last row that nothing ends may go on: it is read again the next time.
         let start = text.place
         text.read(to: end)
         return FileEvent(
-            line: start.line, .event(content), next: isEnded ? text.place : start,
+            line: start.line, content, next: isEnded ? text.place : start,
             nextLine: isEnded ? text.place.line : start.line)
     }
 
     /// Why the cells cannot be those of one row. A quote that is missing joins rows to one, in which others
     /// would be lost.
     private func misfit(_ text: TextWindow, _ end: Int) -> String? {
-        let (count, wanted) = (rows.cells.count, columns.parameters.count)
+        let (count, wanted) = (rows.cells.count, width)
         guard count != wanted else { return nil }
         if hasSurplusCells {
             return "\(count) cells in \(wanted) columns: text that holds the separator needs quotes"
         }
         guard count < wanted, text.endOfLine(from: text.offset) != end else { return nil }
         return "\(count) cells in \(wanted) columns, over several lines: is a quote missing?"
-    }
-
-    // MARK: Cells
-
-    private mutating func append(
-        _ cell: TableRows.Cell, _ bytes: [UInt8], _ form: EventParameter.Form,
-        to content: inout [UInt8]
-    ) {
-        scratch.removeAll(keepingCapacity: true)
-        TableRows.appendText(cell, bytes, to: &scratch)
-        switch form {
-        case .text: JSONWriter.append(scratch.span, in: 0..<scratch.count, to: &content)
-        case .number:
-            if scratch.count < 10, scratch.allSatisfy({ (0x30...0x39).contains($0) }) {
-                content.append(contentsOf: scratch)
-            } else {
-                JSONWriter.append(scratch.span, in: 0..<scratch.count, to: &content)
-            }
-        case .values: appendValues(to: &content)
-        }
-    }
-
-    /// An array stands for itself, an object for an array of it. Anything else is text; FileMaker separates
-    /// the repetitions of a field by the group separator.
-    private mutating func appendValues(to content: inout [UInt8]) {
-        let text = scratch
-        let first = text.first { $0 > 0x20 }
-        let isObject = first == UInt8(ascii: "{")
-        if isObject || first == UInt8(ascii: "["), (try? document.parse(text.span)) != nil {
-            if isObject { content.append(UInt8(ascii: "[")) }
-            // White space alone: strings have no line breaks.
-            content.append(contentsOf: text.map { max($0, 0x20) })
-            if isObject { content.append(UInt8(ascii: "]")) }
-            return
-        }
-        var array = JSONArrayWriter(to: &content)
-        for value in text.split(separator: 0x1D) {
-            array.element(to: &content)
-            JSONWriter.append(text.span, in: value.indices, to: &content)
-        }
-        array.close(to: &content)
-    }
-
-    /// Whether a spreadsheet wrote a long number as `1.23457E+11`, in which many are the same.
-    private static func isRounded(_ text: ArraySlice<UInt8>) -> Bool {
-        let parts = text.split(separator: UInt8(ascii: "E"), omittingEmptySubsequences: false)
-        guard parts.count == 2, parts[1].first == UInt8(ascii: "+") else { return false }
-        func isDigit(_ byte: UInt8) -> Bool { (0x30...0x39).contains(byte) }
-        let isMantissa = parts[0].allSatisfy { isDigit($0) || $0 == 0x2E || $0 == 0x2C }
-        return isMantissa && parts[0].first.map(isDigit) == true
-            && parts[1].count > 1 && parts[1].dropFirst().allSatisfy(isDigit)
     }
 }

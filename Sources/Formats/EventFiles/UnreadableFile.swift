@@ -4,8 +4,13 @@ import Bytes
 /// file's name.
 package struct UnreadableFile: Error, Equatable, Sendable, CustomStringConvertible {
     package let description: String
+    /// Flags that would read the file, as the words of a command line. They are a guess.
+    package let suggestion: [String]
 
-    init(_ description: String) { self.description = description }
+    init(_ description: String, suggestion: [String] = []) {
+        self.description = description
+        self.suggestion = suggestion
+    }
 
     /// An event or row that exceeds `EventFile.endlessBytes`.
     static func endless(line: UInt64) -> UnreadableFile {

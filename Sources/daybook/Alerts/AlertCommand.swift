@@ -21,8 +21,8 @@ enum AlertCommand {
                 .value(
                     "events", "FILE",
                     "show which rules match each event in FILE (any file that `append` reads)"),
-                .columns, .encoding, .json,
-            ],
+                .json,
+            ] + ImportFlags.all,
             examples: [
                 "daybook alert check rules.conf",
                 "daybook alert check rules.conf --events sample.ndjson",
@@ -54,12 +54,11 @@ enum AlertCommand {
                 .local, "\(path): \(Printable.text(address)): \(MailAddress.requirement)")
         }
         if let events = arguments.value("events") {
-            var reader: EventReader = try EventReader(
-                events, try AppendCommand.options(arguments), from: nil)
+            var reader: LocalImport = try LocalImport(events, arguments)
             do {
                 return try tryOut(rules, &reader, isJSON: arguments.isSet("json"))
             } catch let error as UnreadableFile {
-                throw CommandFailure(.refused, Printable.text("\(reader.name) \(error)"))
+                throw CommandFailure.unreadable(error, reader.name)
             }
         }
         if arguments.isSet("json") {
@@ -122,17 +121,14 @@ enum AlertCommand {
 
     /// Says which rules match each of the events in a file of any size.
     private static func tryOut(
-        _ rules: MailRules, _ reader: inout EventReader, isJSON: Bool
+        _ rules: MailRules, _ reader: inout LocalImport, isJSON: Bool
     ) throws -> ExitCode {
-        var trial = AlertTrial(rules)
+        var trial = AlertTrial(rules, dateOrder: try reader.dateOrder())
         var output: [UInt8] = []
         // Also for the events before a point where the file becomes unreadable.
         defer { StandardStream.output.write(output) }
         var isWhole = true
-        while let event = try reader.next(mayWait: true) {
-            for name in reader.takeUnknownNames() {
-                StandardStream.error.write(Printable.text(name.warning) + "\n")
-            }
+        while let event = try reader.next() {
             let number: UInt64 = event.line
             var matched: [AlertRule] = []
             var reason: String?

@@ -16,16 +16,21 @@ struct AppendCheckpoint {
         var file: FilePlace? = FilePlace()
         /// The log that has the events before this place; nil in checkpoints up to release 0.2.
         var log: LogName?
+        /// `ImportFlags.checksum` of the run that wrote it; nil in checkpoints up to release 0.2.
+        var flags: UInt32?
     }
 
     let path: String
     /// The file's name, for people and for release 0.1.
     let input: String
+    /// `ImportFlags.checksum` of this run.
+    let flags: UInt32
     private var written: Place?
     private var writtenAt: UInt64 = 0
 
-    init(path: String, input: String) {
+    init(path: String, input: String, flags: UInt32) {
         self.path = path
+        self.flags = flags
         self.input = input
     }
 
@@ -87,6 +92,7 @@ struct AppendCheckpoint {
             object.member("text_crc32c", UInt64(file.checksum), to: &text)
         }
         if let log = place.log { object.member("log", log.description, to: &text) }
+        if let flags = place.flags { object.member("flags_crc32c", UInt64(flags), to: &text) }
         object.close(to: &text)
         return text + [0x0A]
     }
@@ -116,7 +122,8 @@ struct AppendCheckpoint {
             let checksum = number("text_crc32c").flatMap(UInt32.init(exactly:))
         {
             return Place(
-                nextLine: line, file: FilePlace(offset: offset, checksum: checksum), log: log)
+                nextLine: line, file: FilePlace(offset: offset, checksum: checksum), log: log,
+                flags: number("flags_crc32c").flatMap(UInt32.init(exactly:)))
         }
         guard origin == input else {
             throw CommandFailure(.local, "\(path) is the checkpoint of \(origin), not of \(input)")

@@ -1,5 +1,4 @@
 import EventFiles
-import Gateway
 import Linux
 
 /// `daybook append`: posts the events of a file in its order until each is recorded or refused.
@@ -11,29 +10,26 @@ enum AppendCommand {
             details: """
                 Sends the events in file order, and retries until each is recorded or refused.
                 Repeating a run is safe: events that are already recorded are not recorded again.
+                Events need unique_id, script_name, host_name, file_name and start_time. In --columns,
+                DATE+TIME joins two columns, notes may take several, notes.NAME renames one, and
+                =COLUMN leaves one out. See docs/guides/importing.md.
                 """,
             flags: Flag.connection + [
                 Flag.wait,
                 .toggle(
                     "dry-run", "validate the file and show its first events, without recording any"),
-                .value(
-                    "application", "SLUG",
-                    "application to record the events for (default: the event's, else the token's)",
-                    variable: "DAYBOOK_APPEND_APPLICATION"),
-                .value(
-                    "date-order", "ORDER",
-                    "mdy, dmy or ymd (default: detected from the file, else the application's)",
-                    variable: "DAYBOOK_APPEND_DATE_ORDER"),
-                .columns, .encoding,
-                .value("from-line", "N", "begin at this line of the file"),
+                .toggle(
+                    "no-alerts", "raise no alerts for these events (needs events/suppress_alerts)"),
                 .value("checkpoint", "FILE", "save the position in FILE, and resume from it"),
                 .json,
-            ],
+            ] + ImportFlags.all,
             examples: [
                 "daybook append events.ndjson --token-file imports.token",
                 "daybook append spreadsheet.csv --application planox2 --dry-run",
                 "daybook append export.tab --encoding macintosh \\\n"
                     + "    --columns unique_id,script_name,host_name,file_name,start_time",
+                "daybook append log.csv --columns script_name=Script,file_name=File,start_time=Date+Time \\\n"
+                    + "    --set host_name=fms1 --derive-id --other-to-notes --no-alerts",
                 "daybook append events.ndjson --checkpoint events.checkpoint --wait 600",
                 "tail -n +1 -F today.ndjson | daybook append -",
             ], run: run)
@@ -45,20 +41,19 @@ enum AppendCommand {
         let isDryRun = arguments.isSet("dry-run")
         let defaultWait = isDryRun ? 0 : Patience.standardSeconds
         let wait = try arguments.number("wait", in: 0...86_400) ?? defaultWait
-        let fromLine = try arguments.number("from-line", in: 1...UInt64(Int64.max))
-        let options = try options(arguments)
+        let fromLine = try ImportFlags.fromLine(arguments)
+        let options = try ImportFlags.options(arguments)
         if isDryRun {
             var run = try DryRun(arguments, options, waitSeconds: wait)
             return try run.carryOut(fromLine: fromLine ?? 1)
         }
         var checkpoint = arguments.value("checkpoint").map {
-            AppendCheckpoint(path: $0, input: input)
+            AppendCheckpoint(path: $0, input: input, flags: ImportFlags.checksum(arguments))
         }
         let saved = try checkpoint?.read() ?? AppendCheckpoint.Place()
         var start = fromLine.map { AppendCheckpoint.Place(nextLine: $0, file: nil) } ?? saved
         let client = try HTTPClient(arguments)
-        let preview = EventPreview(client: client, waitSeconds: wait)
-        let plan = try ImportPlan(arguments, preview: preview)
+        let plan = try ImportPlan(arguments, client: client, waitSeconds: wait)
         if let fromLine, fromLine > 1 {
             // The skipped lines must not count as recorded in another log.
             let consequence: String =
@@ -92,21 +87,6 @@ enum AppendCommand {
         return try conclude(end, run.totals, advice: advice)
     }
 
-    /// What the file is read by. Any parameter of a single post may stand in it.
-    static func options(_ arguments: Arguments) throws -> EventFile.Options {
-        var options = EventFile.Options(parameters: EventParameter.all)
-        options.encoding = arguments.value("encoding")
-        options.mayGrow = arguments.value("checkpoint") != nil
-        do throws(UnreadableFile) {
-            options.columns = try arguments.value("columns").map { text throws(UnreadableFile) in
-                try ColumnNames(text, options.parameters)
-            }
-        } catch {
-            throw UsageError("--columns: \(error)")
-        }
-        return options
-    }
-
     private static func conclude(
         _ failure: CommandFailure?, _ totals: AppendTotals, advice: String
     ) throws -> ExitCode {
@@ -115,27 +95,4 @@ enum AppendCommand {
         let reason = failure.description.dropLast(failure.description.hasSuffix(".") ? 1 : 0)
         throw CommandFailure(failure.code, "\(reason); \(advice)")
     }
-}
-
-extension Flag {
-    static let columns: Flag = .value(
-        "columns", "NAMES", "parameter name of each column in order, or PARAMETER=COLUMN,…")
-    static let encoding: Flag = .value(
-        "encoding", "NAME", "encoding of a file that is not Unicode, such as windows-1252")
-}
-
-extension EventParameter {
-    /// Those of the route that records one event. A token in a file is passed over.
-    static let all: [EventParameter] =
-        EventRoutes.create.parameters.map { parameter in
-            let form: Form =
-                switch parameter.kind {
-                case .values: .values
-                case .integer: .number
-                default: .text
-                }
-            return EventParameter(
-                parameter.name.text, form,
-                isRequired: parameter.isRequired && parameter.name != .token)
-        }
 }

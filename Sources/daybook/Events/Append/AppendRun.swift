@@ -53,11 +53,11 @@ struct AppendRun: ~Copyable {
         do {
             try skip(to: start)
             if held != nil { try plan.prepare(&reader) }
-            try sendAll()
+            if plan.isOwnExport { try countAsRecorded() } else { try sendAll() }
         } catch let error as CommandFailure {
             failure = error
         } catch let error as UnreadableFile {
-            failure = CommandFailure(.refused, Printable.text("\(reader.name) \(error)"))
+            failure = .unreadable(error, reader.name)
         } catch {
             failure = CommandFailure(.local, "\(error)")
         }
@@ -66,8 +66,20 @@ struct AppendRun: ~Copyable {
             StandardStream.error.write(
                 "and \(totals.refused - UInt64(Self.reportLimit)) more refused events\n")
         }
-        if totals.duplicates > 0 || start.nextLine > 1, plan.dateOrder != nil,
-            plan.ambiguousDate != nil, totals.events > 0
+        explainDuplicates(isResumed: start.nextLine > 1)
+        if failure != nil { countRest() }
+        do throws(SystemError) {
+            try keepCheckpoint(isLast: true)
+        } catch {
+            failure = failure ?? .local(error)
+        }
+        return failure
+    }
+
+    private mutating func explainDuplicates(isResumed: Bool) {
+        guard !plan.isOwnExport else { return }
+        if totals.duplicates > 0 || isResumed, plan.dateOrder != nil, plan.ambiguousDate != nil,
+            totals.events > 0
         {
             tell(
                 "events that were recorded earlier keep their dates. If those were misread, post "
@@ -78,13 +90,21 @@ struct AppendRun: ~Copyable {
                 "events that were already there keep their application and times, and do not move "
                     + "to \(application)")
         }
-        if failure != nil { countRest() }
-        do throws(SystemError) {
-            try keepCheckpoint(isLast: true)
-        } catch {
-            failure = failure ?? .local(error)
+        if totals.duplicates > 0, totals.recorded > 0, plan.derivesID {
+            tell(
+                "rows that are the same in every column have one derived id: all but the first "
+                    + "count as already there")
         }
-        return failure
+    }
+
+    /// For an export of this cluster, which has all of its rows.
+    private mutating func countAsRecorded() throws {
+        var next: FileEvent? = held.take()
+        while let event: FileEvent = next {
+            totals.duplicates += 1
+            place = AppendCheckpoint.Place(nextLine: event.nextLine, file: event.next)
+            next = try reader.next(mayWait: true)
+        }
     }
 
     /// Passes over the lines in front of the start, unless the file is known by what stands there.
@@ -104,6 +124,12 @@ struct AppendRun: ~Copyable {
                 "\(input) was replaced, changed or truncated since the checkpoint: reading from "
                     + "line 1"
             )
+        } else if let flags: UInt32 = start.flags, flags != checkpoint?.flags, start.nextLine > 1 {
+            // Sending them again unasked could add a revision to every event.
+            tell(
+                "warning: the lines before line \(start.nextLine) were read with other --columns, "
+                    + "--set, --derive-id or --other-to-notes, and are not sent again. To send them "
+                    + "with these flags, use --from-line 1")
         }
         if isEmpty, (place.file?.offset ?? 0) == 0 {
             tell("warning: \(reader.name) has no events")
@@ -151,6 +177,12 @@ struct AppendRun: ~Copyable {
         let now = Clock.monotonicNanoseconds()
         if !settled.isEmpty { patience.progress(now: now) }
         try keepCheckpoint(isLast: false)
+        guard !plan.isSuppressionIgnored else {
+            throw CommandFailure(
+                .refused,
+                "a gateway that is too old for --no-alerts took the last events, which may raise "
+                    + "alerts: upgrade it")
+        }
         progress.draw(events: totals.events, bytes: reader.consumedBytes, now: now)
         switch attempt {
         case .whole: break
@@ -183,7 +215,9 @@ struct AppendRun: ~Copyable {
     private mutating func attempt() -> Attempt {
         let body = window.begin()
         if body.isEmpty { return .whole }
-        let request = HTTPRequest.events("/v1/events", body: body, dateOrder: plan.dateOrder)
+        let request = HTTPRequest.events(
+            "/v1/events", body: body, dateOrder: plan.dateOrder,
+            suppressesAlerts: plan.suppressesAlerts)
         do throws(HTTPFailure) {
             let head = try client.send(request)
             if head.status == 200 {
@@ -245,6 +279,7 @@ struct AppendRun: ~Copyable {
 
     private mutating func keepCheckpoint(isLast: Bool) throws(SystemError) {
         place.log = client.log
+        place.flags = checkpoint?.flags
         try checkpoint?.write(place, now: Clock.monotonicNanoseconds(), isLast: isLast)
     }
 

@@ -20,9 +20,9 @@ struct DryRun: ~Copyable {
 
     init(_ arguments: Arguments, _ options: EventFile.Options, waitSeconds: UInt64) throws {
         let reader = try EventReader(arguments.positional[0], options, from: nil)
-        let preview = EventPreview(client: try HTTPClient(arguments), waitSeconds: waitSeconds)
-        let plan = try ImportPlan(arguments, preview: preview)
-        self.preview = preview
+        let plan = try ImportPlan(
+            arguments, client: try HTTPClient(arguments), waitSeconds: waitSeconds)
+        self.preview = plan.preview
         self.isJSON = arguments.isSet("json")
         self.reader = reader
         self.plan = plan
@@ -34,12 +34,12 @@ struct DryRun: ~Copyable {
                 try checkAll(fromLine: fromLine)
             } catch let error as UnreadableFile {
                 try checkBatch()
-                throw CommandFailure(.refused, Printable.text("\(reader.name) \(error)"))
+                throw CommandFailure.unreadable(error, reader.name)
             }
         } catch let refused as EventPreview.Refused {
             throw refused.failure
         }
-        if !isJSON { StandardStream.output.write(conclusion) }
+        if !isJSON, !plan.isOwnExport { StandardStream.output.write(conclusion) }
         return refusedCount > 0 ? .refused : .done
     }
 
@@ -50,6 +50,7 @@ struct DryRun: ~Copyable {
         } else {
             try plan.prepare(&reader)
         }
+        guard !plan.isOwnExport else { return }
         if !isJSON {
             StandardStream.output.write(Printable.text("\(reader.name): \(reader.summary)") + "\n")
         }

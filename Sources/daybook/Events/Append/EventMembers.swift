@@ -1,3 +1,4 @@
+import Bytes
 import EventFiles
 import JSON
 
@@ -33,8 +34,22 @@ struct EventMembers {
         }
     }
 
-    /// The event with `slug` as its application.
-    func content(application slug: String) -> [UInt8] {
+    /// Whether the event names no application, or this one.
+    func fits(application slug: String) -> Bool {
+        let own: String = application
+        return own.isEmpty || own.hasSameBytes(as: slug)
+    }
+
+    /// `event`, which was read last, with `slug` as its application; a fault if it names another.
+    func event(_ event: FileEvent, application slug: String) -> FileEvent {
+        let result: FileEvent.Content =
+            fits(application: slug)
+            ? .event(content(application: slug))
+            : .fault("its application is \(Table.shorten(application, to: 64)), not \(slug)")
+        return FileEvent(line: event.line, result, next: event.next, nextLine: event.nextLine)
+    }
+
+    private func content(application slug: String) -> [UInt8] {
         var value: [UInt8] = []
         JSONWriter.append(slug, to: &value)
         var content = bytes

@@ -21,13 +21,16 @@ struct EventPreview {
     let client: HTTPClient
     /// How long to retry a request.
     let waitSeconds: UInt64
+    /// Whether events are checked as ones that raise no alerts.
+    var suppressesAlerts: Bool = false
 
     /// One result for each event, and the response's head.
     func results(
         of events: [[UInt8]], dateOrder: DateOrder?
     ) throws -> (results: [Result], head: HTTPResponseHead) {
         let request = HTTPRequest.events(
-            "/v1/events/dry-run", body: events.flatMap { $0 + [0x0A] }, dateOrder: dateOrder)
+            "/v1/events/dry-run", body: events.flatMap { $0 + [0x0A] }, dateOrder: dateOrder,
+            suppressesAlerts: suppressesAlerts)
         let (head, body) = try exchange(request)
         let lines = body.split(separator: 0x0A)
         guard lines.count == events.count else {
@@ -45,7 +48,8 @@ struct EventPreview {
         return .refused(ServiceRefusal(code: 400, response.document, root, line).description)
     }
 
-    private func exchange(_ request: HTTPRequest) throws -> (HTTPResponseHead, [UInt8]) {
+    /// Repeats a request that changes nothing until it gets the status 200, or is `Refused`.
+    func exchange(_ request: HTTPRequest) throws -> (head: HTTPResponseHead, body: [UInt8]) {
         let now = Clock.monotonicNanoseconds()
         var patience = Patience(seconds: waitSeconds, now: now)
         var progress = ProgressLine(total: nil, isShown: StandardStream.error.isTerminal, now: now)
@@ -57,7 +61,8 @@ struct EventPreview {
                 let body = try client.collectBody(limit: Self.responseLimit)
                 if head.status == 200 { return (head, body) }
                 let refusal = ServiceRefusal(head, body)
-                guard refusal.isTransient else {
+                // Nobody finishes an upgrade while this waits.
+                guard refusal.isTransient, !refusal.message.contains("upgrade finish") else {
                     let older = CommandFailure(
                         .refused, "the gateway is too old for --dry-run: upgrade it")
                     throw Refused(failure: head.status == 405 ? older : refusal.failure)

@@ -18,6 +18,8 @@ struct EventReader: ~Copyable {
     /// Whether the file is another one than the checkpoint is of, or was cut, so that it is read from its
     /// beginning.
     private(set) var hasChanged = false
+    /// Known after a `scan`.
+    private(set) var alteredExport: AlteredExport?
 
     /// Whether the input's end can be read without waiting for somebody.
     var isFile: Bool { input.size != nil }
@@ -62,6 +64,7 @@ struct EventReader: ~Copyable {
         } catch is UnreadableFile {
             // It is reported when the events before it have been sent.
         }
+        alteredExport = file.alteredExport
         (file, isAtEnd, consumedBytes) = saved
         try input.rewind()
         var left = consumedBytes

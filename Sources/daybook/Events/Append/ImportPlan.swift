@@ -1,11 +1,10 @@
-import Bytes
 import EventFiles
 import HTTPWire
 import JSON
 import Linux
 import Records
 
-// Invariants: times are sent as the file has them, so a repeated import is a duplicate. One date
+// Invariants: the date order changes no text of an event, so a repeated import is a duplicate. One
 // order holds for the whole run. A run and its dry run use the same plan.
 
 /// For which application an import is recorded, and in which order its dates are read.
@@ -20,7 +19,13 @@ struct ImportPlan {
         var dateOrder = DateOrder.monthFirst
     }
 
-    private let preview: EventPreview
+    let preview: EventPreview
+    let derivesID: Bool
+    var suppressesAlerts: Bool { preview.suppressesAlerts }
+    /// Whether a gateway has ignored `suppressesAlerts`.
+    private(set) var isSuppressionIgnored: Bool = false
+    /// Whether the file is an export of this cluster that must not be sent to it.
+    private(set) var isOwnExport: Bool = false
     let application: String?
     private let statedOrder: DateOrder?
     /// What requests carry; nil leaves the order to each event's application.
@@ -34,15 +39,16 @@ struct ImportPlan {
     private var evidence: [String: DateEvidence] = [:]
     private var warnings = Warnings()
 
-    init(_ arguments: Arguments, preview: EventPreview) throws {
-        self.preview = preview
-        application = arguments.value("application")
-        guard application != "" else { throw UsageError("--application needs a slug") }
-        statedOrder = try arguments.value("date-order").map { slug in
-            if let order = DateOrder.allCases.first(where: { $0.slug == slug }) { return order }
-            throw UsageError("--date-order must be mdy, dmy or ymd")
-        }
+    /// Throws unless the gateway would honour `--no-alerts`.
+    init(_ arguments: Arguments, client: HTTPClient, waitSeconds: UInt64) throws {
+        preview = EventPreview(
+            client: client, waitSeconds: waitSeconds,
+            suppressesAlerts: arguments.isSet("no-alerts"))
+        derivesID = arguments.isSet("derive-id")
+        application = try ImportFlags.application(arguments)
+        statedOrder = try ImportFlags.dateOrder(arguments)
         dateOrder = statedOrder
+        if suppressesAlerts { try requireSuppression() }
     }
 
     // MARK: Before the first request
@@ -58,6 +64,15 @@ struct ImportPlan {
             }
         }
         isScanned = true
+        if let export: AlteredExport = reader.alteredExport,
+            try ExportOrigin.isThisCluster(export, preview)
+        {
+            isOwnExport = true
+            Warnings.print(
+                "this cluster wrote the export, and has recorded its events: nothing is sent, also "
+                    + "if rows were edited")
+            return
+        }
         let dated = evidence.values.filter { !$0.isEmpty }
         // One application's dates say nothing about another's.
         guard statedOrder == nil, settings.count < Self.applicationLimit, dated.count == 1,
@@ -107,6 +122,22 @@ struct ImportPlan {
         }
     }
 
+    /// An empty post checks the permission, and records nothing.
+    private func requireSuppression() throws {
+        let request: HTTPRequest = HTTPRequest.events(
+            "/v1/events", body: [], dateOrder: nil, suppressesAlerts: true)
+        do {
+            if try preview.exchange(request).head.confirmsSuppressedAlerts { return }
+        } catch let refused as EventPreview.Refused {
+            throw CommandFailure(
+                refused.failure.code,
+                "nothing was recorded: --no-alerts needs a token with events/suppress_alerts and "
+                    + "a finished upgrade (\(refused.failure.description))")
+        }
+        throw CommandFailure(
+            .refused, "nothing was recorded: the gateway is too old for --no-alerts; upgrade it")
+    }
+
     private func requireSupport(of order: DateOrder) throws {
         do {
             let head = try preview.results(of: [Self.probe("")], dateOrder: order).head
@@ -138,8 +169,7 @@ struct ImportPlan {
     mutating func apply(to event: FileEvent) -> FileEvent {
         guard members.read(event) else { return event }
         guard let name = nameForEvent else {
-            let own = Table.shorten(members.application, to: 64)
-            return event.with(.fault("its application is \(own), not \(application ?? "")"))
+            return members.event(event, application: application ?? "")
         }
         if name.isEmpty, settings[name]??.application == "" {
             warnings.printOnce(
@@ -149,14 +179,13 @@ struct ImportPlan {
         }
         if let slug = noteDates(of: name, line: event.line) { warnOfDates(of: slug) }
         guard let application else { return event }
-        return event.with(.event(members.content(application: application)))
+        return members.event(event, application: application)
     }
 
     /// The application to name for the event in `members`; nil if it contradicts `--application`.
     private var nameForEvent: String? {
-        let own = members.application
-        guard let application else { return own }
-        return own.isEmpty || own.hasSameBytes(as: application) ? application : nil
+        guard let application else { return members.application }
+        return members.fits(application: application) ? application : nil
     }
 
     /// Adds the dates of the event in `members` to its application's evidence, and returns the slug.
@@ -205,6 +234,7 @@ struct ImportPlan {
 
     /// Warns if the gateway ignored the date order, and that changes a date.
     mutating func validate(_ head: HTTPResponseHead) {
+        if suppressesAlerts, !head.confirmsSuppressedAlerts { isSuppressionIgnored = true }
         guard let dateOrder, !head.confirmsDateOrder else { return }
         isOrderIgnored = true
         for (_, dates) in evidence.sorted(by: { $0.key < $1.key }) {
@@ -223,11 +253,5 @@ struct ImportPlan {
         return evidence.values.compactMap { dates in
             dates.ambiguous.map { ($0, (order ?? dates.expected).ofDayAndMonth) }
         }.min { $0.0.line < $1.0.line }
-    }
-}
-
-extension FileEvent {
-    fileprivate func with(_ content: Content) -> FileEvent {
-        FileEvent(line: line, content, next: next, nextLine: nextLine)
     }
 }

@@ -10,14 +10,20 @@ package struct AlertTrial {
     private let hash = SHA256()
     private var set = ParameterSet()
     private var reading = EventParsing()
+    private let times: TimeReading
 
-    package init(_ rules: MailRules) { self.rules = rules }
+    package init(_ rules: MailRules, dateOrder: TimeConventions.DateOrder = .monthFirst) {
+        self.rules = rules
+        var conventions: TimeConventions = TimeConventions()
+        conventions.dateOrder = dateOrder
+        times = TimeReading(conventions)
+    }
 
     /// The rules that match an event, which is one JSON object; throws why it is none.
     package mutating func matches(_ line: [UInt8]) throws(Refusal) -> [AlertRule] {
         let bytes = line.span
         try set.read(bytes, body: 0..<line.count, query: nil)
-        reading.read(&set, bytes, times: TimeReading())
+        reading.read(&set, bytes, times: times)
         guard reading.faults.isEmpty else { throw Refusal.judging(reading.faults) }
         var application: [UInt8] = []
         if case .text(let range) = set[.application] { application = Array(set.text[range]) }

@@ -1,0 +1,275 @@
+import Bytes
+import Records
+
+// Invariants: suggested flags were tried on the first rows. They name only parameters of an event's
+// content, and never a time as its id.
+
+/// Guesses from the first rows of a table which flags would read it.
+struct ColumnGuess {
+    /// Rows that are looked at.
+    private static let sampleRows: Int = 200
+    /// Columns that are considered for a parameter. Further ones can only go into notes.
+    private static let columnLimit: Int = 256
+    private static let names: [String] = ["script_name", "host_name", "file_name"]
+    /// In the order in which they are suggested.
+    private static let parameters: [String] =
+        [EventParameter.uniqueID] + names + EventParameter.times
+    /// How the keys of columns begin.
+    private static let hints: [String: [String]] = [
+        "script_name": ["script", "skript", "job", "task", "process", "name"],
+        "host_name": ["host", "server", "machine", "computer"],
+        "file_name": ["file", "database", "datei"],
+        "start_time": ["start", "begin", "anfang", "début", "debut", "inicio", "inizio"],
+        "stop_time": ["stop", "end", "fin", "complet"],
+    ]
+    private static let idKeys: [String] = [
+        "uniqueid", "primarykey", "uuid", "id", "pk", "recordid", "logid", "serial",
+    ]
+
+    private let sample: TableSample
+    private let options: EventFile.Options
+    let separator: UInt8
+    let header: TableSample.Row?
+    /// The offset after the rows above the first one with a date; nil if there are none.
+    private let bodyStart: Int?
+    private let rows: [[String]]
+    private let keys: [String]
+    private var width: Int { rows[0].count }
+    private var columns: Range<Int> { 0..<min(width, Self.columnLimit) }
+
+    /// nil if no rows have a date.
+    init?(_ sample: TableSample, _ options: EventFile.Options) {
+        var best: (separator: UInt8, all: [TableSample.Row], dated: [Int], width: Int)?
+        for separator in sample.separators {
+            let all: [TableSample.Row] = sample.rows(separator, limit: Self.sampleRows)
+            let dated: [Int] = all.indices.filter { index in
+                all[index].cells.prefix(Self.columnLimit).contains { Self.time($0) != nil }
+            }
+            for (width, rows) in Dictionary(grouping: dated, by: { all[$0].cells.count })
+            where (rows.count, width) > (best?.dated.count ?? 0, best?.width ?? 0) {
+                best = (separator, all, rows, width)
+            }
+        }
+        guard let best else { return nil }
+        self.sample = sample
+        self.options = options
+        separator = best.separator
+        let rows: [[String]] = best.dated.map { best.all[$0].cells }
+        self.rows = rows
+        let above: TableSample.Row? = best.dated[0] > 0 ? best.all[best.dated[0] - 1] : nil
+        // A row with a mistake in its date is no header, and must not be skipped.
+        let isData: Bool =
+            above?.cells.count == best.width
+            && zip(above?.cells ?? [], rows[0]).contains { !$0.isEmpty && $0 == $1 }
+        let header: TableSample.Row? = above?.cells.count == best.width && !isData ? above : nil
+        self.header = header
+        bodyStart = isData ? nil : above?.end
+        keys = header?.cells.map { ColumnKey($0).text } ?? Array(repeating: "", count: best.width)
+    }
+
+    /// The words of a command line; nil if no guess works.
+    func flags() -> [String]? {
+        guard let sources: [String: [Int]] = sources() else { return nil }
+        var trial: EventFile.Options = options
+        for name in Self.names where sources[name] == nil && options.constant(name) == nil {
+            guard let constant: EventConstant = try? EventConstant("\(name)=unknown") else {
+                continue
+            }
+            trial.constants.append(constant)
+        }
+        trial.derivesID = sources[EventParameter.uniqueID] == nil
+        trial.keepsOtherColumns = Set(sources.values.joined()).count < width
+        var words: [String] = trial.constants.flatMap { ["--set", "\($0.name)=\($0.value)"] }
+        if trial.derivesID { words.append("--derive-id") }
+        if trial.keepsOtherColumns { words.append("--other-to-notes") }
+        func found(_ names: String) -> TableColumns? {
+            trial.columns = try? ColumnNames(names, options.parameters)
+            guard trial.columns != nil,
+                let columns: TableColumns = try? TableColumns.find(sample, trial)
+            else { return nil }
+            return columns.separator == separator ? columns : nil
+        }
+        if let header, let names: String = byName(sources, header),
+            found(names)?.start == header.end
+        {
+            return ["--columns", names] + words
+        }
+        let names: String = inOrder(sources)
+        guard let start: Int = found(names)?.start else { return nil }
+        if let bodyStart, start < bodyStart {
+            words += ["--from-line", "\(sample.text.line(at: bodyStart))"]
+        }
+        return ["--columns", names] + words
+    }
+
+    // MARK: Writing
+
+    /// nil if a column cannot be named.
+    private func byName(_ sources: [String: [Int]], _ header: TableSample.Row) -> String? {
+        var parts: [String] = []
+        for parameter in Self.parameters {
+            guard let columns: [Int] = sources[parameter] else { continue }
+            // Punctuation does not count in a name, and a comma would end it.
+            let names: [String] = columns.map { column in
+                ColumnKey.field(of: header.cells[column])
+                    .split { !$0.isLetter && !$0.isNumber && $0 != "_" }.joined(separator: " ")
+            }
+            for (name, column) in zip(names, columns) {
+                guard !keys[column].isEmpty, ColumnKey(name).text == keys[column],
+                    name.abbreviated == name,
+                    name.unicodeScalars.allSatisfy({ $0.properties.generalCategory != .format })
+                else { return nil }
+            }
+            let joined: String = names.joined(separator: "+")
+            if columns.count > 1, keys.contains(ColumnKey(joined).text) { return nil }
+            parts.append("\(parameter)=\(joined)")
+        }
+        return parts.joined(separator: ",")
+    }
+
+    /// A column has one name here, so a stop that shares the date of its start is left to the notes.
+    private func inOrder(_ sources: [String: [Int]]) -> String {
+        var names: [String] = Array(repeating: "", count: width)
+        for parameter in Self.parameters {
+            guard let columns: [Int] = sources[parameter],
+                columns.allSatisfy({ names[$0].isEmpty })
+            else { continue }
+            for column in columns { names[column] = parameter }
+        }
+        return names.joined(separator: ",")
+    }
+
+    // MARK: Guessing
+
+    /// The columns of each parameter that has any.
+    private func sources() -> [String: [Int]]? {
+        let times: [[Int]] = timeColumns()
+        let starts: [[Int]] = times.filter { source in
+            2 * rows.count { Self.time(text(source, $0)) != nil } > rows.count
+        }
+        guard
+            let start: [Int] = starts.first(where: { $0[0] == stated("start_time") })
+                ?? starts.first(where: { isHinted($0[0], "start_time") })
+                ?? starts.first(where: { !isHinted($0[0], "stop_time") }) ?? starts.first
+        else { return nil }
+        var sources: [String: [Int]] = ["start_time": start]
+        sources["stop_time"] = stop(after: start, among: times)
+        let timed: Set<Int> = Set(times.joined()).union(sources["stop_time"] ?? [])
+        var free: [Int] = columns.filter { !timed.contains($0) }
+        func take(_ parameter: String, _ column: Int?) {
+            guard sources[parameter] == nil, let column else { return }
+            sources[parameter] = [column]
+            free.removeAll { $0 == column }
+        }
+        for name in [EventParameter.uniqueID] + Self.names {
+            take(name, stated(name).flatMap { timed.contains($0) ? nil : $0 })
+        }
+        if !options.derivesID { take(EventParameter.uniqueID, id(among: free)) }
+        let open: [String] = Self.names.filter { options.constant($0) == nil }
+        if header == nil, open.contains("file_name") {
+            take("file_name", free.first { isName($0) && rows[0][$0].hasSuffix(".fmp12") })
+        }
+        for name in open {
+            take(name, free.first { (header == nil || isHinted($0, name)) && isName($0) })
+        }
+        return sources
+    }
+
+    /// The column that the user's flag or the header gives to a parameter.
+    private func stated(_ parameter: String) -> Int? {
+        if case .inOrder(let targets)? = options.columns, targets.count == width {
+            return targets.firstIndex { $0?.parameter == parameter }
+        }
+        let name: String? = options.assignments.first { $0.target?.parameter == parameter }?.column
+        let wanted: [String] = [name, parameter].compactMap { $0 }.map { ColumnKey($0).text }
+        return wanted.compactMap { $0.isEmpty ? nil : keys.firstIndex(of: $0) }.first
+    }
+
+    private func isHinted(_ column: Int, _ parameter: String) -> Bool {
+        Self.hints[parameter, default: []].contains { keys[column].hasPrefix($0) }
+    }
+
+    /// Columns with dates, each with the next column if that has their time of day.
+    private func timeColumns() -> [[Int]] {
+        columns.filter { column in rows.contains { Self.time($0[column]) != nil } }.map { column in
+            let pair: [Int] = [column, column + 1]
+            let isPair: Bool =
+                column + 1 < width && rows.contains { Self.time(text(pair, $0)) != nil }
+            return isPair ? pair : [column]
+        }
+    }
+
+    private func stop(after start: [Int], among times: [[Int]]) -> [Int]? {
+        var candidates: [[Int]] = times.filter { $0 != start }
+        if start.count == 2, header != nil {
+            candidates += columns.filter { !start.contains($0) }.map { [start[0], $0] }
+        }
+        return candidates.first { source in
+            let isNamed: Bool = source.contains {
+                $0 != start[0] && ($0 == stated("stop_time") || isHinted($0, "stop_time"))
+            }
+            guard isNamed || header == nil else { return false }
+            let filled: [[String]] = rows.filter { !text(source, $0).isEmpty }
+            return !filled.isEmpty
+                && filled.allSatisfy { Self.isOrdered(text(start, $0), text(source, $0)) }
+        }
+    }
+
+    /// A column that evidently is the table's key. A wrong guess would make revisions of different rows.
+    private func id(among free: [Int]) -> Int? {
+        let candidates: [Int] =
+            header == nil
+            ? free.filter { $0 == 0 && width >= 5 && rows.count > 1 }
+            : Self.idKeys.compactMap { key in free.first { keys[$0] == key } }
+        return candidates.first { column in
+            let cells: [String] = rows.map { $0[column] }
+            return Set(cells).count == cells.count
+                && cells.allSatisfy { cell in
+                    Self.fits(cell) && cell.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7F }
+                        && (header != nil || cell.contains { $0.isNumber })
+                }
+        }
+    }
+
+    private func isName(_ column: Int) -> Bool {
+        rows.allSatisfy { row in Self.fits(row[column]) && row[column].contains { $0.isLetter } }
+    }
+
+    private static func fits(_ cell: String) -> Bool {
+        (1...Limits.shortStringBytes).contains(cell.utf8.count)
+            && !RowConversion.isRounded(ArraySlice(cell.utf8))
+    }
+
+    // MARK: Times
+
+    private func text(_ source: [Int], _ row: [String]) -> String {
+        row[source[source.count - 1]].isEmpty ? "" : source.map { row[$0] }.joined(separator: " ")
+    }
+
+    /// nil unless it is a valid time in some order of its date.
+    private static func time(_ text: String) -> WrittenTime? {
+        let hasName: Bool = MonthDate.mayHaveName(ArraySlice(text.utf8.prefix(Limits.timeBytes)))
+        let bytes: [UInt8] = Array(((hasName ? MonthDate.numeric(text) : nil) ?? text).utf8)
+        guard let time: WrittenTime = try? WrittenTime(bytes.span, 0..<bytes.count) else {
+            return nil
+        }
+        // `22.0.4` is a version.
+        return readings.contains { (try? $0.moment(time)) != nil } ? time : nil
+    }
+
+    private static func isOrdered(_ start: String, _ stop: String) -> Bool {
+        guard let first: WrittenTime = time(start), let last: WrittenTime = time(stop) else {
+            return false
+        }
+        guard let begin: Timestamp = try? readings[0].moment(first, beside: last),
+            let end: Timestamp = try? readings[0].moment(last, beside: first)
+        else { return false }
+        return begin <= end
+    }
+
+    private static let readings: [TimeReading] = TimeConventions.DateOrder.allCases.map { order in
+        var conventions: TimeConventions = TimeConventions()
+        conventions.dateOrder = order
+        return TimeReading(conventions)
+    }
+}

@@ -1,0 +1,134 @@
+import Bytes
+
+/// Where the text of a column goes.
+package struct ColumnTarget: Equatable, Sendable {
+    let parameter: String
+    /// Its name in the object of notes, as in `notes.error`.
+    var member: String?
+
+    /// nil if `name` means no parameter.
+    init?(_ name: String, _ parameters: [EventParameter]) {
+        let parts: [String] = name.split(ascii: ".", maxSplits: 1)
+        if let found: EventParameter = ColumnKey(name).parameter(among: parameters) {
+            parameter = found.name
+        } else if parts.count == 2, ColumnKey(parts[0]).text == EventParameter.notes {
+            parameter = EventParameter.notes
+            member = parts[1]
+        } else {
+            return nil
+        }
+    }
+
+    init(parameter: String) { self.parameter = parameter }
+}
+
+/// One `PARAMETER=COLUMN` of `--columns`.
+package struct ColumnAssignment: Equatable, Sendable {
+    /// nil leaves the column out, also of notes and of a derived id.
+    let target: ColumnTarget?
+    let column: String
+
+    /// The two columns of `DATE+TIME`, if it has that form.
+    var dateAndTime: [ColumnKey]? {
+        guard let target, EventParameter.times.contains(target.parameter) else { return nil }
+        let keys: [ColumnKey] = column.split(ascii: "+").map { ColumnKey($0) }
+        return keys.count == 2 && keys.allSatisfy { !$0.text.isEmpty } ? keys : nil
+    }
+}
+
+/// Names for the columns of a file, as `--columns` takes them.
+package enum ColumnNames: Equatable, Sendable {
+    /// A target for each column, in order; nil for one that has none.
+    case inOrder([ColumnTarget?])
+    /// Columns by their names in the file's header.
+    case of([ColumnAssignment])
+
+    /// Reads `unique_id,script_name,,start_time` or `unique_id=ID,start_time=Begin`.
+    package init(_ text: String, _ parameters: [EventParameter]) throws(UnreadableFile) {
+        let parts: [[String]] = text.split(ascii: ",", omittingEmptySubsequences: false).map {
+            $0.split(ascii: "=", maxSplits: 1, omittingEmptySubsequences: false)
+        }
+        if parts.contains(where: { $0.count == 2 }) {
+            self = .of(try Self.assignments(parts, parameters))
+        } else {
+            self = .inOrder(try Self.targets(parts.map { $0[0] }, parameters))
+        }
+    }
+
+    private static func targets(
+        _ names: [String], _ parameters: [EventParameter]
+    ) throws(UnreadableFile) -> [ColumnTarget?] {
+        var targets: [ColumnTarget?] = []
+        var counts: [String: Int] = [:]
+        for name in names {
+            guard !ColumnKey(name).text.isEmpty else {
+                targets.append(nil)
+                continue
+            }
+            let found: ColumnTarget = try target(name, parameters)
+            targets.append(found)
+            guard found.parameter != EventParameter.notes else { continue }
+            counts[found.parameter, default: 0] += 1
+            // A time may have a column for its date and one for its time of day.
+            let isTime: Bool = EventParameter.times.contains(found.parameter)
+            guard counts[found.parameter, default: 0] <= (isTime ? 2 : 1) else {
+                throw UnreadableFile(
+                    "\(found.parameter) is listed \(isTime ? "more than twice" : "twice")")
+            }
+        }
+        return targets
+    }
+
+    private static func assignments(
+        _ parts: [[String]], _ parameters: [EventParameter]
+    ) throws(UnreadableFile) -> [ColumnAssignment] {
+        var assignments: [ColumnAssignment] = []
+        for part in parts {
+            let (name, column): (String, String) = (part[0], part[part.count - 1])
+            let new: ColumnAssignment
+            if name.isEmpty {
+                guard !column.isEmpty else { continue }
+                new = ColumnAssignment(target: nil, column: column)
+            } else if ColumnKey(name).parameter(among: parameters) == nil,
+                let reversed: EventParameter = ColumnKey(column).parameter(among: parameters)
+            {
+                // People write it the other way round, too.
+                new = ColumnAssignment(target: ColumnTarget(parameter: reversed.name), column: name)
+            } else {
+                new = ColumnAssignment(target: try target(name, parameters), column: column)
+            }
+            // Notes collect columns. For any other parameter the last one counts.
+            let collects: Bool = new.target == nil || new.target?.parameter == EventParameter.notes
+            assignments.removeAll {
+                $0.target == new.target
+                    && (!collects || ColumnKey($0.column) == ColumnKey(new.column))
+            }
+            assignments.append(new)
+        }
+        return assignments
+    }
+
+    private static func target(
+        _ name: String, _ parameters: [EventParameter]
+    ) throws(UnreadableFile) -> ColumnTarget {
+        if let found: ColumnTarget = ColumnTarget(name, parameters) { return found }
+        throw UnreadableFile("unknown parameter \(name)")
+    }
+}
+
+/// A column's name without what people write in different ways: `Unique ID`, `uniqueId` and
+/// `Events::unique_id` are the same.
+struct ColumnKey: Hashable {
+    let text: String
+
+    init(_ name: String) {
+        text = String(Self.field(of: name).lowercased().filter { $0.isLetter || $0.isNumber })
+    }
+
+    /// The name without the table that FileMaker puts in front of a related field.
+    static func field(of name: String) -> String { String(name.split(separator: "::").last ?? "") }
+
+    func parameter(among parameters: [EventParameter]) -> EventParameter? {
+        parameters.first { ColumnKey($0.name) == self }
+    }
+}

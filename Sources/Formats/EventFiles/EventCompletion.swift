@@ -1,0 +1,188 @@
+import Bytes
+import Crypto
+import JSON
+
+// Invariants: a derived id depends only on the row and on the constants that fill its required
+// parameters. Its recipe never changes, because a later import must find the same ids.
+
+/// A value for events that have none, as `--set` takes it.
+package struct EventConstant: Equatable, Sendable {
+    /// The parameters that can have one.
+    package static let names: [String] = [
+        "script_name", "host_name", "file_name", "start_time", "stop_time", "notes", "updated_in",
+    ]
+
+    package let name: String
+    package let value: String
+
+    /// Reads `host_name=fms1`.
+    package init(_ text: String) throws(UnreadableFile) {
+        let parts: [String] = text.split(ascii: "=", maxSplits: 1, omittingEmptySubsequences: false)
+        guard parts.count == 2, !parts[1].isEmpty else {
+            throw UnreadableFile("expected PARAMETER=VALUE, such as host_name=fms1")
+        }
+        let key: ColumnKey = ColumnKey(parts[0])
+        guard let name: String = Self.names.first(where: { ColumnKey($0) == key }) else {
+            let advice: String =
+                switch key.text {
+                case "uniqueid": "use --derive-id"
+                case "application": "use --application"
+                default: "choose from \(Self.names.joined(separator: ", "))"
+                }
+            throw UnreadableFile("\(parts[0].abbreviated) cannot have a constant: \(advice)")
+        }
+        self.name = name
+        value = parts[1]
+    }
+}
+
+/// Adds to an event what its file lacks: constants, further notes and an id. Dates lose their month
+/// names.
+struct EventCompletion {
+    private struct Constant {
+        let name: String
+        let json: [UInt8]
+        /// Whether it tells events apart, as a host does.
+        let isRequired: Bool
+    }
+
+    /// Of SHA-256, in a derived id.
+    private static let idBytes: Int = 16
+
+    private let options: EventFile.Options
+    private let known: Set<String>
+    private var constants: [Constant] = []
+    private let hash: SHA256 = SHA256()
+    private var document: JSONDocument = JSONDocument()
+    /// Of events with a derived id.
+    private var hasStopped: Bool = false
+    private var firstRunningLine: UInt64?
+
+    init(_ options: EventFile.Options) {
+        self.options = options
+        known = Set(options.parameters.map(\.name))
+        for parameter in options.parameters.sorted(by: { $0.name < $1.name }) {
+            guard let text: String = options.constant(parameter.name) else { continue }
+            var json: [UInt8] = []
+            if parameter.form == .values {
+                RowConversion.appendValues(Array(text.utf8), &document, to: &json)
+            } else {
+                JSONWriter.append(text, to: &json)
+            }
+            constants.append(
+                Constant(name: parameter.name, json: json, isRequired: parameter.isRequired))
+        }
+    }
+
+    /// Whether flags ask for anything.
+    var isRequested: Bool { !constants.isEmpty || options.derivesID || options.keepsOtherColumns }
+
+    var warnings: [String] {
+        guard hasStopped, let firstRunningLine else { return [] }
+        return [
+            "line \(firstRunningLine) has no stop_time. If a later export has one, that row gets "
+                + "another derived id and becomes a second event: import the table's own key as "
+                + "unique_id, or export only finished runs"
+        ]
+    }
+
+    /// Completes a JSON object without line breaks.
+    /// `row`: what an id is derived from; the object itself if nil. `notes`: an object to add.
+    mutating func complete(
+        _ event: [UInt8], line: UInt64, row: [UInt8]? = nil, notes: [UInt8]? = nil
+    ) -> [UInt8] {
+        // What cannot be parsed here is refused by the gateway too.
+        guard (try? document.parse(event.span)) != nil else { return event }
+        var others: NotesObject = NotesObject()
+        var members: [(name: String, json: [UInt8])] = members(of: event, others: &others)
+        func has(_ name: String) -> Bool { members.contains { $0.name == name } }
+        var identity: [UInt8] = []
+        for constant in constants where !has(constant.name) {
+            members.append((constant.name, constant.json))
+            guard constant.isRequired else { continue }
+            Self.appendPart(Array(constant.name.utf8), to: &identity)
+            Self.appendPart(constant.json, to: &identity)
+        }
+        if options.derivesID, !has(EventParameter.uniqueID) {
+            var own: [UInt8] = row ?? []
+            if row == nil { document.appendCanonical(document.root, from: event.span, to: &own) }
+            Self.appendPart(own, to: &identity)
+            let digits: String = Hex.encode(Array(hash.hash(identity).prefix(Self.idBytes)))
+            members.append((EventParameter.uniqueID, Array("\"row-\(digits)\"".utf8)))
+            if has("stop_time") {
+                hasStopped = true
+            } else {
+                firstRunningLine = firstRunningLine ?? line
+            }
+        }
+        if let object: [UInt8] = notes ?? others.json { Self.add(object, toNotesOf: &members) }
+        var output: [UInt8] = []
+        var writer: JSONObjectWriter = JSONObjectWriter(to: &output)
+        for (name, json) in members {
+            writer.name(name, to: &output)
+            output += EventParameter.times.contains(name) ? numericTime(json) : json
+        }
+        writer.close(to: &output)
+        return output
+    }
+
+    /// Appends bytes with their length, so that no two lists of parts give the same bytes.
+    static func appendPart(_ bytes: [UInt8], to output: inout [UInt8]) {
+        output += "\(bytes.count):".utf8
+        output += bytes
+    }
+
+    /// The members of the parsed event, without empty ones that flags replace.
+    private func members(
+        of event: [UInt8], others: inout NotesObject
+    ) -> [(name: String, json: [UInt8])] {
+        var members: [(name: String, json: [UInt8])] = []
+        var next: Int? = document.firstChild(of: document.root)
+        while let node: Int = next {
+            next = document.nextName(after: node, in: document.root)
+            let name: String = document.string(node, from: event.span) ?? ""
+            let value: Int = document.value(of: node)
+            let json: [UInt8] = Array(event[document[value].range])
+            let isEmpty: Bool = document.kind(value) == .null || json == [0x22, 0x22]
+            if known.contains(name) || !options.keepsOtherColumns {
+                let isReplaced: Bool =
+                    name == EventParameter.notes && options.keepsOtherColumns
+                    || name == EventParameter.uniqueID && options.derivesID
+                    || constants.contains { $0.name == name }
+                if !(isEmpty && isReplaced) { members.append((name, json)) }
+            } else if let text: String = document.string(value, from: event.span) {
+                others.add(NotesObject.Member(name), text: Array(text.utf8))
+            } else if !isEmpty {
+                others.add(NotesObject.Member(name), json: json)
+            }
+        }
+        return members
+    }
+
+    private static func add(
+        _ object: [UInt8], toNotesOf members: inout [(name: String, json: [UInt8])]
+    ) {
+        guard let index: Int = members.firstIndex(where: { $0.name == EventParameter.notes }) else {
+            members.append((EventParameter.notes, [0x5B] + object + [0x5D]))
+            return
+        }
+        let array: [UInt8] = members[index].json
+        // Notes that are no array stay as they are, and are refused.
+        guard array.first == UInt8(ascii: "[") else { return }
+        let isEmpty: Bool = array.dropFirst().dropLast().allSatisfy { $0 <= 0x20 }
+        var extended: [UInt8] = Array(array.dropLast())
+        if !isEmpty { extended.append(UInt8(ascii: ",")) }
+        members[index].json = extended + object + [0x5D]
+    }
+
+    /// The JSON value of a time, with a number for the name of its month.
+    private mutating func numericTime(_ json: [UInt8]) -> [UInt8] {
+        guard MonthDate.mayHaveName(json[...]), (try? document.parse(json.span)) != nil,
+            let text: String = document.string(document.root, from: json.span),
+            let numeric: String = MonthDate.numeric(text, isYearFirst: options.isYearFirst)
+        else { return json }
+        var output: [UInt8] = []
+        JSONWriter.append(numeric, to: &output)
+        return output
+    }
+}

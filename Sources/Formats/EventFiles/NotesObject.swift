@@ -1,0 +1,93 @@
+import Bytes
+import JSON
+
+/// The object in notes that holds columns under their names.
+///
+/// Outcome rules take any text in `error` for a failure, and alert rules look for that word anywhere
+/// in notes. So a column about errors is written only in rows that have one.
+struct NotesObject {
+    /// One column, prepared once.
+    struct Member {
+        fileprivate let name: String
+        fileprivate let isAboutErrors: Bool
+        fileprivate let isSuccess: Bool
+
+        init(_ name: String) {
+            self.name = name
+            let key: String = ColumnKey(name).text
+            isAboutErrors = key.contains("error")
+            isSuccess = key == "success" || key == "ok"
+        }
+    }
+
+    /// The members that docs/reference/outcome.md lists, as column keys.
+    private static let outcomeKeys: Set<String> = [
+        "outcome", "status", "result", "level", "success", "ok", "error", "errors", "errorcode",
+        "lasterror", "exitcode",
+    ]
+    private static let negatives: Set<String> = [
+        "0", "false", "no", "n", "falsch", "nein", "faux", "non", "falso", "onwaar", "nee", "não",
+        "falskt", "nej",
+    ]
+    private static let noErrors: Set<String> = negatives.union([
+        "none", "null", "nil", "n/a", "ok", "no error", "no errors", "kein fehler", "[]", "{}", "０",
+    ])
+    /// No text in these lists is longer, also with some spaces around it.
+    private static let wordBytes: Int = 32
+
+    private var bytes: [UInt8] = []
+
+    /// The name of a member for the column at `index`.
+    static func name(ofColumn name: String, at index: Int) -> String {
+        let field: String = ColumnKey.field(of: name)
+        guard !field.isEmpty else { return "column_\(index + 1)" }
+        guard decidesOutcome(field) else { return field }
+        // The rules know `Error_Code`, but not `Error Code`.
+        return field.split { !$0.isLetter && !$0.isNumber }.joined(separator: "_")
+    }
+
+    static func decidesOutcome(_ name: String) -> Bool {
+        outcomeKeys.contains(ColumnKey(name).text)
+    }
+
+    /// Adds the text of a cell, unless it says nothing.
+    mutating func add(_ member: Member, text: [UInt8]) {
+        guard !text.isEmpty, !(member.isAboutErrors && Self.isNoError(text)) else { return }
+        begin(member)
+        if member.isSuccess, Self.negatives.contains(Self.word(text)) {
+            JSONWriter.append(false, to: &bytes)
+        } else {
+            JSONWriter.append(text.span, in: 0..<text.count, to: &bytes)
+        }
+    }
+
+    /// Adds a JSON value that is no string.
+    mutating func add(_ member: Member, json: [UInt8]) {
+        guard !(member.isAboutErrors && Self.isNoError(json)) else { return }
+        begin(member)
+        bytes += json
+    }
+
+    /// nil without members.
+    var json: [UInt8]? { bytes.isEmpty ? nil : bytes + [UInt8(ascii: "}")] }
+
+    var byteCount: Int { bytes.count }
+
+    private mutating func begin(_ member: Member) {
+        bytes.append(bytes.isEmpty ? UInt8(ascii: "{") : UInt8(ascii: ","))
+        JSONWriter.append(member.name, to: &bytes)
+        bytes.append(UInt8(ascii: ":"))
+    }
+
+    private static func isNoError(_ text: [UInt8]) -> Bool {
+        if text.allSatisfy({ $0 <= 0x20 || "0.,-".utf8.contains($0) }) { return true }
+        let word: String = Self.word(text)
+        return noErrors.contains(word) || word.hasPrefix("0") && Double(word) == 0
+    }
+
+    private static func word(_ text: [UInt8]) -> String {
+        guard text.count <= wordBytes else { return "" }
+        return String(decoding: text, as: UTF8.self).lowercased().split { $0.isWhitespace }
+            .joined(separator: " ")
+    }
+}

@@ -1,0 +1,147 @@
+import Bytes
+import JSON
+
+/// Makes an event of a row: a JSON object of the cells that have a parameter and are not empty.
+struct RowConversion {
+    private struct Field {
+        let columns: [Int]
+        let form: EventParameter.Form
+        let isTime: Bool
+        /// As JSON, with the colon.
+        let name: [UInt8]
+    }
+
+    private let fields: [Field]
+    private let members: [(column: Int, member: NotesObject.Member)]
+    private let identity: [TableLayout.Named]
+    /// Whether the table is Daybook's own export.
+    private let isExport: Bool
+    private(set) var completion: EventCompletion
+    private var document: JSONDocument = JSONDocument()
+    /// The text of one cell.
+    private var text: [UInt8] = []
+
+    init(_ layout: TableLayout, _ options: EventFile.Options, isExport: Bool) {
+        fields = layout.fields.map {
+            Field(
+                columns: $0.columns, form: $0.parameter.form,
+                isTime: EventParameter.times.contains($0.parameter.name),
+                name: Array("\"\($0.parameter.name)\":".utf8))
+        }
+        members = layout.members.map { (column: $0.column, member: NotesObject.Member($0.name)) }
+        identity = layout.identity
+        self.isExport = isExport
+        completion = EventCompletion(options)
+    }
+
+    mutating func event(
+        _ cells: [TableRows.Cell], _ bytes: [UInt8], line: UInt64
+    ) -> FileEvent.Content {
+        var content: [UInt8] = []
+        content.reserveCapacity(256)
+        var hasMonthName: Bool = false
+        for field in fields {
+            // A date is no value without its time of day: a run that has not stopped may have one.
+            let last: Int = field.columns[field.columns.count - 1]
+            guard last < cells.count, !cells[last].isEmpty else { continue }
+            guard read(field.columns, cells, bytes, after: content.count) else {
+                return .fault(EventFile.tooLong)
+            }
+            // An export has its texts in quotes, until a spreadsheet saves it.
+            if field.form == .text, !(isExport && cells[last].isQuoted), Self.isRounded(text[...]) {
+                return .fault(
+                    "\(String(decoding: text, as: UTF8.self).abbreviated) is a number that the "
+                        + "spreadsheet has shortened: format the column as text")
+            }
+            if field.isTime, MonthDate.mayHaveName(text[...]) { hasMonthName = true }
+            content.append(content.isEmpty ? UInt8(ascii: "{") : UInt8(ascii: ","))
+            content.append(contentsOf: field.name)
+            append(field.form, to: &content)
+        }
+        var notes: NotesObject = NotesObject()
+        for (column, member) in members where column < cells.count {
+            guard read([column], cells, bytes, after: content.count + notes.byteCount) else {
+                return .fault(EventFile.tooLong)
+            }
+            notes.add(member, text: text)
+        }
+        guard !content.isEmpty else { return .fault("the row has no value in any imported column") }
+        content.append(UInt8(ascii: "}"))
+        if completion.isRequested || hasMonthName || notes.byteCount > 0 {
+            let row: [UInt8] = identity(of: cells, bytes)
+            content = completion.complete(content, line: line, row: row, notes: notes.json)
+        }
+        return content.count <= EventFile.eventBytes ? .event(content) : .fault(EventFile.tooLong)
+    }
+
+    /// Reads cells into `text`, with a space between them. False if they cannot fit into an event
+    /// after `used` bytes.
+    private mutating func read(
+        _ columns: [Int], _ cells: [TableRows.Cell], _ bytes: [UInt8], after used: Int
+    ) -> Bool {
+        text.removeAll(keepingCapacity: true)
+        for column in columns where column < cells.count {
+            // Doubled quotes shrink a cell to half at most.
+            guard used + cells[column].range.count / 2 <= EventFile.eventBytes else { return false }
+            if !text.isEmpty { text.append(0x20) }
+            TableRows.appendText(cells[column], bytes, to: &text)
+        }
+        if isExport, let original: [UInt8] = FormulaGuard.removed(from: text[...]) {
+            text = original
+        }
+        return true
+    }
+
+    /// The names and texts of the cells that are not empty, so that neither the order of columns nor
+    /// a new empty one changes an id.
+    private func identity(of cells: [TableRows.Cell], _ bytes: [UInt8]) -> [UInt8] {
+        var parts: [UInt8] = []
+        for named in identity where named.column < cells.count && !cells[named.column].isEmpty {
+            var cell: [UInt8] = []
+            TableRows.appendText(cells[named.column], bytes, to: &cell)
+            EventCompletion.appendPart(Array(named.name.utf8), to: &parts)
+            EventCompletion.appendPart(cell, to: &parts)
+        }
+        return parts
+    }
+
+    private mutating func append(_ form: EventParameter.Form, to content: inout [UInt8]) {
+        switch form {
+        case .number where text.count < 10 && text.allSatisfy({ (0x30...0x39).contains($0) }):
+            content.append(contentsOf: text)
+        case .text, .number: JSONWriter.append(text.span, in: 0..<text.count, to: &content)
+        case .values: Self.appendValues(text, &document, to: &content)
+        }
+    }
+
+    /// An array stands for itself, an object for an array of it. Anything else is text; FileMaker separates
+    /// the repetitions of a field by the group separator.
+    static func appendValues(
+        _ text: [UInt8], _ document: inout JSONDocument, to content: inout [UInt8]
+    ) {
+        let first: UInt8? = text.first { $0 > 0x20 }
+        let isObject: Bool = first == UInt8(ascii: "{")
+        if isObject || first == UInt8(ascii: "["), (try? document.parse(text.span)) != nil {
+            if isObject { content.append(UInt8(ascii: "[")) }
+            // White space alone: strings have no line breaks.
+            content.append(contentsOf: text.map { max($0, 0x20) })
+            if isObject { content.append(UInt8(ascii: "]")) }
+            return
+        }
+        var array: JSONArrayWriter = JSONArrayWriter(to: &content)
+        for value in text.split(separator: 0x1D) {
+            array.element(to: &content)
+            JSONWriter.append(text.span, in: value.indices, to: &content)
+        }
+        array.close(to: &content)
+    }
+
+    /// Whether a spreadsheet wrote a long number as `1.23457E+11`, in which many are the same.
+    static func isRounded(_ text: ArraySlice<UInt8>) -> Bool {
+        func isDigit(_ byte: UInt8) -> Bool { (0x30...0x39).contains(byte) }
+        guard text.first.map(isDigit) == true else { return false }
+        let exponent: ArraySlice<UInt8> = text.drop { isDigit($0) || $0 == 0x2E || $0 == 0x2C }
+        return exponent.count > 2 && exponent.starts(with: "E+".utf8)
+            && exponent.dropFirst(2).allSatisfy(isDigit)
+    }
+}

@@ -1,0 +1,161 @@
+import Bytes
+
+/// What becomes of each column of a table.
+struct TableLayout {
+    /// A parameter and its column, or its two columns for date and time of day.
+    struct Field {
+        let parameter: EventParameter
+        var columns: [Int]
+    }
+
+    /// A column with a name of its own.
+    struct Named {
+        let column: Int
+        let name: String
+    }
+
+    let width: Int
+    /// In the order of their columns.
+    private(set) var fields: [Field] = []
+    /// The members of the object that is added to notes. Their names differ.
+    private(set) var members: [Named] = []
+    /// What a derived id covers, sorted by name. The names differ.
+    private(set) var identity: [Named] = []
+    /// Names of columns that are not imported, although nobody said so.
+    private(set) var unknown: [String] = []
+
+    /// By the names in a header.
+    init(header: [String], _ options: EventFile.Options) throws(UnreadableFile) {
+        width = header.count
+        let keys: [ColumnKey] = header.map { ColumnKey($0) }
+        var uses: [(target: ColumnTarget, column: Int)] = []
+        var omitted: Set<Int> = []
+        for assignment in options.assignments {
+            var names: [ColumnKey] = [ColumnKey(assignment.column)]
+            if !keys.contains(names[0]), let both: [ColumnKey] = assignment.dateAndTime {
+                names = both
+            }
+            for name in names {
+                let columns: [Int] = keys.indices.filter { keys[$0] == name }
+                guard !columns.isEmpty else { throw Self.lacks(assignment.column, header) }
+                guard let target: ColumnTarget = assignment.target else {
+                    omitted.formUnion(columns)
+                    continue
+                }
+                uses.append((target, try Self.single(columns, for: target.parameter, header)))
+            }
+        }
+        let taken: Set<Int> = omitted.union(uses.map(\.column))
+        let needed: [String] = options.neededParameters
+        for name in options.parameters.map(\.name)
+        where !uses.contains(where: { $0.target.parameter == name && $0.target.member == nil }) {
+            let key: ColumnKey = ColumnKey(name)
+            let isNeeded: Bool = needed.contains(name)
+            // A column that was given another use keeps its own only where that is required.
+            let columns: [Int] = keys.indices.filter {
+                keys[$0] == key && (isNeeded || !taken.contains($0))
+            }
+            if columns.isEmpty, isNeeded { throw Self.lacks(name, header) }
+            guard !columns.isEmpty else { continue }
+            uses.append(
+                (ColumnTarget(parameter: name), try Self.single(columns, for: name, header)))
+        }
+        let unused: [Int] = arrange(uses, omitted: omitted, names: header, options)
+        unknown = unused.map { header[$0] }.filter { !$0.isEmpty }
+    }
+
+    /// By position. A `header`, which may be empty, only names the members of notes.
+    init(
+        inOrder targets: [ColumnTarget?], header: [String], _ options: EventFile.Options
+    ) throws(UnreadableFile) {
+        width = targets.count
+        for name in options.neededParameters
+        where !targets.contains(where: { $0?.parameter == name }) {
+            throw UnreadableFile("needs a column for \(name), and none is named so")
+        }
+        let uses: [(target: ColumnTarget, column: Int)] = targets.indices.compactMap { column in
+            targets[column].map { (target: $0, column: column) }
+        }
+        let names: [String] = targets.indices.map { $0 < header.count ? header[$0] : "" }
+        _ = arrange(uses, omitted: [], names: names, options)
+    }
+
+    /// Returns the columns that are neither imported nor omitted.
+    private mutating func arrange(
+        _ uses: [(target: ColumnTarget, column: Int)], omitted: Set<Int>, names: [String],
+        _ options: EventFile.Options
+    ) -> [Int] {
+        let used: Set<Int> = omitted.union(uses.map(\.column))
+        let unused: [Int] = names.indices.filter { !used.contains($0) }
+        func member(_ column: Int) -> Named {
+            Named(column: column, name: NotesObject.name(ofColumn: names[column], at: column))
+        }
+        let plainNotes: Int = uses.count {
+            $0.target.parameter == EventParameter.notes && $0.target.member == nil
+        }
+        for (target, column) in uses {
+            // A single column is the notes themselves, unless the outcome needs its name.
+            let isMember: Bool =
+                plainNotes > 1
+                || options.keepsOtherColumns && NotesObject.decidesOutcome(names[column])
+            if let name: String = target.member {
+                members.append(Named(column: column, name: name))
+            } else if target.parameter == EventParameter.notes, isMember {
+                members.append(member(column))
+            } else if let index: Int = fields.firstIndex(where: {
+                $0.parameter.name == target.parameter
+            }) {
+                fields[index].columns.append(column)
+            } else if let parameter: EventParameter = options.parameters.first(where: {
+                $0.name == target.parameter
+            }) {
+                fields.append(Field(parameter: parameter, columns: [column]))
+            }
+        }
+        fields.sort { $0.columns[0] < $1.columns[0] }
+        if options.keepsOtherColumns { members += unused.map(member) }
+        members = Self.distinct(members)
+        if options.derivesID {
+            let columns: [Named] = names.indices.filter { !omitted.contains($0) }.map {
+                Named(column: $0, name: ColumnKey(names[$0]).text)
+            }
+            identity = Self.distinct(columns).sorted {
+                $0.name.utf8.lexicographicallyPrecedes($1.name.utf8)
+            }
+        }
+        return options.keepsOtherColumns ? [] : unused
+    }
+
+    /// Numbers the names that occur again: `Text`, `Text (2)`.
+    private static func distinct(_ columns: [Named]) -> [Named] {
+        var counts: [String: Int] = [:]
+        return columns.map { column in
+            var name: String = column.name
+            while counts[name] != nil {
+                counts[column.name, default: 0] += 1
+                name = "\(column.name) (\(counts[column.name, default: 0]))"
+            }
+            counts[name] = 1
+            return Named(column: column.column, name: name)
+        }
+    }
+
+    private static func single(
+        _ columns: [Int], for parameter: String, _ header: [String]
+    ) throws(UnreadableFile) -> Int {
+        guard columns.count > 1 else { return columns[0] }
+        throw UnreadableFile(
+            "has \(columns.count) columns for \(parameter) (\(list(columns.map { header[$0] })))")
+    }
+
+    private static func lacks(_ column: String, _ header: [String]) -> UnreadableFile {
+        UnreadableFile("has no column \(column.abbreviated) (found \(list(header)))")
+    }
+
+    /// Names of columns for a message.
+    private static func list(_ names: [String]) -> String {
+        let more: Int = names.count - ParameterNames.limit
+        return names.prefix(ParameterNames.limit).map(\.abbreviated).joined(separator: ", ")
+            + (more > 0 ? " and \(more) more" : "")
+    }
+}

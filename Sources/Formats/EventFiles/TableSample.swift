@@ -1,0 +1,69 @@
+import Bytes
+
+/// The first rows of a text that may be a table.
+struct TableSample {
+    struct Row {
+        let cells: [String]
+        /// The offset after it.
+        let end: Int
+    }
+
+    /// Rows among which the header is looked for: titles may stand above it.
+    static let headerRows: Int = 20
+
+    let text: TextWindow
+    /// Those that the text may have.
+    let separators: [UInt8]
+    /// The offset after Excel's first line `sep=;`, or 0.
+    let start: Int
+
+    init(_ text: TextWindow) {
+        self.text = text
+        let end: Int = text.endOfLine(from: 0) ?? 0
+        let line: [UInt8] = text.bytes[..<end].filter { ![0x22, 0x0A, 0x0D, 0x20].contains($0) }
+        if line.count == 5, String(decoding: line[..<4], as: UTF8.self).lowercased() == "sep=" {
+            (separators, start) = ([line[4]], end)
+        } else {
+            (separators, start) = ([0x2C, 0x3B, 0x09, 0x7C], 0)
+        }
+    }
+
+    /// The rows that are complete and not blank.
+    func rows(_ separator: UInt8, limit: Int = headerRows) -> [Row] {
+        var reading: TableRows = TableRows(separator: separator, lineEnd: text.lineEnd)
+        // A header that ends differently from the other lines must not swallow the first row.
+        reading.acceptsAnyLineEnd = true
+        var found: [Row] = []
+        var offset: Int = start
+        while found.count < limit, offset < text.bytes.count {
+            switch reading.read(text.bytes, from: offset, isAtEnd: text.isAtEnd) {
+            case .row(let end, _):
+                offset = end
+                if reading.isBlank(text.bytes) { continue }
+                found.append(
+                    Row(cells: reading.cells.map { TableRows.text($0, text.bytes) }, end: end))
+            case .broken:
+                // A title may have a single quote.
+                guard let end: Int = text.endOfLine(from: offset) else { return found }
+                offset = end
+            case .unfinished: return found
+            }
+        }
+        return found
+    }
+
+    /// Whether it is Event.log, Access.log or scriptEvent.log of FileMaker Server.
+    var isServerLog: Bool {
+        func isNumber(_ cell: String) -> Bool { Int32(cell) != nil }
+        // The first line may be the end of one that was cut.
+        return rows(0x09, limit: 2).map(\.cells).contains { cells in
+            if cells == ["Timestamp", "Error", "Message"] { return true }
+            guard cells.count >= 3 else { return false }
+            let shape: [UInt8] = cells[0].utf8.map {
+                (0x30...0x39).contains($0) ? 0x30 : $0 == 0x2B ? 0x2D : $0
+            }
+            guard shape.elementsEqual("0000-00-00 00:00:00.000 -0000".utf8) else { return false }
+            return cells.count == 3 ? isNumber(cells[1]) : cells.count == 5 && isNumber(cells[2])
+        }
+    }
+}

@@ -1,0 +1,47 @@
+import EventFiles
+import Records
+
+/// Reads a file as `append` does, but without a gateway: dates are month first unless the file or
+/// a flag says otherwise.
+struct LocalImport: ~Copyable {
+    private var reader: EventReader
+    private let application: String?
+    private let statedOrder: DateOrder?
+    private let fromLine: UInt64
+    private var members: EventMembers = EventMembers()
+
+    var name: String { reader.name }
+    var isFile: Bool { reader.isFile }
+
+    init(_ path: String, _ arguments: Arguments) throws {
+        let options: EventFile.Options = try ImportFlags.options(arguments)
+        let application: String? = try ImportFlags.application(arguments)
+        let statedOrder: DateOrder? = try ImportFlags.dateOrder(arguments)
+        let fromLine: UInt64 = try ImportFlags.fromLine(arguments) ?? 1
+        reader = try EventReader(path, options, from: nil)
+        self.application = application
+        self.statedOrder = statedOrder
+        self.fromLine = fromLine
+    }
+
+    /// Reads a regular file once, unless the order is stated.
+    mutating func dateOrder() throws -> DateOrder {
+        guard statedOrder == nil, reader.isFile else { return statedOrder ?? .monthFirst }
+        var dates: DateEvidence = DateEvidence(expected: .monthFirst)
+        var members: EventMembers = EventMembers()
+        try reader.scan { event in
+            if members.read(event) { dates.add(members.timesInAnyOrder, line: event.line) }
+        }
+        return dates.onlyOrder?.order ?? .monthFirst
+    }
+
+    mutating func next() throws -> FileEvent? {
+        while let event: FileEvent = try reader.next(mayWait: true) {
+            for name in reader.takeUnknownNames() { Warnings.print(name.warning) }
+            guard event.line >= fromLine else { continue }
+            guard let application, members.read(event) else { return event }
+            return members.event(event, application: application)
+        }
+        return nil
+    }
+}
