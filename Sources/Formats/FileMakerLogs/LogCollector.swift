@@ -104,7 +104,7 @@ package struct LogCollector {
             pass.last.apply(recent[index])
             recent[index].isNew = false
         }
-        let events: [RunEvent] = pass.last.retired + pass.last.liveEvents.map(markedIfProvisional)
+        let events: [RunEvent] = pass.last.retired + pass.last.liveEvents.map(asFarAsKnown)
         for var event in events.sorted(by: { ($0.run.start, $0.key) < ($1.run.start, $1.key) }) {
             event.isFinal = false
             try emit(event, .max)
@@ -139,9 +139,19 @@ package struct LogCollector {
         }.map(\.time).min()
     }
 
-    /// A run is provisional if lines that name it may be just about to come.
-    private func markedIfProvisional(_ event: RunEvent) -> RunEvent {
+    /// An event without what may be a later run's, because Event.log lags behind the other logs. Step
+    /// errors wait for the end, which also spares a long run a revision for each.
+    ///
+    /// The run is provisional if lines that name it may be just about to come.
+    private func asFarAsKnown(_ event: RunEvent) -> RunEvent {
         var event: RunEvent = event
+        if event.run.isOpen {
+            (event.run.steps, event.run.stepsOmitted) = ([], 0)
+            let known: Int = positions[LogKind.event.rawValue].lastTime ?? event.run.start
+            if event.run.openedAt ?? .min > known + CollectLimits.disorderMilliseconds {
+                event.run.account = nil
+            }
+        }
         let accessTime: Int? = positions[LogKind.access.rawValue].lastTime
         let newest: Int = positions.compactMap(\.lastTime).max() ?? event.run.start
         let lacksFile: Bool = accessTime != nil && event.run.account == nil
@@ -167,6 +177,7 @@ package struct LogCollector {
             let log: LogKind = event.isScheduled ? .event : .access
             return event.run.start < plans[log.rawValue].firstTime ?? .max
         }
+        let before: ScheduleTable = settled.schedules
         let old: Pass = try advance(plans) { event, _ in
             if isRotatedAway(event) { try emit(event) }
         }
@@ -175,8 +186,13 @@ package struct LogCollector {
         let whole: [ReadPlan] = try fresh.plans(for: files)
         fresh.learnNames(from: try fresh.survey(whole).last)
         fresh.learnNames(from: old.last)
+        let renamed: Set<RunKey> = renamed.union(fresh.settled.schedules.keys(renamedSince: before))
         var new: Pass = try fresh.advance(whole) { event, time in
-            guard time >= from || renamed.contains(event.key) else { return }
+            // Lines change a schedule's run until the next one starts, and a session's until it ends.
+            let changedUntil: Int = event.isScheduled ? time : event.run.endedAt ?? time
+            guard !event.isFinal || changedUntil >= from || renamed.contains(event.key) else {
+                return
+            }
             var event: RunEvent = event
             event.isReread = true
             try emit(event)

@@ -129,7 +129,7 @@ final class EntryStream {
         let isRotated: Bool = isContinued || file.role.isOld
         report.gaps.append(LogGap(log: plan.log, from: lastTime, to: first.time))
         guard isRotated else { return }
-        append(LogEntry(log: plan.log, time: first.time, offset: first.offset, id: MessageID.gap))
+        append(LogEntry(log: plan.log, time: lastTime, offset: position.offset, id: MessageID.gap))
     }
 
     private func append(_ entry: LogEntry) {

@@ -19,6 +19,8 @@ struct Run: Equatable, Sendable {
     var lastCode: Int?
     /// Set by the run's first 94 line.
     var account: String?
+    /// The time of that line.
+    var openedAt: Int?
     var steps: [StepError] = []
     var stepsOmitted: Int = 0
     var isOverLimit: Bool = false
@@ -78,6 +80,7 @@ extension Run: StateValue {
         coder.code(&messageID)
         coder.code(&lastCode)
         coder.code(&account)
+        coder.code(&openedAt)
         coder.code(&steps)
         coder.code(count: &stepsOmitted)
         coder.code(&isOverLimit)

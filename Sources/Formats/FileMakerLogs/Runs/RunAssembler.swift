@@ -198,6 +198,7 @@ struct RunAssembler {
                 return
             }
             schedules[index].run?.account = entry.account
+            schedules[index].run?.openedAt = entry.time
             return rename(at: index, entry) { $0.openedFile = entry.subject }
         }
         switch entry.id {

@@ -62,6 +62,17 @@ struct ScheduleTable {
         return group
     }
 
+    /// The schedules whose first runs have other names than in `earlier`.
+    func keys(renamedSince earlier: ScheduleTable) -> [RunKey] {
+        all.filter { schedule in
+            guard let index = earlier.index(of: schedule.key) else { return false }
+            let (old, new): (ScheduleNames, ScheduleNames) = (
+                earlier[index].firstNames, schedule.firstNames
+            )
+            return old.script != new.script || old.file != new.file
+        }.map(\.key)
+    }
+
     /// Removes the quarter of the schedules that have been idle longest; running ones go last.
     mutating func removeIdle() -> [Schedule] {
         let sorted: [Schedule] = all.sorted {
