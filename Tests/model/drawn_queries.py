@@ -99,7 +99,7 @@ class Drawer:
         value: Any = entry.row.get(self.random.choice(attributes), "client")
         if isinstance(value, list):
             # The first note is a secret, and files may keep one that a recorded query has.
-            value = self.random.choice(value[1:] if self.random.random() < 0.9 else value)
+            value = self.random.choice(value[1:] if value[1:] and self.random.random() < 0.9 else value)
         return value if isinstance(value, str) else json.dumps(value, ensure_ascii=False)
 
     def word(self, entry: Entry) -> Term:

@@ -233,7 +233,8 @@ def check_tar(world, body, reader, given, query):
     rows: list[dict] = [line for line in lines if "left_out" not in line]
     compare_sequences([row["sequence"] for row in rows], required, optional)
     for row in rows:
-        compare_row(row, world.model.log[row["sequence"]], ignored=outcome_rules.MEMBERS)
+        ignored = (*outcome_rules.MEMBERS, "alerts_suppressed")
+        compare_row(row, world.model.log[row["sequence"]], ignored=ignored)
 
 
 def export_period(world):

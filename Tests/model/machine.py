@@ -26,6 +26,7 @@ import replays
 import retention
 import searches
 import sinks
+import sources
 import status
 import subscriptions
 import writes
@@ -43,6 +44,10 @@ OPERATIONS = {
     writes.repeat: 3,
     writes.bulk_post: 6,
     writes.preview_post: 2,
+    sources.import_table: 1,
+    sources.collect_logs: 1,
+    sources.import_again: 3,
+    sources.run_job: 1,
     followers.follow_together: 2,
     replays.follow: 2,
     searches.continue_search: 2,

@@ -50,6 +50,8 @@ class Entry:
     state: str = "live"
     # It expired under its application's period, so a stub with its hashes may be left.
     may_have_leaf: bool = False
+    # A command of Daybook wrote the JSON, not the test.
+    is_from_command: bool = False
 
     @property
     def unique_id(self):
@@ -139,6 +141,8 @@ class Model:
     dismissals: dict[tuple[str, ...], int] = field(default_factory=dict)
     # Whether the user exists who reads incidents with the reach of one application.
     has_watcher: bool = False
+    # Each is a `sources.Source`: a table or a folder of logs that was imported.
+    sources: list[Any] = field(default_factory=list)
 
     @property
     def end(self):

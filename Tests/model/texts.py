@@ -23,13 +23,19 @@ def to_json(value: Any, unique_id: str, *, may_escape: bool = True) -> str:
     return json.dumps(value, ensure_ascii=may_escape and style == 0, separators=separators)
 
 
+def notes_as_sent(entry: Entry, *, may_escape: bool = True) -> str:
+    if entry.is_from_command:
+        return json.dumps(entry.row["notes"], ensure_ascii=False, separators=(",", ":"))
+    return to_json(entry.row["notes"], entry.unique_id, may_escape=may_escape)
+
+
 def contains(entry: Entry, attribute: str, text: str) -> bool:
     value: Any = entry.row.get(attribute)
     if value is None:
         return False
     if attribute != "notes":
         return fold(text) in fold(value)
-    if "\\" in text and fold(text) in fold(to_json(value, entry.unique_id)):
+    if "\\" in text and fold(text) in fold(notes_as_sent(entry)):
         return True
-    notes: str = to_json(value, entry.unique_id, may_escape=False)
+    notes: str = notes_as_sent(entry, may_escape=False)
     return fold(text) in fold(ESCAPE.sub(lambda escape: json.loads(f'"{escape[0]}"'), notes))
