@@ -110,6 +110,9 @@ def binary_streams(site: Site) -> None:
     half: str = content[-4096:].decode(errors="replace")
     expected: Row = {"outcome": "ok", "exit_code": 0, "output": f"{half}\n{half}", "output_truncated": True}
     equal(site.note("copy"), expected, "the note")
+    site.run("long", ["seq", "30000"])
+    numbers: str = "".join(f"{number}\n" for number in range(1, 30001))
+    holds(site.note("long")["output"] == numbers[-8192:], "the end of one stream differs")
     lines: str = "for i in $(seq 300); do echo o$i; echo e$i >&2; done"
     in_order: str = "".join(f"o{i}\ne{i}\n" for i in range(1, 301))
     equal(site.run("merged", ["sh", "-c", lines], stderr=subprocess.STDOUT).stdout.decode(), in_order, "2>&1")

@@ -77,6 +77,7 @@ def hanging(site: Site) -> None:
     short: dict[str, str] = {"DAYBOOK_RUN_WAIT": ""}
     with site.silence():
         warned(site.run("silent", JOB, env=short), "no response from the gateway in time")
+        equal(site.flush("--wait", "0", code=3), {"waiting": 1}, "a flush to a silent gateway")
     named: dict[str, str] = {"DAYBOOK_TO": f"http://localhost:{site.server.port}"}
     warned(site.run("resolver", JOB, env=short | named | site.fault("resolver")), "waits in")
     site.flush(env={"DAYBOOK_TO": f"{named['DAYBOOK_TO']},{site.environment['DAYBOOK_TO']}"})

@@ -13,6 +13,7 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <stdbool.h>
+#include <string.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
@@ -65,17 +66,24 @@ static void write_all(const uint8_t *bytes, size_t count, struct tail *tail) {
     }
 }
 
+static void keep(struct tail *tail, const uint8_t *bytes, size_t count) {
+    size_t offset = count > DAYBOOK_OUTPUT_BYTES ? count - DAYBOOK_OUTPUT_BYTES : 0;
+    while (offset < count) {
+        size_t position = (tail->total + offset) % DAYBOOK_OUTPUT_BYTES;
+        size_t room = DAYBOOK_OUTPUT_BYTES - position;
+        size_t part = count - offset < room ? count - offset : room;
+        memcpy(tail->ring + position, bytes + offset, part);
+        offset += part;
+    }
+    tail->total += count;
+}
+
 /// Copies once. Returns the count, which is 0 at the end of the input.
 static ssize_t copy(struct tail *tail, bool keeps) {
     static uint8_t buffer[COPY_BYTES];
     ssize_t count = read(0, buffer, sizeof buffer);
     if (count <= 0) return 0;
-    if (keeps) {
-        ssize_t first = count > DAYBOOK_OUTPUT_BYTES ? count - DAYBOOK_OUTPUT_BYTES : 0;
-        for (ssize_t i = first; i < count; i++)
-            tail->ring[(tail->total + (uint64_t)i) % DAYBOOK_OUTPUT_BYTES] = buffer[i];
-        tail->total += (uint64_t)count;
-    }
+    if (keeps) keep(tail, buffer, (size_t)count);
     write_all(buffer, (size_t)count, tail);
     return count;
 }

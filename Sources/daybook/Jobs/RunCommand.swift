@@ -14,7 +14,7 @@ enum RunCommand {
                 """,
             flags: flags + Flag.connection,
             examples: [
-                "daybook run --script 'Nightly backup' -- /usr/local/bin/backup --full",
+                "daybook run --script 'Nightly backup' -- /usr/local/bin/backup /srv",
                 "daybook run --flush",
             ],
             run: { try run($0) }, collectsProblems: true)
