@@ -22,8 +22,8 @@ struct JobTests {
 
     @Test func `a record has its golden bytes`() {
         let golden: String = #"""
-            daybook-spool 1 3093566078
-            {"gateways":"http://a:1,http://b:1","token_source":"file /t","token_hash":"old","id":"01","script":"a\n\"ü","file":"-","host":"h","start_time":"1970-01-01T00:00:00.000000Z","stop_time":"1970-01-01T00:00:00.000001Z","note":{"outcome":"ok"},"process":7,"process_origin":"boot/1/2"}
+            daybook-spool 1 3857610375
+            {"gateways":"http://a:1,http://b:1","token_source":"file /t","token_hash":"old","id":"01","script":"a\u000a\"ü","file":"-","host":"h","start_time":"1970-01-01T00:00:00.000000Z","stop_time":"1970-01-01T00:00:00.000001Z","note":{"outcome":"ok"},"process":7,"process_origin":"boot/1/2"}
 
             """#
         #expect(String(decoding: Self.record.encoded, as: UTF8.self) == golden)
