@@ -246,6 +246,16 @@ struct MonitorRuleTests {
         #expect(bench.incidents == ["failing monitor-changed", "failing"])
     }
 
+    @Test func `an incident whose run a revision gives to another script is withdrawn`() {
+        var bench: MonitorBench = bench { $0.grouping = .script }
+        let start: Int = bench.seconds
+        for name in ["x", "y"] { bench.post(name, script: name, start: start, notes: failure) }
+        bench.wait()
+        bench.post("x", script: "y", start: start, notes: failure)
+        bench.wait(20)
+        #expect(bench.incidents == ["failing withdrawn", "failing"])
+    }
+
     @Test(arguments: [RemovalRecord.erasureAction, RemovalRecord.action])
     func `an incident whose run is gone is withdrawn, and the others stay`(action: String) {
         var bench: MonitorBench = bench { $0.grouping = .script }

@@ -161,6 +161,15 @@ struct JobRuns: Sendable {
             ?? open.last(where: mayBeSame) ?? results.last(where: mayBeSame)
     }
 
+    /// Whether it has a run with the same start, and with the same id unless that was loaded without one.
+    func mayHaveRevision(of run: TrackedRun) -> Bool {
+        func has(_ runs: [TrackedRun]) -> Bool {
+            runs[runs.firstIndex(whereRising: { $0.start >= run.start })...]
+                .prefix { $0.start == run.start }.contains { $0.id == run.id || $0.id == 0 }
+        }
+        return has(results) || has(open)
+    }
+
     /// Whether a run that started then may have stopped, and been dropped from `results` since.
     func mayHaveForgotten(start: Timestamp) -> Bool {
         results.count >= resultLimit && start <= results[0].start

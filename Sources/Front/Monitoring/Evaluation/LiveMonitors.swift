@@ -46,6 +46,14 @@ struct LiveMonitors: Sendable {
     private var event: Event?
     private var round: Round?
     private var unmeasuredCount: Int = 0
+    private var hasRenamedRun: Bool = false
+
+    /// Whether a revision has renamed a run since the last call. Only a reload mends its former job,
+    /// which may have forgotten the runs before it.
+    mutating func takeHasRenamedRun() -> Bool {
+        defer { hasRenamedRun = false }
+        return hasRenamedRun
+    }
 
     /// Before `measure`, which finds its open runs.
     mutating func insert(_ state: MonitorState) {
@@ -154,6 +162,10 @@ struct LiveMonitors: Sendable {
         guard isSelected else { return work }
         work += 32 + (item.record.notes?.count ?? 0) / 16
         work += states[id]?.apply(selected, time, environment, book, &journal) ?? 0
+        if states[id]?.hasRenamedRun == true {
+            states[id]?.hasRenamedRun = false
+            hasRenamedRun = true
+        }
         if let watch, plan.watchesOpenRuns, selected.run.isOpen {
             watches[event.id, default: []].append(watch)
         }

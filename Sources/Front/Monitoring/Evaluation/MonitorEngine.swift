@@ -107,7 +107,7 @@ package struct MonitorEngine: Sendable {
                 ?? false
         }
         environment = latest
-        if hasChanged { reloads.requireNewPlans() }
+        if hasChanged { reloads.requireReload() }
     }
 
     /// Does a bounded amount of work. `resumedAt`: when Daybook's own last outage ended.
@@ -236,6 +236,7 @@ package struct MonitorEngine: Sendable {
         }
         (loads.failures, loads.incompleteIDs) = ([], [])
         if loads.count == 0 {
+            if live.takeHasRenamedRun() { reloads.requireReload() }
             let isReloading: Bool = reloads.takeDue(now: moment.now)
             let retried: [UInt64] = faults.takeDue(now: moment.now)
             let rows: [MonitorRow] =

@@ -24,6 +24,8 @@ struct MonitorState: Sendable {
     var next: Sequence
     var quietThrough: Timestamp = .absent
     var isNew: Bool = false
+    /// Whether a revision may have given a run other names, so that its former job has it too.
+    var hasRenamedRun: Bool = false
     private(set) var jobs: [MonitoredJob] = []
     private var offsets: [UInt64: Int] = [:]
     /// By the marks of scripts, if the plan `judgesHostFailures`.
@@ -136,7 +138,7 @@ struct MonitorState: Sendable {
         }
         let moment: JobMoment = moment(time, book)
         let isQuiet: Bool = time.logged <= quietThrough
-        var work: Int = 0
+        var work: Int = selected.isFirstRevision ? 0 : lookForFormerJob(of: run, besides: found)
         if !isQuiet, hostFailures[run.script]?.isSettled == false {
             work += judgeHosts(of: run.script, moment, after: nil, &journal)
         }
@@ -151,6 +153,19 @@ struct MonitorState: Sendable {
             }
         }
         return work + (isQuiet ? 0 : judgeHosts(of: run.script, moment, after: run, &journal))
+    }
+
+    /// Sets `hasRenamedRun` if the run is new to one of `own`, and another job has it. Returns its work.
+    private mutating func lookForFormerJob(of run: TrackedRun, besides own: [Int]) -> Int {
+        guard own.contains(where: { jobs[$0].runs.earlierRevision(of: run) == nil }) else {
+            return 0
+        }
+        if jobs.indices.contains(where: {
+            !own.contains($0) && jobs[$0].runs.mayHaveRevision(of: run)
+        }) {
+            hasRenamedRun = true
+        }
+        return jobs.count / 4
     }
 
     /// Returns its work.

@@ -1,7 +1,7 @@
 import Bytes
 import Records
 
-/// When all monitors are loaded again, because events have gone from the log.
+/// When all monitors are loaded again, because events have gone from the log or were renamed.
 struct ReloadSchedule: Sendable {
     private static let erasure: [UInt8] = Array(RemovalRecord.erasureAction.utf8)
     private static let removal: [UInt8] = Array(RemovalRecord.action.utf8)
@@ -33,7 +33,7 @@ struct ReloadSchedule: Sendable {
         }
     }
 
-    mutating func requireNewPlans() { dueAt = .zero }
+    mutating func requireReload() { dueAt = .zero }
 
     /// Whether to begin a reload. Call it only while nothing is being loaded.
     mutating func takeDue(now: Instant) -> Bool {
