@@ -68,6 +68,13 @@ import Testing
         #expect(report.unmatched.sessionsWithoutRun == 2)
     }
 
+    @Test func `a session that no longer responds is lost`() throws {
+        var logs: Logs = Logs()
+        logs.open(0, "P - robot 1", file: "F")
+        logs.line(9, 30, "Client \"P - robot 1 (FileMaker Script)\" no longer responding. (51)")
+        #expect(try logs.read().runs.map { $0["ending"] } == ["lost"])
+    }
+
     @Test func `lines of other logs may be stamped just outside their run`() throws {
         var logs: Logs = Logs()
         logs.open(9.999, "A", file: "F")

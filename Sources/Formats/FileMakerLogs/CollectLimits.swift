@@ -25,6 +25,7 @@ package enum CollectLimits {
 /// The message ids of FileMaker Server that the collector reads.
 enum MessageID {
     static let disconnected: Int = 22
+    static let notResponding: Int = 30
     static let fileOpened: Int = 94
     static let scheduledFor: Int = 126
     static let runNow: Int = 146

@@ -90,6 +90,7 @@ extension RunEvent {
         case MessageID.serverStarted: "No end was logged before the server started again."
         case MessageID.serverStopped: "No end was logged before the server stopped."
         case MessageID.engineCrashed: "No end was logged before the script engine crashed."
+        case MessageID.notResponding: "The server closed the session, which no longer responded."
         case MessageID.gap: "The result is unknown: lines of the log were missed during the run."
         default: "No end was logged before the next run started."
         }

@@ -26,7 +26,8 @@ enum MessageParser {
         switch entry.id {
         case MessageID.serverStarted, MessageID.serverStopped, MessageID.engineCrashed:
             return .understood
-        case MessageID.connected, MessageID.fileOpened, MessageID.disconnected:
+        case MessageID.connected, MessageID.fileOpened, MessageID.disconnected,
+            MessageID.notResponding:
             guard text.firstIndex(of: scriptEngine) != nil else { return .unrelated }
             return parseSession(text, into: &entry) ?? unexpectedForm(of: entry)
         case MessageID.running, MessageID.completed, MessageID.abortedByUser, MessageID.overLimit,
@@ -84,7 +85,7 @@ enum MessageParser {
     private static func parseSession(_ text: TextScanner, into entry: inout LogEntry) -> Result? {
         guard var quoted = QuotedText(text) else { return nil }
         let words: [UInt8] = entry.id == MessageID.connected ? connecting : opening
-        let isLast: Bool = entry.id == MessageID.disconnected
+        let isLast: Bool = entry.id == MessageID.disconnected || entry.id == MessageID.notResponding
         guard var client = isLast ? quoted.lastName() : quoted.name(before: words, followedBy: 2)
         else { return nil }
         let hasSuffix: Bool = client.take(suffix: sessionSuffix)

@@ -43,6 +43,7 @@ struct RunAssembler {
             MessageID.engineCrashed:
             loseRuns(by: entry)
         case MessageID.stepError: addStepError(entry)
+        case MessageID.notResponding: sessions.end(key, .lost, by: entry)
         case MessageID.connected, MessageID.fileOpened, MessageID.disconnected:
             applyToSession(key, entry)
         default: applyToSchedule(at: index(of: key, entry), entry)
