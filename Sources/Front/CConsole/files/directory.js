@@ -24,13 +24,12 @@ export async function listAll(resource, signal) {
   return rows;
 }
 
-/** @typedef {{ administersCluster: boolean, holds: (permission: string) => boolean, reachesAll: (permission: string) => boolean }} Authority */
+/** @typedef {{ administersCluster: boolean, reachesAll: (permission: string) => boolean }} Authority */
 
 /** @param {AbortSignal} [signal] @returns {Promise<Authority>} */
 export async function readAuthority(signal) {
   const { administers_cluster: administersCluster, operations = [] } = await ask("/v1/permissions", { signal });
-  const operation = (/** @type {string} */ name) => operations.find((/** @type {Row} */ row) => row.operation === name);
-  return { administersCluster, holds: (permission) => operation(permission)?.may === true, reachesAll: (permission) => operation(permission)?.reach === "all" };
+  return { administersCluster, reachesAll: (permission) => operations.some((/** @type {Row} */ row) => row.operation === permission && row.reach === "all") };
 }
 
 /** @typedef {{ rows: Row[], options: [string, string][], usual: string }} Applications */

@@ -88,10 +88,8 @@ function describe(given) {
 
 /** @param {import("./directory.js").Applications} applications @param {import("./directory.js").Authority} authority */
 export async function makeToken(applications, authority) {
-  // `may` knows only the permissions of whole routes.
-  const holds = (/** @type {string} */ name) => (name === SUPPRESS_ALERTS ? authority.holds(name) : may(name));
-  const presets = PRESETS.filter(({ value, permissions }) => (value === "admin" ? authority.administersCluster : permissions.every(holds)));
-  const grantable = FOR_APPLICATIONS.filter((name) => holds(name === "audit_events_fmp/revise" ? POST : name));
+  const presets = PRESETS.filter(({ value, permissions }) => (value === "admin" ? authority.administersCluster : permissions.every(may)));
+  const grantable = FOR_APPLICATIONS.filter((name) => may(name === "audit_events_fmp/revise" ? POST : name));
   const application = select("application", "For the application", applications.options, applications.usual);
   const permissions = choices("permissions", "Permissions", grantable, [POST]);
   const reach = select("reach", "Reaches", Object.entries(REACHES).filter(([value]) => value === "own" || grantable.some(authority.reachesAll)));
