@@ -98,24 +98,26 @@ struct TableFileTests {
         for names in ["unique_id=ID,start_time=begin", "ID=unique_id,Begin=start_time"] {
             #expect(try read(foreign, names) == [event(2, "a")])
         }
-        for names in ["x=ID,begin=Start", "unique_id,notes,Unique ID"] {
+        for names in [
+            "x=ID,begin=Start", "unique_id,notes,Unique ID", "stop_time,stop_time,stop_time",
+        ] {
             #expect(throws: UnreadableFile.self) { try ColumnNames(names, parameters) }
         }
         let reason = refusal(Array(foreign.utf8)) ?? ""
         #expect(reason.hasPrefix("has no column unique_id (found ID, script_name,"))
         #expect(
             refusal(Array(foreign.utf8)) {
-                $0.columns = .of(["notes": "Txt"])
-            }?.hasSuffix("--columns notes=NAME") == true)
+                $0.columns = try? ColumnNames("notes=Txt", parameters)
+            }?.hasPrefix("has no column Txt (found ID,") == true)
         #expect(try ReadFile("Remark,,\(Self.header)r,9,a,s,h,f,t,\n").unknown == ["1 Remark"])
     }
 
     @Test func `a file without names is refused with what to say`() {
         let reason = refusal(Array("a\ts\th\tf\t1\t2\rb\ts\th\tf\t1\t\r".utf8))
         #expect(
-            reason == "has no header row; the first row is a | s | h | f | 1 | 2. "
-                + "Name all 6 columns in order, for example --columns unique_id,script_name,host_name,"
-                + "file_name,start_time,stop_time")
+            reason == "has no header row with the names of parameters; the first row is "
+                + "a | s | h | f | 1 | 2. No column of its first rows has dates. "
+                + "See `daybook append --help` for naming columns")
         #expect(refusal(Array("hello\n".utf8))?.hasPrefix("has neither JSON objects nor") == true)
         #expect(refusal([]) == nil)
     }

@@ -70,39 +70,55 @@ struct ColumnGuess {
     /// The words of a command line; nil if no guess works.
     func flags() -> [String]? {
         guard let sources: [String: [Int]] = sources() else { return nil }
-        var trial: EventFile.Options = options
-        for name in Self.names where sources[name] == nil && options.constant(name) == nil {
-            guard let constant: EventConstant = try? EventConstant("\(name)=unknown") else {
-                continue
-            }
-            trial.constants.append(constant)
-        }
-        trial.derivesID = sources[EventParameter.uniqueID] == nil
-        trial.keepsOtherColumns = Set(sources.values.joined()).count < width
-        var words: [String] = trial.constants.flatMap { ["--set", "\($0.name)=\($0.value)"] }
-        if trial.derivesID { words.append("--derive-id") }
-        if trial.keepsOtherColumns { words.append("--other-to-notes") }
+        var trial: EventFile.Options = completed(sources)
         func found(_ names: String) -> TableColumns? {
             trial.columns = try? ColumnNames(names, options.parameters)
             guard trial.columns != nil,
-                let columns: TableColumns = try? TableColumns.find(sample, trial)
+                let columns: TableColumns = try? TableColumns.find(sample, trial),
+                columns.separator == separator, columns.layout.width == width
             else { return nil }
-            return columns.separator == separator ? columns : nil
+            // A column may get a parameter by its name alone.
+            let isUsable: Bool = columns.layout.fields.allSatisfy {
+                sources[$0.parameter.name] != nil || suits($0.columns[0], $0.parameter.name)
+            }
+            return isUsable ? columns : nil
         }
         if let header, let names: String = byName(sources, header),
             found(names)?.start == header.end
         {
-            return ["--columns", names] + words
+            return Self.words(names, trial)
         }
+        // Without its name, a token would be recorded like any other cell.
+        if keys.contains(EventParameter.token) { trial.keepsOtherColumns = false }
         let names: String = inOrder(sources)
         guard let start: Int = found(names)?.start else { return nil }
-        if let bodyStart, start < bodyStart {
-            words += ["--from-line", "\(sample.text.line(at: bodyStart))"]
+        guard let bodyStart, start < bodyStart else { return Self.words(names, trial) }
+        return Self.words(names, trial) + ["--from-line", "\(sample.text.line(at: bodyStart))"]
+    }
+
+    /// The user's options, with whatever the columns do not supply for every row.
+    private func completed(_ sources: [String: [Int]]) -> EventFile.Options {
+        func isLacking(_ name: String) -> Bool {
+            guard let column: Int = sources[name]?.first else { return true }
+            return rows.contains { $0[column].isEmpty }
         }
-        return ["--columns", names] + words
+        var completed: EventFile.Options = options
+        completed.constants += Self.names.filter { isLacking($0) && options.constant($0) == nil }
+            .compactMap { try? EventConstant("\($0)=unknown") }
+        completed.derivesID = isLacking(EventParameter.uniqueID)
+        completed.keepsOtherColumns = Set(sources.values.joined()).count < width
+        return completed
     }
 
     // MARK: Writing
+
+    private static func words(_ columns: String, _ options: EventFile.Options) -> [String] {
+        var words: [String] = ["--columns", columns]
+        words += options.constants.flatMap { ["--set", "\($0.name)=\($0.value)"] }
+        if options.derivesID { words.append("--derive-id") }
+        if options.keepsOtherColumns { words.append("--other-to-notes") }
+        return words
+    }
 
     /// nil if a column cannot be named.
     private func byName(_ sources: [String: [Int]], _ header: TableSample.Row) -> String? {
@@ -162,7 +178,7 @@ struct ColumnGuess {
             free.removeAll { $0 == column }
         }
         for name in [EventParameter.uniqueID] + Self.names {
-            take(name, stated(name).flatMap { timed.contains($0) ? nil : $0 })
+            take(name, stated(name).flatMap { !timed.contains($0) && suits($0, name) ? $0 : nil })
         }
         if !options.derivesID { take(EventParameter.uniqueID, id(among: free)) }
         let open: [String] = Self.names.filter { options.constant($0) == nil }
@@ -228,6 +244,16 @@ struct ColumnGuess {
                     Self.fits(cell) && cell.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7F }
                         && (header != nil || cell.contains { $0.isNumber })
                 }
+        }
+    }
+
+    /// Whether every cell of a column is empty, or a value for the parameter.
+    private func suits(_ column: Int, _ parameter: String) -> Bool {
+        rows.map { $0[column] }.allSatisfy { cell in
+            if cell.isEmpty || parameter == EventParameter.notes { return true }
+            if EventParameter.times.contains(parameter) { return Self.time(cell) != nil }
+            guard parameter == EventParameter.uniqueID else { return Self.fits(cell) }
+            return Self.fits(cell) && Self.time(cell) == nil && !cell.utf8.contains { $0 < 0x20 }
         }
     }
 

@@ -12,6 +12,7 @@ package struct EventParameter: Equatable, Sendable {
 
     static let uniqueID: String = "unique_id"
     static let notes: String = "notes"
+    static let token: String = "token"
     static let times: [String] = ["start_time", "stop_time"]
 
     package let name: String

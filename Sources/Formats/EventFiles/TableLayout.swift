@@ -113,7 +113,10 @@ struct TableLayout {
             }
         }
         fields.sort { $0.columns[0] < $1.columns[0] }
-        if options.keepsOtherColumns { members += unused.map(member) }
+        if options.keepsOtherColumns {
+            members += unused.filter { ColumnKey(names[$0]).text != EventParameter.token }.map(
+                member)
+        }
         members = Self.distinct(members)
         if options.derivesID {
             let columns: [Named] = names.indices.filter { !omitted.contains($0) }.map {

@@ -1,0 +1,121 @@
+import Bytes
+import Records
+import Testing
+
+@testable import EventFiles
+
+struct ColumnGuessTests {
+    private static let names: [String] = [
+        "ID", "Script", "Server", "File", "Start", "End", "Error", "Account", "token", "", "Text",
+        "session_view", "Log::Start, local (=UTC)", "it's $HOME", "unique_id", "start_time", "3",
+        "host_name", "notes", "日付", "a+b", "x\u{1B}[0m",
+    ]
+
+    private func failure(_ text: String, _ flags: [String] = []) -> UnreadableFile? {
+        do {
+            _ = try ImportedFile(text, flags)
+            return nil
+        } catch {
+            return error as? UnreadableFile
+        }
+    }
+
+    private func suggestion(_ text: String, _ flags: [String] = []) -> String? {
+        failure(text, flags)?.suggestion.joined(separator: " ")
+    }
+
+    @Test func `a header is matched by its names`() {
+        let text: String = """
+            PrimaryKey;Date;Time;End Time;Script Name;Log::File;Error
+            A1;24.11.2026;10:00;10:05;Import;Orders;0
+            A2;24.11.2026;11:00;;Import;Orders;301
+
+            """
+        #expect(
+            suggestion(text)
+                == "--columns unique_id=PrimaryKey,script_name=Script Name,file_name=File,"
+                + "start_time=Date+Time,stop_time=Date+End Time --set host_name=unknown "
+                + "--other-to-notes")
+        let flags: [String] = ["--columns", "host_name=File,notes=Eror", "--set", "file_name=f"]
+        #expect(failure(text, flags)?.description.hasPrefix("has no column Eror (found") == true)
+        #expect(suggestion(text, flags)?.contains("host_name=File,start_time") == true)
+        #expect(suggestion(text, flags)?.contains("--set file_name=f") == true)
+    }
+
+    @Test func `a file without a header is matched by its cells`() {
+        #expect(
+            suggestion("24-Nov-2026 10:00,Import,301\n")
+                == "--columns start_time,script_name, --set host_name=unknown "
+                + "--set file_name=unknown --derive-id --other-to-notes")
+        #expect(
+            suggestion(
+                "a1,s,F.fmp12,h,2026-11-24,2026-11-25\na2,s,F.fmp12,h,2026-11-24,\n")
+                == "--columns unique_id,script_name,file_name,host_name,start_time,stop_time")
+        #expect(suggestion("a,b,c\n") == "")
+    }
+
+    @Test(arguments: [
+        "2026-10-25 01:05:01.300 +0200\tInformation\t644\tfms1\tSchedule \"A\" completed.\n{x\n",
+        "cut\tline\r\n2026-11-03 01:00:00.010 -0500\tInformation\t94\tFMS2\tClient \"A\"\r\n",
+        "\u{FEFF}Timestamp\tError\tMessage\n",
+        "2026-10-25 01:05:01.250 +0200\t401\tSchedule \"A\" scripting error (401)\n",
+    ])
+    func `a log of FileMaker Server is left to the collector`(text: String) {
+        #expect(failure(text)?.description.contains("daybook collect filemaker") == true)
+        #expect(suggestion(text) == "")
+    }
+
+    /// The cell of a column of some kind. The first two kinds are times.
+    private func cell(kind: Int, row: Int, _ random: inout RandomSource) -> String {
+        switch kind {
+        case 0: "\(13 + row)/11/2026 10:0\(random.below(10))"
+        case 1: "November \(1 + row), 2026"
+        case 2: "1\(row):30"
+        case 3: "K-\(row)"
+        case 4: "\(random.below(3))"
+        case 5: random.choose(["", "Import", "a, \"b\"; c\nd"])
+        case 6: "1.23457E+11"
+        default: "Orders"
+        }
+    }
+
+    @Test(arguments: [false, true])
+    func `every suggestion reads every row`(hasHeader: Bool) throws {
+        var random: RandomSource = RandomSource(seed: 6)
+        var suggestionCount: Int = 0
+        for round in 0..<150 {
+            let width: Int = 1 + round % 30
+            let kinds: [Int] = random.shuffle(
+                [random.below(2)] + (1..<width).map { _ in random.below(8) })
+            let rows: [[String]] = (0...random.below(5)).map { row in
+                kinds.map { cell(kind: $0, row: row, &random) }
+            }
+            let header: [String] = kinds.map { _ in random.choose(Self.names) }
+            let text: String =
+                (random.below(5) == 0 ? "Report\n\n" : "")
+                + table(
+                    (hasHeader ? [header] : []) + rows, separator: random.choose([",", ";", "\t"]))
+            guard let flags: [String] = failure(text)?.suggestion else { continue }
+            suggestionCount += 1
+            let comment: Comment = "round \(round): \(flags) for \(text)"
+            try #require(!flags.isEmpty, comment)
+            #expect(!flags[1].contains("token") && !flags[1].contains("session_view"), comment)
+            let file: ImportedFile = try ImportedFile(text, flags)
+            #expect(file.faults == [] && file.events.count == rows.count, comment)
+            // A column of this name may repeat an id on purpose.
+            if !(hasHeader && header.contains("unique_id")) {
+                #expect(Set(file.ids).count == Set(rows).count, comment)
+            }
+            for event in file.events {
+                #expect(parameters.allSatisfy { !$0.isRequired || event[$0.name] != nil }, comment)
+                #expect(isTime(event["start_time"]) && !isTime(event["unique_id"]), comment)
+            }
+        }
+        #expect(suggestionCount > 140)
+    }
+
+    private func isTime(_ text: String?) -> Bool {
+        let bytes: [UInt8] = Array((text.flatMap { MonthDate.numeric($0) } ?? text ?? "").utf8)
+        return (try? WrittenTime(bytes.span, 0..<bytes.count)) != nil
+    }
+}
