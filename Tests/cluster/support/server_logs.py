@@ -106,6 +106,7 @@ class Plan:
     start: int = int(datetime.fromisoformat("2026-10-24T22:00:00Z").timestamp()) * SECOND
     duration: int = 6 * HOUR
     schedules: int = 20
+    odd_names: tuple[str, ...] = ODD_NAMES
     period_minutes: tuple[int, ...] = (5, 10, 15, 30, 60)
     # People at work: each connects, and performs scripts on the server.
     clients: int = 2
@@ -140,7 +141,7 @@ class Simulation:
         return outages
 
     def draw_schedules(self) -> list[Schedule]:
-        names = self.random.sample(ODD_NAMES, len(ODD_NAMES))
+        names = self.random.sample(self.plan.odd_names, len(self.plan.odd_names))
         schedules: list[Schedule] = []
         for number in range(self.plan.schedules):
             name = names.pop() if names and number % 3 else f"Job {number}"
@@ -317,4 +318,8 @@ def simulate(plan: Plan) -> tuple[list[Line], list[Run]]:
     """All lines, and all runs by their start."""
     runs: list[Run] = []
     lines = list(Simulation(plan, runs.append).lines())
+    # A run that was aborted before its script began has the names that the schedule shows later.
+    names = {run.schedule: (run.script, run.file) for run in runs if run.schedule and run.script}
+    for run in runs:
+        run.script, run.file = names.get(run.schedule or "", (run.script, run.file))
     return lines, sorted(runs, key=lambda run: run.start)

@@ -1,0 +1,254 @@
+"""Runs `daybook collect filemaker`, and compares the runs that it finds with the expected ones."""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import math
+import os
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from datetime import UTC, datetime
+from pathlib import Path
+from typing import Any
+from unittest import mock
+
+from support.harness import BINARY, ROOT, Daybook, until
+from support.log_folders import SAMPLES
+from support.server_logs import Run
+from support.single_server import Server, serving
+from support.wire import equal, holds, replay
+
+sys.path.insert(0, str(Path(ROOT) / "cluster" / "drill"))
+from faults import CLOCK, Faults, compile_shim
+
+Row = dict[str, Any]
+# What is compared of a run. A member that is None is left out.
+Facts = dict[str, object]
+
+TIMEOUT = 120
+APPLICATION = "planox2"
+DEFAULT_FILE = "FileMaker Server"
+IGNORED_CODES = (101, 401)
+PERMISSIONS = ("audit_events_fmp/create", "audit_events_fmp/read", "events/suppress_alerts")
+# The lines 126 of the sample `linux`, in UTC. The offset on such a line is not always that of the due time.
+ANNOUNCED = {
+    "Backup": "2026-10-25T23:00:00Z",
+    "Nightly import": "2026-10-26T00:00:00Z",
+    "Poll shop": "2026-10-25T03:05:00Z",
+    "Mahnläufe": "2026-10-26T01:50:00Z",
+}
+
+
+@dataclass
+class Result:
+    code: int
+    output: str
+    errors: str
+
+    @property
+    def rows(self) -> list[Row]:
+        return [json.loads(line) for line in self.output.split("\n") if line]
+
+    def expect(self, code: int = 0) -> Result:
+        equal(self.code, code, f"the exit code ({self.errors[-600:]})")
+        return self
+
+
+def collect(folder: Path, *flags: str, environment: dict[str, str] | None = None) -> Result:
+    done = subprocess.run(
+        [BINARY, "collect", "filemaker", folder, *flags],
+        env={"PATH": os.environ["PATH"], **(environment or {})},
+        stdin=subprocess.DEVNULL,
+        capture_output=True,
+        timeout=TIMEOUT,
+        check=False,
+    )
+    return Result(done.returncode, done.stdout.decode(), done.stderr.decode())
+
+
+def dry_run(folder: Path, *flags: str) -> list[Row]:
+    return collect(folder, "--dry-run", "--json", *flags).expect().rows
+
+
+class Site:
+    """A server with one monitor over all scripts, and collectors for it. All have the same clock."""
+
+    def __init__(self, server: Server, directory: Path, clock: Faults, variables: dict[str, str]) -> None:
+        self.server = server
+        self.directory = directory
+        self.clock = clock
+        self.clock_variables = variables
+        self.environment = variables | {
+            "DAYBOOK_TO": f"http://127.0.0.1:{server.port}",
+            "DAYBOOK_TOKEN_FILE": self.make_token("collector", PERMISSIONS),
+        }
+
+    def administer(self, *words: str) -> str:
+        environment = {
+            "DAYBOOK_TO": f"http://127.0.0.1:{self.server.port}",
+            "DAYBOOK_TOKEN": self.server.token,
+        }
+        done = subprocess.run(
+            [BINARY, *words], env=environment, capture_output=True, text=True, timeout=TIMEOUT, check=False
+        )
+        equal(done.returncode, 0, f"the exit code of {words} ({done.stderr})")
+        return done.stdout
+
+    def make_token(self, name: str, permissions: Sequence[str]) -> str:
+        path = str(self.directory / f"{name}.token")
+        flags = [word for permission in permissions for word in ("--permission", permission)]
+        self.administer(
+            "token", "create", "--application", APPLICATION, "--name", name, "--out", path, *flags
+        )
+        return path
+
+    def advance_clock(self, seconds: int) -> None:
+        self.clock.clock(self.clock.get(CLOCK) // 10**9 + seconds)
+
+    def stop_server(self) -> None:
+        self.server.process.end(signal.SIGKILL)
+
+    def start_server(self) -> None:
+        with mock.patch.dict(os.environ, self.clock_variables):
+            self.server.start()
+
+    def collect(self, folder: Path, *flags: str) -> Result:
+        return collect(folder, "--json", *flags, environment=self.environment)
+
+    def follow(self, folder: Path, *flags: str) -> Daybook:
+        return Daybook("collect", "filemaker", str(folder), "--follow", *flags, environment=self.environment)
+
+    def revisions(self, host: str) -> list[Row]:
+        return list(replay(self.server.port, self.server.token, f"host_name={host}"))
+
+    def runs(self, host: str) -> list[Row]:
+        """The newest revision of each."""
+        return list({row["unique_id"]: row for row in self.revisions(host)}.values())
+
+    def until_recorded(self, host: str, expected: Sequence[Facts], collector: Daybook) -> None:
+        def is_over() -> bool:
+            return collector.process.poll() is not None or not differences(self.runs(host), expected)
+
+        with contextlib.suppress(AssertionError):
+            until(is_over, 60, "the runs are recorded", 0.1)
+        equal(collector.process.poll(), None, f"the collector's exit code ({collector.said()[-600:]})")
+        compare(self.runs(host), expected, f"the runs of {host}")
+
+
+@contextlib.contextmanager
+def site_at(moment: str, *flags: str) -> Iterator[Site]:
+    with tempfile.TemporaryDirectory(prefix="daybook-") as directory:
+        clock = Faults(f"{directory}/clock")
+        # Monitors report no missed run in the first 5 minutes of a server.
+        clock.clock(math.ceil(milliseconds(moment) / 1000 - time.time()) - 600)
+        environment = clock.environment(compile_shim(directory))
+        with contextlib.ExitStack() as stack:
+            with mock.patch.dict(os.environ, environment):
+                server = stack.enter_context(serving(*flags))
+            site = Site(server, Path(directory), clock, environment)
+            site.administer("monitor", "create", "everything", "--all-scripts")
+            until(lambda: "evaluating monitors" in server.process.said(), TIMEOUT, "monitors are evaluated")
+            site.advance_clock(600)
+            yield site
+
+
+def milliseconds(text: str) -> int:
+    return round(datetime.fromisoformat(text).timestamp() * 1000)
+
+
+def time_text(moment: int | str | None) -> str | None:
+    if moment is None:
+        return None
+    seconds = (milliseconds(moment) if isinstance(moment, str) else moment) / 1000
+    return datetime.fromtimestamp(seconds, UTC).isoformat(timespec="milliseconds")
+
+
+def note_of(row: Row) -> Row:
+    equal(len(row["notes"]), 1, "the number of notes")
+    return dict(row["notes"][0])
+
+
+def found_facts(row: Row) -> Facts:
+    note, steps = note_of(row), Counter[int]()
+    for step in note.get("steps", []):
+        steps[step["code"]] += step["count"]
+    facts = {name: note.get(name) for name in ("schedule", "outcome", "ending", "last_code", "started_by")}
+    facts |= {
+        "host": row["host_name"],
+        "script": row["script_name"],
+        "file": row["file_name"],
+        "start": time_text(row["start_time"]),
+        "stop": time_text(row.get("stop_time")),
+        "abort_id": note.get("message_id") if note.get("ending") == "aborted" else None,
+        "steps": dict(steps) or None,
+        "over_limit": note.get("over_limit") or None,
+    }
+    return {name: value for name, value in facts.items() if value is not None}
+
+
+def expected_facts(run: Run) -> Facts:
+    has_failed = run.ending in ("aborted", "lost") or run.last_code not in (None, *IGNORED_CODES)
+    is_running = run.ending == "running"
+    facts: Facts = {
+        "schedule": run.schedule,
+        "outcome": None if is_running else "failed" if has_failed else "ok",
+        "ending": None if is_running else run.ending,
+        "last_code": run.last_code,
+        "started_by": run.started_by,
+        "host": run.host,
+        "script": run.script or run.schedule,
+        "file": run.file or DEFAULT_FILE,
+        "start": time_text(run.start),
+        "stop": time_text(run.stop),
+        "abort_id": run.abort_id,
+        "steps": dict(run.step_codes) or None,
+        "over_limit": run.over_limit or None,
+    }
+    return {name: value for name, value in facts.items() if value is not None}
+
+
+def sample_facts(sample: str, host: str | None = None) -> list[Facts]:
+    """The runs of a sample's expected.ndjson, which are model-labelled."""
+    runs = []
+    for case in map(json.loads, (SAMPLES / sample / "expected.ndjson").read_text().splitlines()):
+        if case["outcome"] == "missed":
+            continue
+        # The sample has no Access.log, but a step error names this schedule's file.
+        file = "Stock" if (sample, case["schedule"]) == ("windows", "Sync") else case["file"]
+        run = Run(host or case["host"], case["schedule"], case["script"], file, milliseconds(case["start"]))
+        run.stop = case["stop"] and milliseconds(case["stop"])
+        run.ending, run.abort_id, run.last_code = case["outcome"], case.get("id"), case.get("last_error")
+        run.step_codes = Counter({int(code): count for code, count in case.get("step_errors", {}).items()})
+        run.over_limit, run.started_by = case.get("over_limit", False), case.get("by")
+        runs.append(expected_facts(run))
+    return runs
+
+
+def differences(rows: Sequence[Row], expected: Sequence[Facts]) -> list[str]:
+    def key(facts: Facts) -> tuple[str, str]:
+        return str(facts["start"]), str(facts.get("schedule") or facts["script"])
+
+    found, wanted = ({key(facts): facts for facts in each} for each in (map(found_facts, rows), expected))
+    lines = [f"{len(rows)} runs for {len(found)} starts"] if len(rows) != len(found) else []
+    for name in sorted(found.keys() | wanted.keys()):
+        if name not in found or name not in wanted:
+            lines.append(f"{name}: {'missing' if name in wanted else 'unexpected'}")
+            continue
+        lines += [
+            f"{name}: {member} is {found[name].get(member)!r}, not {wanted[name].get(member)!r}"
+            for member in sorted(found[name].keys() | wanted[name].keys())
+            if found[name].get(member) != wanted[name].get(member)
+        ]
+    return lines
+
+
+def compare(rows: Sequence[Row], expected: Sequence[Facts], what: str) -> None:
+    lines = differences(rows, expected)
+    holds(not lines, f"{what}: {len(lines)} differences in {len(expected)} runs\n" + "\n".join(lines[:8]))
