@@ -275,7 +275,7 @@ def main() -> int:
         check_suggestions(suite, box)
     with Sandbox() as box, box.serving(box.root / "data"):
         check_exports(suite, box)
-    return suite.finish()
+    return int(suite.finish())
 
 
 if __name__ == "__main__":
