@@ -11,6 +11,7 @@ import Records
 enum Target: String, CaseIterable {
     case http, json, base64, time, cron, frames, gateway, queries, language, columns
     case export, tar, proof, line, removal
+    case table, logs, state
 
     @MainActor private static let proofs: ProofTrial = ProofTrial()
     @MainActor private static let block: BlockTrial? = try? BlockTrial(seed: 2, count: 20)
@@ -26,6 +27,9 @@ enum Target: String, CaseIterable {
         case .gateway: MainActor.assumeIsolated { GatewayTarget.run(input) }
         case .queries: MainActor.assumeIsolated { QueryTarget.run(input) }
         case .language: LanguageTrial.run(input)
+        case .table: TableTrial.run(input, &random)
+        case .logs: LogTrial.logs(input, &random)
+        case .state: LogTrial.state(input)
         case .columns:
             MainActor.assumeIsolated {
                 precondition(Self.block?.readForged(input) != nil, "no block to forge")

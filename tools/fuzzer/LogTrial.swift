@@ -1,0 +1,1 @@
+../../Tests/FileMakerLogsTests/LogTrial.swift

@@ -1,0 +1,1 @@
+../../Tests/EventFilesTests/TableTrial.swift
