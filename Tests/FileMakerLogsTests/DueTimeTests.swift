@@ -85,6 +85,17 @@ import Testing
         #expect(dues == ["2026-10-25T02:05:00.000Z", "2026-10-25T03:05:00.000Z"])
     }
 
+    @Test func `without a zone, a due time in the repeated hour is after its line`() throws {
+        var logs: Logs = Logs(hoursAhead: 2)
+        logs.start(Self.clockChange - 300, "A")
+        logs.complete(Self.clockChange - 299, "A", due: "10/25/2026 02:05 AM")
+        logs.hoursAhead = 1
+        logs.start(Self.clockChange + 60, "B")
+        logs.complete(Self.clockChange + 61, "B", due: "10/25/2026 02:30 AM")
+        let dues: [String?] = try logs.read().runs.map { $0["next_due"] }
+        #expect(dues == ["2026-10-25T01:05:00.000Z", "2026-10-25T01:30:00.000Z"])
+    }
+
     @Test func `a run by hand keeps the due time, and the run that was due does not`() throws {
         var logs: Logs = Logs()
         logs.schedule(0, 126, "A", "scheduled for \(Logs.due(3_600))")

@@ -78,6 +78,13 @@ import Testing
         #expect(report.lines.refusedLines.map(\.number) == [4, 6, 7, 8, 9, 10])
     }
 
+    @Test func `a message has a limited number of further lines`() throws {
+        var logs: Logs = Logs()
+        logs.line(0, 496, "Message sent:")
+        logs.append(String(repeating: "more\n", count: CollectLimits.continuationLines + 3))
+        #expect(try logs.read().report.lines.notUnderstood == 3)
+    }
+
     @Test(arguments: ["“|”", "„|“", "« | »", "«\u{A0}|\u{A0}»", "「|」", "\"|\""])
     func `other languages are read by their ids`(marks: String) throws {
         let pair: [Substring] = marks.split(separator: "|")

@@ -2,6 +2,8 @@
 package enum CollectLimits {
     /// Bytes of a line, or code units in UTF-16. A longer line is counted and skipped.
     package static let lineBytes: Int = 64 * 1_024
+    /// Lines without a time that continue one message. Further ones are not understood.
+    package static let continuationLines: Int = 50
     /// Schedules that are remembered. Beyond it, the quarter that was idle longest is forgotten.
     package static let schedules: Int = 10_000
     /// Open sessions of Perform Script on Server. Beyond it, the oldest quarter is forgotten.

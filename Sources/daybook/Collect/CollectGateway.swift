@@ -1,3 +1,4 @@
+import Bytes
 import HTTPWire
 import Linux
 
@@ -12,9 +13,19 @@ final class CollectGateway {
     /// The gateway serves another log than earlier requests went to.
     struct OtherLog: Error {}
 
-    struct Response {
+    struct Response: Sendable {
         let head: HTTPResponseHead
         let body: [UInt8]
+
+        var lines: [[UInt8]] {
+            var (lines, start): ([[UInt8]], Int) = ([], 0)
+            while start < body.count {
+                let end: Int = body.span.lineFeed(from: start, end: body.count)
+                lines.append(Array(body[start..<end]))
+                start = end + 1
+            }
+            return lines
+        }
 
         /// nil for a success.
         var refusal: ServiceRefusal? { head.status == 200 ? nil : ServiceRefusal(head, body) }
@@ -35,6 +46,21 @@ final class CollectGateway {
         }
         self.waitSeconds = stop == nil ? waitSeconds : Self.endlessSeconds
         self.stop = stop
+    }
+
+    /// Makes one attempt on a thread and connection of its own. Its result is nil unless it succeeds.
+    func begin(_ request: HTTPRequest) throws -> BackgroundTask<Response?> {
+        let (template, stop): (HTTPClient.Template, StopRequest?) = (client.template, stop)
+        return try BackgroundTask(name: "post") {
+            func attempt(_ cancellation: borrowing Wakeup) throws -> Response? {
+                let client: HTTPClient = try HTTPClient(template, cancellation: cancellation)
+                let head: HTTPResponseHead = try client.send(request)
+                guard head.status == 200 else { return nil }
+                return Response(head: head, body: try client.collectBody(limit: Self.responseLimit))
+            }
+            if let stop { return try? attempt(stop.wakeup) }
+            return try? attempt(try Wakeup())
+        }
     }
 
     /// The first response that is not transient. Call `noteProgress` once it has proved useful.

@@ -27,9 +27,19 @@ struct RunPoster {
     typealias Results = [(post: RunPost, result: Result)]
     private typealias Line = (post: RunPost, bytes: [UInt8])
 
+    /// A batch whose first attempt is under way.
+    private struct Flight {
+        let lines: [Line]
+        let suppressesAlerts: Bool
+        let task: BackgroundTask<CollectGateway.Response?>
+    }
+
     private let gateway: CollectGateway
     private let options: CollectOptions
-    private var batch: [Line] = []
+    /// The batch that is being filled: runs to post without alerts, and the others.
+    private var history: [Line] = []
+    private var recent: [Line] = []
+    private var flight: Flight?
     private var byteCount: Int = 0
     /// nil until the gateway has been asked.
     private var canSuppressAlerts: Bool?
@@ -39,25 +49,55 @@ struct RunPoster {
         self.options = options
     }
 
-    /// Returns the results of the batch if the post has filled it.
+    /// Returns the results of the previous batch if the post fills one.
     mutating func add(_ post: RunPost) throws -> Results {
         let bytes: [UInt8] = post.line
-        batch.append((post, bytes))
+        let limit: Int64 = Clock.wallMicroseconds() - Self.historyMicroseconds
+        if post.event.hasEnded(beforeMicroseconds: limit) {
+            history.append((post, bytes))
+        } else {
+            recent.append((post, bytes))
+        }
         byteCount += bytes.count
-        return batch.count < Self.batchEvents && byteCount < Self.batchBytes ? [] : try flush()
+        guard history.count + recent.count >= Self.batchEvents || byteCount >= Self.batchBytes
+        else {
+            return []
+        }
+        guard history.isEmpty || recent.isEmpty else { return try flush() }
+        // The gateway records this batch while the next one is read.
+        let results: Results = try finishFlight()
+        let suppressesAlerts: Bool = try !history.isEmpty && maySuppressAlerts()
+        let lines: [Line] = history.isEmpty ? recent : history
+        discard()
+        flight = Flight(
+            lines: lines, suppressesAlerts: suppressesAlerts,
+            task: try gateway.begin(Self.request(lines, suppressesAlerts)))
+        return results
     }
 
-    mutating func discard() { (batch, byteCount) = ([], 0) }
+    /// Forgets the posts without a result.
+    mutating func discard() {
+        _ = flight.take()?.task.result()
+        (history, recent, byteCount) = ([], [], 0)
+    }
 
     mutating func flush() throws -> Results {
-        let lines: [Line] = batch
+        var results: Results = try finishFlight()
+        let (old, new): ([Line], [Line]) = (history, recent)
         discard()
-        let limit: Int64 = Clock.wallMicroseconds() - Self.historyMicroseconds
-        let old: [Line] = lines.filter { $0.post.event.hasEnded(beforeMicroseconds: limit) }
-        let new: [Line] = lines.filter { !$0.post.event.hasEnded(beforeMicroseconds: limit) }
-        if !old.isEmpty, canSuppressAlerts == nil { canSuppressAlerts = try askToSuppressAlerts() }
-        return try record(old, suppressesAlerts: canSuppressAlerts == true)
-            + record(new, suppressesAlerts: false)
+        if !old.isEmpty { results += try record(old, suppressesAlerts: try maySuppressAlerts()) }
+        return results + (try record(new, suppressesAlerts: false))
+    }
+
+    private mutating func finishFlight() throws -> Results {
+        guard let flight = flight.take() else { return [] }
+        return try record(
+            flight.lines, suppressesAlerts: flight.suppressesAlerts, sent: flight.task.result())
+    }
+
+    private mutating func maySuppressAlerts() throws -> Bool {
+        if canSuppressAlerts == nil { canSuppressAlerts = try askToSuppressAlerts() }
+        return canSuppressAlerts == true
     }
 
     private func askToSuppressAlerts() throws -> Bool {
@@ -72,12 +112,17 @@ struct RunPoster {
         return false
     }
 
-    private mutating func record(_ lines: [Line], suppressesAlerts: Bool) throws -> Results {
+    /// `sent`: the response, if these lines have just been posted.
+    private mutating func record(
+        _ lines: [Line], suppressesAlerts: Bool, sent: CollectGateway.Response? = nil
+    ) throws -> Results {
+        var sent: CollectGateway.Response? = sent
         var results: Results = []
         var pending: [Line] = lines
         for _ in 0..<Self.mergeLimit where !pending.isEmpty {
             let isSuppressed: Bool = suppressesAlerts && canSuppressAlerts == true
-            let conflicts: [RunPost] = try send(pending, isSuppressed, results: &results)
+            let conflicts: [RunPost] = try send(
+                pending, isSuppressed, sent: sent.take(), results: &results)
             pending = try conflicts.compactMap { post in
                 try merge(post, results: &results).map { ($0, $0.line) }
             }
@@ -87,11 +132,13 @@ struct RunPoster {
 
     /// Posts until every line has a result or a conflict. Returns the conflicts.
     private mutating func send(
-        _ lines: [Line], _ suppressesAlerts: Bool, results: inout Results
+        _ lines: [Line], _ suppressesAlerts: Bool, sent: CollectGateway.Response?,
+        results: inout Results
     ) throws -> [RunPost] {
+        var sent: CollectGateway.Response? = sent
         var (pending, conflicts): ([Line], [RunPost]) = (lines, [])
         while !pending.isEmpty {
-            let answers: [[UInt8]] = try post(pending, suppressesAlerts)
+            let answers: [[UInt8]] = try (sent.take() ?? post(pending, suppressesAlerts)).lines
             var (again, reason): ([Line], String) = ([], "the response lacks some events")
             for (line, bytes) in zip(pending, answers) {
                 switch LineAnswer(bytes) {
@@ -118,18 +165,21 @@ struct RunPoster {
         return conflicts
     }
 
-    /// The lines of the response.
-    private mutating func post(_ lines: [Line], _ suppressesAlerts: Bool) throws -> [[UInt8]] {
+    private static func request(_ lines: [Line], _ suppressesAlerts: Bool) -> HTTPRequest {
         var body: [UInt8] = []
         for line in lines {
             body.append(contentsOf: line.bytes)
             body.append(0x0A)
         }
+        return .events("/v1/events", body: body, dateOrder: nil, suppressesAlerts: suppressesAlerts)
+    }
+
+    private mutating func post(_ lines: [Line], _ suppressesAlerts: Bool) throws
+        -> CollectGateway.Response
+    {
         let response: CollectGateway.Response = try gateway.exchange(
-            .events("/v1/events", body: body, dateOrder: nil, suppressesAlerts: suppressesAlerts))
-        guard let refusal = response.refusal else {
-            return response.body.split(separator: 0x0A).map(Array.init)
-        }
+            Self.request(lines, suppressesAlerts))
+        guard let refusal = response.refusal else { return response }
         // The permission may have been taken away since it was asked for.
         if suppressesAlerts, refusal.code == 403 {
             canSuppressAlerts = try askToSuppressAlerts()

@@ -59,7 +59,7 @@ final class EntryStream {
             report.lines += 1
             report.tooLong += 1
             refuse(nil, "longer than \(CollectLimits.lineBytes / 1_024) KiB")
-            part?.cursor.mayContinue = false
+            part?.cursor.continuationsLeft = 0
             return true
         }
         read(LogLine(bytes, range))
@@ -96,12 +96,12 @@ final class EntryStream {
             entry.followsJump || lastTime == nil || time.offset != position.offset
         (lastTime, position.offset) = (time.time, time.offset)
         part?.cursor.lastTime = time.time
+        part?.cursor.continuationsLeft = CollectLimits.continuationLines
         if case .understood = result {
-            part?.cursor.mayContinue = entry.id == MessageID.stepError
+            if entry.id != MessageID.stepError { part?.cursor.continuationsLeft = 0 }
             if !line.isUnicode { report.notUnicode += 1 }
             return append(entry)
         }
-        part?.cursor.mayContinue = true
         if case .notUnderstood(let reason) = result { refuse(line, reason) }
         entry.id = MessageID.other
         if changesClock { append(entry) }
@@ -112,7 +112,10 @@ final class EntryStream {
         let resemblesEntry: Bool = line.resemblesEntry(of: plan.log)
         if reader?.lineNumber == 1, resemblesEntry, !line.text.startsWithDigit { return }
         report.lines += 1
-        if !resemblesEntry, part?.cursor.mayContinue == true { return }
+        if !resemblesEntry, part?.cursor.continuationsLeft ?? 0 > 0 {
+            part?.cursor.continuationsLeft -= 1
+            return
+        }
         refuse(line, "does not begin with a time such as 2026-10-25 02:50:00.015 +0200")
     }
 

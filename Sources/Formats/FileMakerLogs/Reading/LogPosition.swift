@@ -11,8 +11,8 @@ struct FileCursor {
     /// The times of its first line, and of the last one that was read.
     var firstTime: Int?
     var lastTime: Int?
-    /// Whether a line without a time may continue the last message.
-    var mayContinue: Bool = false
+    /// How many lines without a time may still continue the last message.
+    var continuationsLeft: Int = 0
 
     func matches(_ file: LogFile) throws -> Bool {
         try file.size >= position.offset && checksum(of: file) == checksum
@@ -62,7 +62,7 @@ extension FileCursor: StateValue {
         coder.code(&checksum)
         coder.code(&firstTime)
         coder.code(&lastTime)
-        coder.code(&mayContinue)
+        coder.code(count: &continuationsLeft)
     }
 }
 

@@ -176,9 +176,12 @@ struct RunAssembler {
         guard schedules[last].run != nil else { return }
         var earliest: (time: Int, due: Announcement)?
         for other in group {
-            guard let due = schedules[other].announcement,
-                let time = clock.moment(of: due, options)?.time ?? (other == last ? .max : nil),
-                time > start, time <= earliest?.time ?? .max
+            guard let due = schedules[other].announcement else { continue }
+            let ahead: Int? = clock.moment(of: due, options).flatMap {
+                $0.time > start ? $0.time : nil
+            }
+            // Its own stays even without a moment: later lines may show the date order or a clock change.
+            guard let time = ahead ?? (other == last ? .max : nil), time <= earliest?.time ?? .max
             else { continue }
             earliest = (time, due)
         }

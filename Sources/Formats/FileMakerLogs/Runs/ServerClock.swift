@@ -91,6 +91,7 @@ struct ServerClock {
         var best: (distance: Int, time: Int) = (.max, local - announcement.offset * 1_000)
         for stretch in stretches {
             let time: Int = local - stretch.offset * 1_000
+            guard time > announcement.time else { continue }
             let distance: Int = max(stretch.first - time, time - stretch.last, 0)
             if (distance, -time) < (best.distance, -best.time) { best = (distance, time) }
         }

@@ -1,5 +1,6 @@
 import Bytes
 import Crypto
+import JSON
 
 /// One revision to post.
 package struct RunPost: Sendable {
@@ -15,7 +16,13 @@ package struct RunPost: Sendable {
 
     /// The line of a bulk post, without its line feed.
     package var line: [UInt8] {
-        content.dropLast() + Array(",\"expected_revision\":\(expectedRevision)}".utf8)
+        var line: [UInt8] = []
+        line.reserveCapacity(content.count + 48)
+        line.append(contentsOf: content[..<(content.count - 1)])
+        JSONWriter.appendRaw(",\"expected_revision\":", to: &line)
+        JSONWriter.append(Int64(expectedRevision), to: &line)
+        line.append(UInt8(ascii: "}"))
+        return line
     }
 
     /// What to post after a conflict with the recorded `row`, and whether that differs from the row.
