@@ -26,6 +26,7 @@ from support.collecting import (
     dry_run,
     expected_facts,
     found_facts,
+    note_of,
     sample_facts,
     site_at,
 )
@@ -79,12 +80,15 @@ class Case:
                 equal(self.site.collect(self.folder, *flags).expect().rows[0]["refused"], 0, "refused")
 
     @contextlib.contextmanager
-    def unchanged(self, what: str) -> Iterator[None]:
+    def unchanged(self, what: str, may_add_due: bool = False) -> Iterator[None]:
         before = self.site.revisions(self.host)
         yield
-        if added := self.site.revisions(self.host)[len(before) :]:
-            old = [row["notes"] for row in before if row["unique_id"] == added[0]["unique_id"]]
-            raise AssertionError(f"{what} appends {len(added)} revisions:\n{old[-1:]}\n{added[0]['notes']}")
+        newest = {row["unique_id"]: row for row in before}
+        for row in self.site.revisions(self.host)[len(before) :]:
+            old, note = newest.get(row["unique_id"]), note_of(row)
+            message = f"{what} appends {note} to {old and note_of(old)}"
+            holds(may_add_due and note.pop("next_due", None), message)
+            holds(old and (found_facts(old), note_of(old)) == (found_facts(row), note), message)
 
     def stop_and_verify(self, collector: Daybook) -> None:
         self.site.until_recorded(self.host, self.expected, collector)
@@ -150,15 +154,16 @@ def check_fewer_files(site: Site, rng: random.Random) -> None:
     case = Case(site, "simulation", rng, keeps_state=False)
     apply(case.folder, case.writes)
     case.read(is_complete=True)
+    # A read that does not see that two schedules share a script may add the due time that a line states.
     for missing in ("Access*", "scriptEvent*", "[As]*", "*-old.log", "Event.log", "Access.log", "Event*"):
         fewer = Path(shutil.copytree(case.folder, case.folder.parent / "fewer"))
         for file in fewer.glob(missing):
             file.unlink()
-        with case.unchanged(f"a read without {missing}"):
+        with case.unchanged(f"a read without {missing}", may_add_due=True):
             holds(site.collect(fewer).code in (0, 1), f"the exit code without {missing}")
         shutil.rmtree(fewer)
     for part in cut(case.writes, 4, rng)[:-1]:
-        with case.unchanged("a read of an older copy"):
+        with case.unchanged("a read of an older copy", may_add_due=True):
             site.collect(apply(case.folder.parent / "older copy", part))
 
 
@@ -190,6 +195,26 @@ def check_many_rotations(site: Site, is_following: bool, rng: random.Random) -> 
             apply(unrotated, [write for write in part if write.content])
             site.until_recorded(case.host, [found_facts(row) for row in dry_run(unrotated)], collector)
     case.verify()
+
+
+def check_many_runs(site: Site, rng: random.Random) -> None:
+    """A first read of several batches, which is killed after one."""
+    plan = Plan(rng.randrange(10**6), "busy", duration=8 * HOUR, period_minutes=(1,))
+    lines, runs = simulate(plan)
+    holds(len(runs) > 5000, f"only {len(runs)} runs")
+    folder = site.directory / "busy"
+    folder.mkdir()
+    for log in LOGS:
+        (folder / f"{log}.log").write_bytes(
+            "".join(f"{line.text}\n" for line in lines if line.log == log).encode()
+        )
+    state = ("--state", str(site.directory / "busy.state"))
+    with site.follow(folder, *state) as collector:
+        first = "/v1/events?host_name=busy&newest=1"
+        until(lambda: site.server.ask("GET", first).body, 60, "the first batch")
+        collector.process.kill()
+    site.collect(folder, *state).expect()
+    compare(site.revisions("busy"), [expected_facts(run) for run in runs], "the revisions")
 
 
 def check_outage(site: Site, rng: random.Random) -> None:
@@ -267,6 +292,9 @@ def run_round(suite: Suite, site: Site, seed: int) -> None:
         "more files complete the runs": partial(check_more_files, site),
         "the state carries runs through many rotations": partial(check_many_rotations, site, False),
         "--follow carries runs through many rotations": partial(check_many_rotations, site, True),
+        "thousands of runs are each recorded once, although the collector is killed": partial(
+            check_many_runs, site
+        ),
         "a damaged state is reported": partial(check_damaged_state, site),
         "the command of the systemd unit records runs, and ends cleanly": partial(check_unit, site),
     }
