@@ -65,6 +65,17 @@ struct ColumnGuessTests {
         #expect(suggestion(text) == "")
     }
 
+    @Test(arguments: [
+        "sequence,revision,recorded_at_utc,unique_id,leaf_hash\n0,1,2026-11-24 03:11,a,00\n",
+        "unique_id,script_name,notes2b,2026-11-24\n",
+        "a,b,c\nx,s,2026-11-24\nunique_id,script_name,start_time\n",
+    ])
+    func `nothing is suggested for a damaged export, or where a header would hide rows`(
+        text: String
+    ) {
+        #expect(suggestion(text) == "")
+    }
+
     /// The cell of a column of some kind. The first two kinds are times.
     private func cell(kind: Int, row: Int, _ random: inout RandomSource) -> String {
         switch kind {

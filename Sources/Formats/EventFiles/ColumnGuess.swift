@@ -32,6 +32,8 @@ struct ColumnGuess {
     let header: TableSample.Row?
     /// The offset after the rows above the first one with a date; nil if there are none.
     private let bodyStart: Int?
+    /// The offset at which the first row with a date can begin.
+    private let firstRowStart: Int
     private let rows: [[String]]
     private let keys: [String]
     private var width: Int { rows[0].count }
@@ -63,19 +65,28 @@ struct ColumnGuess {
             && zip(above?.cells ?? [], rows[0]).contains { !$0.isEmpty && $0 == $1 }
         let header: TableSample.Row? = above?.cells.count == best.width && !isData ? above : nil
         self.header = header
+        firstRowStart = above?.end ?? sample.start
         bodyStart = isData ? nil : above?.end
         keys = header?.cells.map { ColumnKey($0).text } ?? Array(repeating: "", count: best.width)
     }
 
     /// The words of a command line; nil if no guess works.
     func flags() -> [String]? {
-        guard let sources: [String: [Int]] = sources() else { return nil }
+        // The columns of an export have their meanings; a missing one cannot be guessed.
+        func isExport(_ names: [String]) -> Bool {
+            ExportRows(header: names, isResumed: false) != nil
+        }
+        guard !isExport(header?.cells ?? []), let sources: [String: [Int]] = sources() else {
+            return nil
+        }
         var trial: EventFile.Options = completed(sources)
         func found(_ names: String) -> TableColumns? {
             trial.columns = try? ColumnNames(names, options.parameters)
             guard trial.columns != nil,
                 let columns: TableColumns = try? TableColumns.find(sample, trial),
-                columns.separator == separator, columns.layout.width == width
+                columns.separator == separator, columns.layout.width == width,
+                columns.start <= firstRowStart,
+                !isExport(columns.names)
             else { return nil }
             // A column may get a parameter by its name alone.
             let isUsable: Bool = columns.layout.fields.allSatisfy {
