@@ -63,6 +63,7 @@ def good_arguments(box):
     root, member = box.root, f"1=127.0.0.1:{box.port + 1}"
     return {
         "append": ([root / "events.ndjson"], {}),
+        "run": (["true"], {"--script": "job", "--spool": root / "spool"}),
         "history": (["run"], {}),
         "search": (["Nightly"], {}),
         "report": (["scripts"], {}),
