@@ -30,6 +30,8 @@ TOKEN_TEXT = "PASTE-TOKEN-HERE"
 # unlikely to have.
 FIRST_ID = 9001
 DATA_TYPES = {"text": "Text", "number": "Number", "timestamp": "TimeStamp"}
+# FileMaker is reported to read a window's style from these bits alone.
+WINDOW_STYLES = {"Document": 1076299266, "Card": 3222339600}
 ASCII_OPERATORS = {"≠": "<>", "≤": "<=", "≥": ">="}
 # Text that would end a loader's quoted XML, or that would be taken for a marker of its template.
 RESERVED = re.compile(r"^\s*['‘’‚‛]@|DAYBOOK_XML|@TABLE@|@SCRIPTS@", re.MULTILINE)
@@ -153,13 +155,14 @@ def insert_from_url(options: Options) -> Lines:
 
 
 def new_window(options: Options) -> Lines:
-    options.labelled("Style", "Document")
-    shown = dict.fromkeys(("Close", "Minimize", "Maximize", "Resize"), "Yes")
-    bars = {"DimParentWindow": "No", "Toolbars": "Yes", "MenuBar": "Yes"}
+    style = options.labelled("Style", *WINDOW_STYLES)
+    has_frame, dims = ("No", "Yes") if style == "Card" else ("Yes", "No")
+    shown = {"Close": "Yes"} | dict.fromkeys(("Minimize", "Maximize", "Resize"), has_frame)
+    bars = {"DimParentWindow": dims, "Toolbars": has_frame, "MenuBar": has_frame}
     return [
         *element("LayoutDestination", value="SelectedLayout"),
         *options.optional_calculation("Name", "Name"),
-        *element("NewWndStyles", (), **bars, Style="Document", **shown, Styles=1076299266),
+        *element("NewWndStyles", (), **bars, Style=style, **shown, Styles=WINDOW_STYLES[style]),
         *layout(options.labelled("Using layout")),
     ]
 
@@ -167,6 +170,15 @@ def new_window(options: Options) -> Lines:
 def close_window(options: Options) -> Lines:
     options.next("Current Window")
     return states(LimitToWindowsOfCurrentFile=True) + element("Window", value="Current")
+
+
+def select_window(options: Options) -> Lines:
+    limit = states(LimitToWindowsOfCurrentFile=options.flag("Current file"))
+    return limit + element("Window", value="ByName") + calculation(options.labelled("Name"), "Name")
+
+
+def go_to_layout(options: Options) -> Lines:
+    return element("LayoutDestination", value="SelectedLayout") + layout(options.next(STRING))
 
 
 def set_field(options: Options) -> Lines:
@@ -191,6 +203,7 @@ def no_children(_: Options) -> Lines:
 
 STEPS: dict[str, tuple[int, Callable[[Options], Lines]]] = {
     "Perform Script": (1, perform_script),
+    "Go to Layout": (6, go_to_layout),
     "New Record/Request": (7, no_children),
     "Delete Record/Request": (9, dialog),
     "Go to Record/Request/Page": (16, go_to_record),
@@ -214,6 +227,7 @@ STEPS: dict[str, tuple[int, Callable[[Options], Lines]]] = {
     "Exit Script": (103, lambda options: options.optional_calculation("Text Result")),
     "Close Window": (121, close_window),
     "New Window": (122, new_window),
+    "Select Window": (123, select_window),
     "Else If": (125, condition),
     "Open Record/Request": (133, no_children),
     "Set Variable": (141, set_variable),

@@ -15,6 +15,7 @@ from pathlib import Path
 from playwright.sync_api import Page, expect
 from support.console_browser import PHONE, Scene, run_scenes
 from support.console_states import accessible
+from support.filemaker_guide import scripts, steps
 from support.harness import BINARY, require
 from support.nginx import nginx
 from support.paste_addresses import ACCEPTED, REFUSED
@@ -102,6 +103,15 @@ def commands(scene: Scene) -> None:
             equal(words[words.index("--to") + 1], to, "--to")
             own = words[1 : words.index("--")] if "--" in words else words[1:]
             holds(daybook(*own, "--help").startswith(f"daybook {own[0]}".encode()), f"the help of {own}")
+    holds("--state" in page.locator("#collector-command").inner_text().split(), "the collector keeps a state")
+
+
+def example(scene: Scene) -> None:
+    """the example has the steps of the guide's"""
+    scene.open(path="connect")
+    shown = steps(scene.page.locator("#example-script").inner_text())
+    expected = [step for step in scripts()["Import Orders"] if step[0] != "#"]
+    equal([step for step in shown if step[0] != "#"], expected, "the steps")
 
 
 def collector_token(scene: Scene) -> None:
@@ -164,7 +174,7 @@ def looks(scene: Scene) -> None:
             scene.console.take(page, f"connect-{name}")
 
 
-CHECKS = [links, downloads, addresses, commands, collector_token, sub_path, missing_template, looks]
+CHECKS = [links, downloads, addresses, commands, example, collector_token, sub_path, missing_template, looks]
 
 if __name__ == "__main__":
     sys.exit(run_scenes(__doc__, [(fill, CHECKS)]))

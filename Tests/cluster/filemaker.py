@@ -2,16 +2,19 @@
 """The scripts of docs/guides/filemaker.md, run as US, German and Japanese files would, against a gateway.
 
 This is no FileMaker (support/filemaker_scripts.py says what it is), but it runs the text of the guide. Each
-check gets a new file, and its docstring is its name. Those of outages are in support/filemaker_outages.py.
+check gets a new file, and its docstring is its name. More are in support/filemaker_outages.py and
+support/filemaker_windows.py.
 """
 
 import contextlib
 import itertools
 import json
+import socket
 import sys
+from dataclasses import replace
 from datetime import datetime, timedelta
 
-from support import filemaker_outages
+from support import filemaker_outages, filemaker_windows
 from support.filemaker_guide import scripts, steps
 from support.filemaker_network import Request, Response, forward, milliseconds
 from support.filemaker_records import BROWSE, FIND, UNAVAILABLE_COMMAND
@@ -20,6 +23,7 @@ from support.filemaker_site import MINUTE, PASSWORD, WORK_MILLISECONDS, Gateway,
 from support.filemaker_values import Region
 from support.harness import Suite, until
 from support.single_server import Server, serving
+from support.smtp_alerts import alerting
 from support.wire import equal, holds, post
 
 # Era dates in full-width digits: the worst that a file can make of a date.
@@ -66,7 +70,10 @@ def check_example(site: Site) -> None:
     (row,) = [row for row in rows if (row["script_name"], row["file_name"]) == (name, site.name)]
     equal((row["runs"], row["failures"], row["problems"]), (2, 1, ["failing"]), "the script's summary")
     session.work = lambda _: 301
-    equal((session.run(name), session.last_error), (301, 0), "the script's result and last error")
+    equal((session.run(name), session.last_error), ("", 0), "the script's result and last error")
+    text = site.scripts[name]
+    site.scripts[name] = [*text[:-1], *steps('Set Variable [ $error ; Value: "timeout" ]'), text[-1]]
+    equal(site.history(site.audit(script=name))[1]["notes"][0].get("error"), "timeout", "a text as the error")
 
 
 def check_times(site: Site) -> None:
@@ -103,11 +110,55 @@ def check_notes(site: Site) -> None:
             [{**failed, "error": -1, "message": 'a\r"b'}],
             "failed",
         ),
+        (
+            '[ "error" ; 301 ; JSONNumber ] ; [ "notes[0].outcome" ; "ok" ; JSONString ]',
+            [{**failed, "error": 301}, {"outcome": "ok"}, {**failed, "error": 301}],
+            "failed",
+        ),
+        (
+            '[ "error" ; 0 ; JSONNumber ] ; [ "notes[0].outcome" ; "failed" ; JSONString ]',
+            [{**ACCOUNT, "outcome": "ok"}, {"outcome": "failed"}],
+            "failed",
+        ),
     ]
     for change, notes, outcome in cases:
         last = site.history(site.stop_with(f"JSONSetElement ( $event ; {change} )"))[-1]
         equal((last["notes"], last["outcome"]), (notes, outcome), change)
     equal(site.history(site.audit(script="Old Import"))[1]["notes"], [ACCOUNT], "a caller of release 0.2.0")
+
+
+def check_long_texts(site: Site) -> None:
+    """a long error and message are cut, so that the stop is recorded"""
+    # JSON needs six bytes for this character, and the caller's outcome makes the note appear twice.
+    text = chr(1) * 70_000
+    event = json.loads(str(site.session().run("Daybook Event", "Long")))
+    stop = {**event, "error": text, "message": text, "notes": [{"outcome": "ok"}]}
+    site.session().run("Daybook Event", json.dumps(stop))
+    last = site.history(event["unique_id"])[-1]
+    equal((last["outcome"], site.reasons()), ("failed", []), "the outcome, and what waits")
+    equal((last["notes"][0]["error"], last["notes"][0]["message"]), (text[:200], text[:4000]), "the texts")
+
+
+def check_late_mail(site: Site) -> None:
+    """an event whose alert mail is late counts as recorded, not as an outage or as refused"""
+    late = []
+
+    def route(request: Request) -> Response:
+        response = forward(request)
+        if "mandrill-email-failed" not in response.body:
+            return response
+        late.append(response)
+        return replace(response, held_milliseconds=2000)
+
+    session = site.session()
+    site.network.route = route
+    runs = [site.audit(session, 301)]
+    equal((site.reasons(), session.windows_opened, len(late)), ([], 0, 1), "reasons, windows and late mail")
+    with site.failing(TimeoutError()):
+        runs.append(site.audit(session, 301))
+    site.network.route = route
+    equal((site.schedule(), len(late)), ("", 2), "the schedule's result, and late mail")
+    equal([len(site.history(run)) for run in runs], [2, 2], "revisions")
 
 
 def run_caller(site: Site, capture: str, abort: str, mode: int) -> None:
@@ -169,6 +220,8 @@ def check_settings(site: Site) -> None:
     site.scripts["Daybook Settings"] = scripts()["Daybook Settings"]
     equal(len(site.history(site.audit(session))), 2, "revisions")
     equal(log_in(session, "ada"), "action-successful", "a login in a file without a token")
+    equal(log_in(session, "bob", "wrong"), "invalid-password", "a failed login")
+    equal([row["written_by_name"] for row in site.history(site.audit(session))], ["fm1"] * 2, "the sender")
 
 
 def check_login(site: Site) -> None:
@@ -220,13 +273,24 @@ def check_upgrade(site: Site) -> None:
     equal(json.loads(str(session.run("Daybook History", runs[1])))["code"], 200, "the history")
     with site.dead_port(listens=False):
         runs.append(site.audit(session, script="Old Import"))
-    site.scripts = new_scripts
+    # FileMaker's calls follow a script that is renamed.
+    for name in ("Old Import", *site.released):
+        site.scripts[name] = [
+            (step, [each.replace('"Daybook ', '"Old Daybook ') for each in options])
+            for step, options in site.scripts[name]
+        ]
+    site.scripts = {
+        **{f"Old {name}": site.scripts[name] for name in site.released},
+        **new_scripts,
+        "Old Import": site.scripts["Old Import"],
+    }
     with site.dead_port(listens=False):
         runs.append(site.audit(session, script="Old Import"))
     equal(len(site.waiting), 4, "what waits, also while the new field is missing")
     site.queue.fields = new_fields
     equal(site.schedule(), "", "what is left")
     senders = [[row["written_by_name"] for row in site.history(run)] for run in runs]
+    equal(site.history(runs[-1])[1]["notes"], [ACCOUNT], "the notes of the old caller with the new scripts")
     equal(senders, [["bob Müller"] * 2] * 2 + [["fm1"] * 2] * 2, "the senders")
 
 
@@ -282,18 +346,27 @@ def main() -> int:
         check_example,
         check_times,
         check_notes,
+        check_long_texts,
         check_caller,
         check_settings,
         check_login,
         check_upgrade,
+        *filemaker_outages.CHECKS,
+        *filemaker_windows.CHECKS,
     )
     with serving() as server:
         gateway = prepare(server)
-        for region, check in itertools.product(REGIONS, (*checks, *filemaker_outages.CHECKS)):
+        for region, check in itertools.product(REGIONS, checks):
             with suite.check(f"{region.name}: {check.__doc__}"):
                 check(Site(region, gateway))
         with suite.check(str(check_known_faults.__doc__)):
             check_known_faults(Site(REGIONS[0], gateway))
+    with (
+        suite.check(str(check_late_mail.__doc__)),
+        socket.create_server(("127.0.0.1", 0)) as silent,
+        alerting("--smtp-server", f"smtp://127.0.0.1:{silent.getsockname()[1]}") as server,
+    ):
+        check_late_mail(Site(REGIONS[0], prepare(server)))
     return suite.finish()
 
 

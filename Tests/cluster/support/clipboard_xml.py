@@ -16,6 +16,7 @@ STEPS: dict[int, tuple[str, dict[str, str]]] = {
         "Perform Script",
         {"Script": '"{Script}"', "Calculation Script": '"{Script}" ; Parameter: {Calculation}'},
     ),
+    6: ("Go to Layout", {"LayoutDestination=SelectedLayout Layout": '"{Layout}"'}),
     7: ("New Record/Request", {"": ""}),
     9: ("Delete Record/Request", {"NoInteract=True": "With dialog: Off"}),
     16: (
@@ -53,6 +54,10 @@ STEPS: dict[int, tuple[str, dict[str, str]]] = {
                 'Style: {NewWndStyles} ; Name: {Name} ; Using layout: "{Layout}"'
             )
         },
+    ),
+    123: (
+        "Select Window",
+        {"LimitToWindowsOfCurrentFile=True Window=ByName Name": "Name: {Name} ; Current file"},
     ),
     125: ("Else If", {"Restore=False Calculation": "{Calculation}"}),
     133: ("Open Record/Request", {"": ""}),

@@ -93,6 +93,8 @@ class Parser:
             return lambda *_: JSON_TYPES.get(token) or int(token)
         if self.tokens and self.tokens[0] == "(":
             return self.call(token)
+        if token == "WindowNames":
+            return lambda scope, _: scope.get(token)
         if token.startswith("$"):
             return lambda scope, _: scope.variable(token)
         return lambda scope, names: scope.field(token) if "::" in token else names[token]

@@ -52,6 +52,8 @@ class Response:
     body: str
     # Status lines and headers that came before the final ones.
     interim: str = ""
+    # How long the gateway held it back.
+    held_milliseconds: int = 0
 
 
 class ConnectTimeoutError(TimeoutError):
@@ -101,8 +103,8 @@ class Network:
         seconds = int(options["--max-time"])
         try:
             response = self.route(request)
-            if self.latency_milliseconds <= seconds * 1000:
-                self.clock.now += self.latency_milliseconds
+            if (elapsed := self.latency_milliseconds + response.held_milliseconds) <= seconds * 1000:
+                self.clock.now += elapsed
                 return response
         except ConnectTimeoutError:
             seconds = min(seconds, int(options.get("--connect-timeout", CURL_CONNECT_SECONDS)))

@@ -43,10 +43,10 @@ def check_silent(site: Site) -> None:
 
 
 def check_unavailable(site: Site) -> None:
-    """a closed port, dropped packets, 503, 429 and a proxy's pages are tried once"""
+    """a closed port, dropped packets, 503, 429 and a proxy's pages are tried by one script only"""
     with site.dead_port(listens=False):
         runs = [site.audit(), site.audit()]
-    equal((site.network.requests, site.schedule()), (1, ""), "requests, and what is left")
+    equal((site.network.requests, site.schedule()), (2, ""), "requests, and what is left")
     failures = [
         ConnectTimeoutError(),
         Response(503, '{"code":503,"status":"not-ready"}'),
@@ -63,7 +63,8 @@ def check_unavailable(site: Site) -> None:
             delay, run = site.delay()
             site.schedule()
         holds(delay <= 2000, f"{failure}: a delay of {delay} ms")
-        equal(site.network.requests - before, 2, f"{failure}: requests of the script and the schedule")
+        requests = 2 if isinstance(failure, Response) else 3
+        equal(site.network.requests - before, requests, f"{failure}: requests of the script and the schedule")
         equal(site.reasons(), ["unavailable", NOT_TRIED], f"{failure}: reasons")
         site.schedule()
         runs.append(run)
@@ -73,7 +74,7 @@ def check_unavailable(site: Site) -> None:
 def check_slow(site: Site) -> None:
     """a slow gateway changes no duration, and what it recorded unanswered is recorded once"""
     runs = []
-    for latency in (1900, 5000):
+    for latency in (900, 5000):
         site.network.latency_milliseconds = latency
         runs.append(site.audit())
     equal((len(site.history(runs[1])), len(site.waiting)), (1, 2), "recorded and waiting")
@@ -88,6 +89,21 @@ def check_without_schedule(site: Site) -> None:
     site.network.latency_milliseconds = 100
     delays = [site.delay()[0] for _ in range(4)]
     equal(delays, [1200, 1200, 1200, 200], "delays: two posts, and ten of the backlog")
+    assert_recorded_in_order(site, runs)
+
+
+def check_without_server(site: Site) -> None:
+    """opening and closing scripts send what waits, and wait for a silent gateway once in 5 minutes"""
+    runs, delays = backlog(site, 1), []
+    with site.failing(TimeoutError()):
+        for minutes in (0, 5, 1):
+            site.clock.now += minutes * MINUTE
+            begun = site.clock.now
+            site.session().run("Daybook Send Waiting", "quick")
+            delays.append(site.clock.now - begun)
+    equal(delays, [0, 2000, 0], "delays")
+    site.clock.now += 5 * MINUTE
+    site.session().run("Daybook Send Waiting", "quick")
     assert_recorded_in_order(site, runs)
 
 
@@ -242,5 +258,5 @@ def check_missing_script(site: Site) -> None:
 CHECKS = (
     *(check_silent, check_unavailable, check_slow, check_without_schedule, check_schedule_limits),
     *(check_late_start, check_unauthorized, check_refused, check_two_senders, check_undeletable),
-    *(check_lost, check_missing_script),
+    *(check_lost, check_missing_script, check_without_server),
 )

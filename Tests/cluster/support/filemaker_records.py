@@ -62,6 +62,7 @@ class Window:
         self.index = max(len(self.found) - 1, 0)
         self.changes: dict[str, Value] | None = None
         self.requests = 1
+        self.style = "Document"
 
     def current(self) -> Record | None:
         """Drops what other windows have deleted. The next record takes the place of a deleted one."""
@@ -90,6 +91,13 @@ class Window:
         return (self, self.table.name, self.mode, self.requests, list(self.found), self.index, changes)
 
     # Steps
+
+    def show(self, table: Table, denied: set[str]) -> int:
+        """Go to Layout."""
+        error = self.commit()
+        if not error and table is not self.table:
+            self.table, self.denied, self.found, self.index = table, denied, list(table.records), 0
+        return error
 
     def browse(self) -> int:
         self.mode = BROWSE

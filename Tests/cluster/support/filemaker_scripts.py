@@ -7,6 +7,8 @@ The guide's last section names its sources and assumptions. The rules that scrip
 - Every step sets the last error, to 0 if it succeeds, except comments and control steps. After Perform Script
   it is that of the subscript's last such step.
 - A script's result changes only when a subscript exits with one.
+- A trigger's script cancels its event with a result that is false, as 0 and "" are. Without a result it does not.
+- While a dialog window is open, no document window can be opened.
 - `$$` variables belong to the session. Each run of a schedule is a new session.
 """
 
@@ -18,11 +20,11 @@ from collections.abc import Callable
 from support.filemaker_calculations import evaluate
 from support.filemaker_guide import Step
 from support.filemaker_network import Clock, Network
-from support.filemaker_records import BROWSE, LAYOUT_MISSING, Record, Table, Window
+from support.filemaker_records import BROWSE, LAYOUT_MISSING, UNAVAILABLE_COMMAND, Record, Table, Window
 from support.filemaker_values import Region, Value
 from support.wire import equal, holds
 
-SCRIPT_MISSING = 104
+CANCELED_BY_TRIGGER, SCRIPT_MISSING, WINDOW_MISSING = 20, 104, 112
 QUEUE = "DaybookWaiting"
 # Ends a script that would never end.
 STEP_LIMIT = 200_000
@@ -38,7 +40,9 @@ class File:
         self.scripts = dict(scripts)
         self.orders = Table("Orders", ["Total"], [Record({"Total": total}) for total in (10, 20, 30)])
         self.queue = Table(QUEUE, fields)
-        self.layouts = {QUEUE: self.queue}
+        self.layouts = {QUEUE: self.queue, "Orders": self.orders}
+        # The script of each of the file's triggers.
+        self.triggers: dict[str, str] = {}
         self.clock = Clock()
         self.network = Network(self.clock)
 
@@ -77,6 +81,15 @@ class Session:
         result = frame.execute()
         self.captures_errors, self.allows_abort = False, True
         return "" if result is None else result
+
+    def trigger(self, name: str) -> bool:
+        """Whether the trigger's event proceeds."""
+        if name not in self.file.triggers:
+            return True
+        settings = self.captures_errors, self.allows_abort
+        result = Frame(self, self.file.triggers[name], "").execute()
+        self.captures_errors, self.allows_abort = settings
+        return result is None or self.file.region.is_true(result)
 
     def finish_step(self, name: str, error: int) -> None:
         self.last_error = error
@@ -192,6 +205,11 @@ class Frame:
         session, old = self.session, self.session.window
         if session.window_error:
             return session.window_error
+        style = options[0].removeprefix("Style: ")
+        if style == "Document" and any(each.style == "Dialog" for each in session.windows):
+            return UNAVAILABLE_COMMAND
+        if style == "Card" == old.style:
+            return UNAVAILABLE_COMMAND
         table = self.file.layouts.get(str(self.option(options, "Using layout")))
         denied = session.denied if table else set()
         session.windows.append(
@@ -199,16 +217,36 @@ class Frame:
         )
         if session.window.table is old.table:
             session.window.found = list(old.found)
+        session.window.style = style
         session.windows_opened += 1
+        session.trigger("OnWindowOpen")
         return 0 if table else LAYOUT_MISSING
 
     def close_window(self, options: list[str]) -> int:
         """A window whose record cannot be committed stays open."""
         equal(options, ["Current Window"], "the window")
         error = self.session.window.commit()
+        if not error and not self.session.trigger("OnWindowClose"):
+            return CANCELED_BY_TRIGGER
         if not error:
             self.session.windows.pop()
         return error
+
+    def select_window(self, options: list[str]) -> int:
+        """The foremost one of that name. A card keeps the focus."""
+        windows, name = self.session.windows, self.option(options, "Name")
+        found = [each for each in windows if each.name == name]
+        if not found:
+            return WINDOW_MISSING
+        if self.session.window.style != "Card":
+            windows.remove(found[-1])
+            windows.append(found[-1])
+        return 0
+
+    def go_to_layout(self, options: list[str]) -> int:
+        table = self.file.layouts.get(str(evaluate(options[0], self)))
+        denied = self.session.denied if table is self.file.queue else set()
+        return self.session.window.show(table, denied) if table else LAYOUT_MISSING
 
     def go_to(self, options: list[str]) -> int:
         window = self.session.window
@@ -250,6 +288,7 @@ STEPS: dict[str, Callable[[Frame, list[str]], int | None]] = {
     "Commit Records/Requests": in_window(Window.commit, "With dialog: Off"),
     "Delete Record/Request": in_window(Window.delete, "With dialog: Off"),
     "Enter Browse Mode": in_window(Window.browse, "Pause: Off"),
+    "Go to Layout": Frame.go_to_layout,
     "Go to Record/Request/Page": Frame.go_to,
     "Insert from URL": Frame.insert_from_url,
     "New Record/Request": in_window(Window.new_record),
@@ -257,6 +296,7 @@ STEPS: dict[str, Callable[[Frame, list[str]], int | None]] = {
     "Open Record/Request": in_window(Window.open_record),
     "Pause/Resume Script": Frame.pause,
     "Revert Record/Request": in_window(Window.revert, "With dialog: Off"),
+    "Select Window": Frame.select_window,
     "Set Error Capture": switch("captures_errors"),
     "Set Field": Frame.set_field,
     "Set Variable": Frame.set_variable,
@@ -281,4 +321,6 @@ GET: dict[str, Callable[[Frame], Value]] = {
     "UUID": lambda _: str(uuid.uuid4()).upper(),
     "WindowMode": lambda frame: frame.session.window.mode,
     "WindowName": lambda frame: frame.session.window.name,
+    # A function of its own in FileMaker.
+    "WindowNames": lambda frame: "\r".join(each.name for each in reversed(frame.session.windows)),
 }

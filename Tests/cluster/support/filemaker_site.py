@@ -83,6 +83,9 @@ class Site(File):
         self.scripts["Changed"] = [*self.scripts["Old Import"][:-1], *stop]
         return self.audit(script="Changed")
 
+    def set_trigger(self, name: str, text: str) -> None:
+        self.scripts[name], self.triggers[name] = list(steps(text)), name
+
     def schedule(self) -> str:
         """One run of the schedule, which must log no error of its own making."""
         session = self.session("scheduler")

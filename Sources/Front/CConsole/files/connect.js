@@ -16,6 +16,11 @@ import { shellQuoted } from "./tokens.js";
  */
 
 const LOG_FOLDER = "/opt/FileMaker/FileMaker Server/Logs";
+const EXAMPLE_SCRIPT = `Perform Script [ "Daybook Event" ; Parameter: Get ( ScriptName ) ]
+Set Variable [ $event ; Value: Get ( ScriptResult ) ]
+# Your steps. Take the error directly after the one that matters.
+Set Variable [ $error ; Value: Get ( LastError ) ]
+Perform Script [ "Daybook Event" ; Parameter: JSONSetElement ( $event ; "error" ; $error ; JSONString ) ]`;
 const LOADERS = /** @type {const} */ ([
   { system: "macos", title: "macOS", file: "daybook-paste.sh", shell: "Terminal", command: "sh ~/Downloads/daybook-paste.sh" },
   { system: "windows", title: "Windows", file: "daybook-paste.ps1", shell: "PowerShell", command: 'powershell -STA -ExecutionPolicy Bypass -File "$HOME\\Downloads\\daybook-paste.ps1"' },
@@ -75,10 +80,11 @@ const pathNote = ({ to }) => !to && make("p", { class: "warn" }, "This command c
 /** @param {Address} address */
 function collectorWay(address) {
   return way("collector", "Read FileMaker Server's logs", "Records scheduled runs and their errors. No script has to change.",
-    commandBlock(`daybook collect filemaker ${shellQuoted(LOG_FOLDER)} --follow ${connection(address)}`, "Collector command", "collector-command"), pathNote(address),
+    commandBlock(`daybook collect filemaker ${shellQuoted(LOG_FOLDER)} --follow --state collect.state ${connection(address)}`, "Collector command", "collector-command"), pathNote(address),
     notes(["Run it on Linux. For a server on macOS or Windows, give it a shared or copied log folder.",
       "Save the token in the file of `--token-file`. The token needs `audit_events_fmp/create` and `audit_events_fmp/read`; with `events/suppress_alerts`, old runs raise no alerts. The preset “Collect logs” has all three.",
-      "To see first what it would record, use `--dry-run` in place of `--follow`. The manual has more in `docs/guides/filemaker-logs.md`."]));
+      "The file of `--state` keeps its place in the logs over a restart, so always give the same one.",
+      "To see first what it would record, use `--dry-run` in place of `--follow` and `--state`. The manual has more in `docs/guides/filemaker-logs.md`."]));
 }
 
 /** @param {Address} address */
@@ -109,10 +115,13 @@ function pasteSteps(files, address) {
     make("p", null, "FileMaker does not paste text, so a small file puts the objects on the clipboard. The scripts post to ", code(address.apiURL), "."),
     make("div", { class: "side-by-side" }, loaders),
     make("ol", { class: "remarks" },
-      make("li", null, "In FileMaker Pro, open File > Manage > Database > Tables, and click Paste and OK. Check that a layout ", code("DaybookWaiting"), " shows the new table."),
+      make("li", null, "In FileMaker Pro, open File > Manage > Database > Tables, and click Paste and OK. Check that a layout ", code("DaybookWaiting"), " shows the new table. If none does, make one."),
       make("li", null, "Press Enter in the terminal. Open Scripts > Script Workspace, click into the list of scripts, and paste."),
       make("li", null, "In the script ", code("Daybook Settings"), ", replace ", code("PASTE-TOKEN-HERE"), " with the token."),
-      make("li", null, "Set the privileges, schedule ", code("Daybook Send Waiting"), " every minute, and call ", code("Daybook Event"), " from your scripts, as ", code("docs/guides/filemaker.md"), " shows.")),
+      make("li", null, "Let every privilege set run the scripts, view the layout, and view, create, edit and delete the table's records. Schedule ", code("Daybook Send Waiting"), " every minute."),
+      make("li", null, "If the file has window triggers, let their scripts exit with True when ", code("Get ( LayoutTableName )"), " is ", code("DaybookWaiting"), "."),
+      make("li", null, "Type these steps into each script that you want recorded. The manual has more in ", code("docs/guides/filemaker.md"), ".")),
+    make("pre", { id: "example-script" }, EXAMPLE_SCRIPT),
     make("p", { class: "soft" }, "These files follow public examples of FileMaker's clipboard format, but have not been tried in FileMaker. Look through the scripts after pasting."),
     make("details", null, make("summary", null, "XML for a clipboard tool such as SharpFM"), make("div", { class: "actions" }, xml))];
 }

@@ -62,12 +62,55 @@
         </Repetition>
         <Name>$window</Name>
       </Step>
+      <Step enable="True" id="141" name="Set Variable">
+        <Value>
+          <Calculation><![CDATA[$window & WindowNames]]></Calculation>
+        </Value>
+        <Repetition>
+          <Calculation><![CDATA[1]]></Calculation>
+        </Repetition>
+        <Name>$before</Name>
+      </Step>
       <Step enable="True" id="122" name="New Window">
         <LayoutDestination value="SelectedLayout"/>
         <Name>
           <Calculation><![CDATA["Not recorded yet"]]></Calculation>
         </Name>
         <NewWndStyles DimParentWindow="No" Toolbars="Yes" MenuBar="Yes" Style="Document" Close="Yes" Minimize="Yes" Maximize="Yes" Resize="Yes" Styles="1076299266"/>
+        <Layout id="9001" name="DaybookWaiting"/>
+      </Step>
+      <Step enable="True" id="68" name="If">
+        <Restore state="False"/>
+        <Calculation><![CDATA[Get ( WindowName ) & WindowNames = $before]]></Calculation>
+      </Step>
+      <Step enable="True" id="89" name="# (comment)">
+        <Text>A dialog window allows no document window.</Text>
+      </Step>
+      <Step enable="True" id="122" name="New Window">
+        <LayoutDestination value="SelectedLayout"/>
+        <Name>
+          <Calculation><![CDATA["Not recorded yet"]]></Calculation>
+        </Name>
+        <NewWndStyles DimParentWindow="Yes" Toolbars="No" MenuBar="No" Style="Card" Close="Yes" Minimize="No" Maximize="No" Resize="No" Styles="3222339600"/>
+        <Layout id="9001" name="DaybookWaiting"/>
+      </Step>
+      <Step enable="True" id="70" name="End If"/>
+      <Step enable="True" id="68" name="If">
+        <Restore state="False"/>
+        <Calculation><![CDATA[Get ( WindowName ) & WindowNames = $before]]></Calculation>
+      </Step>
+      <Step enable="True" id="103" name="Exit Script">
+        <Calculation><![CDATA["no window: error " & Get ( LastError )]]></Calculation>
+      </Step>
+      <Step enable="True" id="70" name="End If"/>
+      <Step enable="True" id="55" name="Enter Browse Mode">
+        <Pause state="False"/>
+      </Step>
+      <Step enable="True" id="89" name="# (comment)">
+        <Text>A trigger may have changed the layout.</Text>
+      </Step>
+      <Step enable="True" id="6" name="Go to Layout">
+        <LayoutDestination value="SelectedLayout"/>
         <Layout id="9001" name="DaybookWaiting"/>
       </Step>
       <Step enable="True" id="141" name="Set Variable">
@@ -81,23 +124,24 @@
       </Step>
       <Step enable="True" id="68" name="If">
         <Restore state="False"/>
-        <Calculation><![CDATA[$error <> 0 and Get ( WindowName ) = $window]]></Calculation>
-      </Step>
-      <Step enable="True" id="103" name="Exit Script">
-        <Calculation><![CDATA["no window: error " & $error]]></Calculation>
-      </Step>
-      <Step enable="True" id="70" name="End If"/>
-      <Step enable="True" id="55" name="Enter Browse Mode">
-        <Pause state="False"/>
-      </Step>
-      <Step enable="True" id="68" name="If">
-        <Restore state="False"/>
         <Calculation><![CDATA[Get ( LayoutTableName ) <> "DaybookWaiting" or Get ( WindowMode ) <> 0]]></Calculation>
       </Step>
       <Step enable="True" id="121" name="Close Window">
         <LimitToWindowsOfCurrentFile state="True"/>
         <Window value="Current"/>
       </Step>
+      <Step enable="True" id="68" name="If">
+        <Restore state="False"/>
+        <Calculation><![CDATA[Get ( WindowName ) <> $window]]></Calculation>
+      </Step>
+      <Step enable="True" id="123" name="Select Window">
+        <LimitToWindowsOfCurrentFile state="True"/>
+        <Window value="ByName"/>
+        <Name>
+          <Calculation><![CDATA[$window]]></Calculation>
+        </Name>
+      </Step>
+      <Step enable="True" id="70" name="End If"/>
       <Step enable="True" id="103" name="Exit Script">
         <Calculation><![CDATA["no layout: error " & $error]]></Calculation>
       </Step>
@@ -216,6 +260,15 @@
       </Step>
     </Script>
     <Script includeInMenu="False" runFullAccess="False" id="9005" name="Daybook Save">
+      <Step enable="True" id="141" name="Set Variable">
+        <Value>
+          <Calculation><![CDATA[Get ( WindowName )]]></Calculation>
+        </Value>
+        <Repetition>
+          <Calculation><![CDATA[1]]></Calculation>
+        </Repetition>
+        <Name>$window</Name>
+      </Step>
       <Step enable="True" id="1" name="Perform Script">
         <Script id="9002" name="Daybook Show Waiting"/>
       </Step>
@@ -297,14 +350,40 @@
         <LimitToWindowsOfCurrentFile state="True"/>
         <Window value="Current"/>
       </Step>
+      <Step enable="True" id="68" name="If">
+        <Restore state="False"/>
+        <Calculation><![CDATA[Get ( WindowName ) <> $window]]></Calculation>
+      </Step>
+      <Step enable="True" id="123" name="Select Window">
+        <LimitToWindowsOfCurrentFile state="True"/>
+        <Window value="ByName"/>
+        <Name>
+          <Calculation><![CDATA[$window]]></Calculation>
+        </Name>
+      </Step>
+      <Step enable="True" id="70" name="End If"/>
       <Step enable="True" id="103" name="Exit Script">
         <Calculation><![CDATA[Case ( $error = 0 ; "saved" ; "no record: error " & $error )]]></Calculation>
       </Step>
     </Script>
     <Script includeInMenu="False" runFullAccess="False" id="9006" name="Daybook Log In">
+      <Step enable="True" id="68" name="If">
+        <Restore state="False"/>
+        <Calculation><![CDATA[Left ( $$DaybookToken ; 8 ) <> "dbk_ses_"]]></Calculation>
+      </Step>
       <Step enable="True" id="141" name="Set Variable">
         <Value>
-          <Calculation><![CDATA[""]]></Calculation>
+          <Calculation><![CDATA[$$DaybookToken]]></Calculation>
+        </Value>
+        <Repetition>
+          <Calculation><![CDATA[1]]></Calculation>
+        </Repetition>
+        <Name>$$DaybookFileToken</Name>
+      </Step>
+      <Step enable="True" id="70" name="End If"/>
+      <Step enable="True" id="141" name="Set Variable">
+        <Value>
+          <Calculation><![CDATA[$$DaybookFileToken]]></Calculation>
         </Value>
         <Repetition>
           <Calculation><![CDATA[1]]></Calculation>
@@ -376,13 +455,40 @@
         </Repetition>
         <Name>$event</Name>
       </Step>
-      <Step enable="True" id="1" name="Perform Script">
-        <Calculation><![CDATA[JSONSetElement ( "{}" ;
+      <Step enable="True" id="141" name="Set Variable">
+        <Value>
+          <Calculation><![CDATA[JSONGetElement ( $event ; "patient" ) = 1]]></Calculation>
+        </Value>
+        <Repetition>
+          <Calculation><![CDATA[1]]></Calculation>
+        </Repetition>
+        <Name>$patient</Name>
+      </Step>
+      <Step enable="True" id="141" name="Set Variable">
+        <Value>
+          <Calculation><![CDATA[JSONSetElement ( "{}" ;
   [ "route" ; "audit_events_fmp/create" ; JSONString ] ;
-  [ "body" ; JSONDeleteElement ( $event ; "timeout" ) ; JSONString ] ;
-  [ "timeout" ; Case ( JSONGetElement ( $event ; "timeout" ) = 15 ; 15 ; 2 ) ; JSONNumber ] )]]></Calculation>
+  [ "body" ; JSONDeleteElement ( $event ; "patient" ) ; JSONString ] ;
+  [ "timeout" ; Case ( $patient ; 15 ; 1 ) ; JSONNumber ] )]]></Calculation>
+        </Value>
+        <Repetition>
+          <Calculation><![CDATA[1]]></Calculation>
+        </Repetition>
+        <Name>$request</Name>
+      </Step>
+      <Step enable="True" id="1" name="Perform Script">
+        <Calculation><![CDATA[$request]]></Calculation>
         <Script id="9004" name="Daybook Request"/>
       </Step>
+      <Step enable="True" id="68" name="If">
+        <Restore state="False"/>
+        <Calculation><![CDATA[not $patient and JSONGetElement ( Get ( ScriptResult ) ; "status" ) = 0]]></Calculation>
+      </Step>
+      <Step enable="True" id="1" name="Perform Script">
+        <Calculation><![CDATA[$request]]></Calculation>
+        <Script id="9004" name="Daybook Request"/>
+      </Step>
+      <Step enable="True" id="70" name="End If"/>
       <Step enable="True" id="141" name="Set Variable">
         <Value>
           <Calculation><![CDATA[Let ( [
@@ -392,6 +498,7 @@
     detail = status & " " & Left ( JSONGetElement ( result ; "text" ) ; 1000 )
   ] ; Case (
     JSONGetElement ( response ; "status" ) = "action-successful" ; "" ;
+    JSONGetElement ( response ; "status" ) = "mandrill-email-failed" ; "" ;
     JSONGetElement ( response ; "errors[0].message" ) = "conflict" and
       JSONGetElement ( $event ; "expected_revision" ) = 0 ; "" ;
     status = 0 ; "unavailable: no response: error " & JSONGetElement ( result ; "error" ) ;
@@ -439,6 +546,15 @@
           <Calculation><![CDATA[1]]></Calculation>
         </Repetition>
         <Name>$quick</Name>
+      </Step>
+      <Step enable="True" id="141" name="Set Variable">
+        <Value>
+          <Calculation><![CDATA[Get ( WindowName )]]></Calculation>
+        </Value>
+        <Repetition>
+          <Calculation><![CDATA[1]]></Calculation>
+        </Repetition>
+        <Name>$window</Name>
       </Step>
       <Step enable="True" id="1" name="Perform Script">
         <Script id="9002" name="Daybook Show Waiting"/>
@@ -493,6 +609,9 @@
       <Step enable="True" id="72" name="Exit Loop If">
         <Calculation><![CDATA[Get ( FoundCount ) = 0 or $elapsed >= Case ( $quick ; 1000 ; 30000 )]]></Calculation>
       </Step>
+      <Step enable="True" id="72" name="Exit Loop If">
+        <Calculation><![CDATA[$quick and Abs ( $begun - DaybookWaiting::FailedAt ) < 300000]]></Calculation>
+      </Step>
       <Step enable="True" id="141" name="Set Variable">
         <Value>
           <Calculation><![CDATA[Get ( RecordNumber ) = Get ( FoundCount )]]></Calculation>
@@ -539,7 +658,7 @@
         <Restore state="False"/>
       </Step>
       <Step enable="True" id="1" name="Perform Script">
-        <Calculation><![CDATA[JSONSetElement ( DaybookWaiting::Event ; "timeout" ; Case ( $quick ; 2 ; 15 ) ; JSONNumber )]]></Calculation>
+        <Calculation><![CDATA[JSONSetElement ( DaybookWaiting::Event ; "patient" ; not $quick ; JSONNumber )]]></Calculation>
         <Script id="9008" name="Daybook Send"/>
       </Step>
       <Step enable="True" id="141" name="Set Variable">
@@ -649,6 +768,18 @@
         <LimitToWindowsOfCurrentFile state="True"/>
         <Window value="Current"/>
       </Step>
+      <Step enable="True" id="68" name="If">
+        <Restore state="False"/>
+        <Calculation><![CDATA[Get ( WindowName ) <> $window]]></Calculation>
+      </Step>
+      <Step enable="True" id="123" name="Select Window">
+        <LimitToWindowsOfCurrentFile state="True"/>
+        <Window value="ByName"/>
+        <Name>
+          <Calculation><![CDATA[$window]]></Calculation>
+        </Name>
+      </Step>
+      <Step enable="True" id="70" name="End If"/>
       <Step enable="True" id="70" name="End If"/>
       <Step enable="True" id="68" name="If">
         <Restore state="False"/>
@@ -658,9 +789,17 @@
         <Set state="False"/>
       </Step>
       <Step enable="True" id="70" name="End If"/>
+      <Step enable="True" id="89" name="# (comment)">
+        <Text>An empty result would cancel a trigger's event.</Text>
+      </Step>
+      <Step enable="True" id="68" name="If">
+        <Restore state="False"/>
+        <Calculation><![CDATA[not IsEmpty ( $result )]]></Calculation>
+      </Step>
       <Step enable="True" id="103" name="Exit Script">
         <Calculation><![CDATA[$result]]></Calculation>
       </Step>
+      <Step enable="True" id="70" name="End If"/>
     </Script>
     <Script includeInMenu="False" runFullAccess="False" id="9010" name="Daybook Record">
       <Step enable="True" id="141" name="Set Variable">
@@ -902,7 +1041,7 @@
       </Step>
       <Step enable="True" id="141" name="Set Variable">
         <Value>
-          <Calculation><![CDATA[JSONGetElement ( $event ; "error" )]]></Calculation>
+          <Calculation><![CDATA[Left ( JSONGetElement ( $event ; "error" ) ; 200 )]]></Calculation>
         </Value>
         <Repetition>
           <Calculation><![CDATA[1]]></Calculation>
@@ -912,7 +1051,7 @@
       <Step enable="True" id="141" name="Set Variable">
         <Value>
           <Calculation><![CDATA[Let ( [
-      message = JSONGetElement ( $event ; "message" ) ;
+      message = Left ( JSONGetElement ( $event ; "message" ) ; 4000 ) ;
       refused = 0 + Filter ( ExecuteSQL (
         "SELECT COUNT(*) FROM DaybookWaiting WHERE Reason LIKE 'refused%'" ; "" ; "" ) ; "0123456789" ) ;
       n = Case (
@@ -951,6 +1090,24 @@
         </Repetition>
         <Name>$notes</Name>
       </Step>
+      <Step enable="True" id="89" name="# (comment)">
+        <Text>The last stated outcome counts, and a failure must not be overridden.</Text>
+      </Step>
+      <Step enable="True" id="68" name="If">
+        <Restore state="False"/>
+        <Calculation><![CDATA[JSONGetElement ( $note ; "outcome" ) = "failed" and
+    Position ( JSONGetElement ( $event ; "notes" ) ; "outcome" ; 1 ; 1 )]]></Calculation>
+      </Step>
+      <Step enable="True" id="141" name="Set Variable">
+        <Value>
+          <Calculation><![CDATA[Left ( $notes ; Position ( $notes ; "]" ; Length ( $notes ) ; -1 ) - 1 ) & "," & $note & "]"]]></Calculation>
+        </Value>
+        <Repetition>
+          <Calculation><![CDATA[1]]></Calculation>
+        </Repetition>
+        <Name>$notes</Name>
+      </Step>
+      <Step enable="True" id="70" name="End If"/>
       <Step enable="True" id="141" name="Set Variable">
         <Value>
           <Calculation><![CDATA[JSONSetElement (
