@@ -81,7 +81,7 @@ struct JobTests {
 
     @Test(arguments: [
         (#"{"code":400,"errors":[{"attr":"expected_revision","message":"conflict"}]}"#, "recorded"),
-        (#"{"code":500,"status":"mandrill-email-failed"}"#, "recorded"),
+        (#"{"code":500,"status":"mandrill-email-failed","data":{"sequence":1}}"#, "recorded"),
         (#"{"code":200,"data":{"erased":true}}"#, "recorded"),
         (#"{"code":400,"errors":[{"attr":"notes","message":"too long"}]}"#, "refused"),
         (#"{"code":401,"status":"session-expired"}"#, "deferred"),

@@ -24,13 +24,12 @@ enum RunDelivery: Equatable, Sendable {
             case .unreadable(let reason): self = .refused(reason)
             case .transient(let refusal), .fatal(let refusal): self = .deferred(refusal.failure)
             case .refused(let refusal):
-                // A later revision is there already, or only the mail about the event is late.
+                // A later revision is there already.
                 if refusal.faults.count == 1,
                     refusal.faults[0].hasPrefix("expected_revision: conflict")
                 {
                     continue
                 }
-                if refusal.slug == "mandrill-email-failed" { continue }
                 let isPermanent: Bool = [400, 403, 413].contains(refusal.code)
                 self = isPermanent ? .refused(refusal.description) : .deferred(refusal.failure)
             }

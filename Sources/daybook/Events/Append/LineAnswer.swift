@@ -34,7 +34,12 @@ enum LineAnswer: Equatable, Sendable {
             }
         }
         guard let code = integer("code", root) else { return nil }
-        if code == 200 {
+        // Only the mail about the event is late.
+        let isMailLate: Bool =
+            code == 500
+            && document.member("status", of: root, in: line.span)
+                .flatMap { document.string($0, from: line.span) } == "mandrill-email-failed"
+        if code == 200 || isMailLate {
             guard let data = document.member("data", of: root, in: line.span) else { return nil }
             func isTrue(_ name: StaticString) -> Bool {
                 document.member(name, of: data, in: line.span).flatMap {
