@@ -156,6 +156,20 @@ def closed_pipes(site: Site) -> None:
     holds(watch.poll(TIMEOUT * 1000), "the input is still open")
 
 
+def discarded_output(site: Site) -> None:
+    """output that a reader has left behind gives a warning, and fails a run that ended with 0"""
+    reader, writer = os.pipe()
+    job = site.start("dump", ["sh", "-c", "head -c 100000 /dev/zero; echo done >&2"], stdout=writer)
+    os.close(writer)
+    assert job.stderr
+    equal(job.stderr.readline(), b"done\n", "the job's last line")
+    os.close(reader)
+    done: Done = finish(job)
+    holds(done.returncode == 0 and b"could not be passed on" in done.stderr, str(done))
+    note: Row = site.note("dump")
+    equal((note["outcome"], note["exit_code"], note["output_discarded"]), ("failed", 0, True), "the note")
+
+
 def slow_reader(site: Site) -> None:
     """all output has been passed on when the wrapper exits, but a stalled reader holds no killed job"""
     reader, writer = os.pipe()
@@ -284,6 +298,10 @@ def background_process(site: Site) -> None:
     """a process that the job leaves behind neither holds the wrapper nor loses its output"""
     job = site.start("parent", ["sh", "-c", "exec 3<&0; (read line <&3; echo late; echo too >&2) & echo now"])
     equal((job.wait(TIMEOUT), site.note("parent")["output"]), (0, "now\n"), "the end")
+    for entry in Path("/proc").glob("[0-9]*"):
+        with contextlib.suppress(OSError):
+            if os.getsid(int(entry.name)) == job.pid:
+                holds(b"--script" not in (entry / "cmdline").read_bytes(), "ps still shows the job")
     equal(result(finish(job, b"\n")), (0, b"now\nlate\n", b"too\n"), "the output")
 
 
@@ -327,6 +345,7 @@ if __name__ == "__main__":
                 binary_streams,
                 files_and_devices,
                 closed_pipes,
+                discarded_output,
                 slow_reader,
                 descriptors,
                 signal_state,

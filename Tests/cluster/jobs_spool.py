@@ -10,11 +10,14 @@ import resource
 import signal
 import subprocess
 import sys
+import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from support.harness import is_running, until
 from support.job_site import TIMEOUT, Done, Row, Site, Word, finish, new_token, next_line, result, run_checks
+from support.mandrill import Mandrill
+from support.ports import allocate
 from support.single_server import serving
 from support.wire import equal, holds
 
@@ -90,6 +93,76 @@ def hanging(site: Site) -> None:
     site.token_file.write_text(token)
     site.flush()
     equal(outcomes(site), {n: ["running", "failed"] for n in ("silent", "resolver", "disk", "token")}, "runs")
+
+
+def late_signal(site: Site) -> None:
+    """a SIGTERM after the job, such as the second one of `timeout`, leaves the gateway its time"""
+    with site.silence():
+        wrapper = site.start("late", JOB)
+        until(lambda: any(b"stop_time" in p.read_bytes() for p in site.spooled()), TIMEOUT, "the stop")
+        signalled: float = time.monotonic()
+        wrapper.terminate()
+        warned(finish(wrapper), "no response from the gateway in time")
+        holds(time.monotonic() - signalled > 1.9, "the gateway is blamed before its time")
+    site.flush()
+    equal(site.note("late")["exit_code"], 3, "the exit code")
+
+
+def slow_mail(site: Site) -> None:
+    """a failure whose alert mail hangs is confirmed without a warning, and recorded once"""
+    key: Path = site.directory / "key"
+    key.write_text("md-key\n")
+    with (
+        Mandrill(allocate(1)) as mail,
+        serving("--mandrill-key-file", str(key), "--mandrill-endpoint", mail.url) as server,
+    ):
+        mail.mode = "hold"
+        rules: str = 'from = a@example.com\nalert = notes contains "failed" -> b@example.com\n'
+        server.call("POST", "/api/v1/alerts/update", {"rules": rules})
+        own: Site = Site(server, site.directory, new_token(server)["token"])
+        with own.cleanup:
+            # A busy machine can miss the wait by itself. Held responses would miss it every time.
+            name: str | None = next(
+                (n for n in "abcde" if not own.run(n, JOB, env={"DAYBOOK_RUN_WAIT": ""}).stderr), None
+            )
+        assert name, "every run warns"
+        equal(own.note(name)["exit_code"], 3, "the exit code")
+        until(mail.taken, TIMEOUT, "the mail is attempted")
+
+
+def late_reports(site: Site) -> None:
+    """a run that is lost, and runs that were dropped, 30 hours before their report open incidents"""
+    with serving() as server:
+        own: Site = Site(server, site.directory, new_token(server)["token"])
+        server.call("POST", "/v1/monitors", {"name": "all", "per": "script"})
+        with own.cleanup:
+            wrapper = own.start("long", WAITING_JOB, env=own.fault("past"))
+            job: int = int(next_line(wrapper))
+            until(own.revisions, TIMEOUT, "the start is recorded")
+            own.kill_if_running(wrapper)
+            wrapper.wait()
+            until(lambda: not is_running(job), TIMEOUT, "the job ends")
+            equal(own.flush(), {"sent": 1}, "the flush")
+            own.environment |= own.fault("past")
+            spool_runs(own, ["dropped", "old"], "--spool-limit", "1")
+        own.flush(env={"JOB_FAULT": ""})
+
+        def failing() -> list[str]:
+            rows: list[Row] = server.call("GET", "/v1/incidents")["incidents"]
+            return sorted(row["run"]["script_name"] for row in rows if row["problem"] == "failing")
+
+        until(lambda: len(failing()) >= 2, 30, "two incidents", 0.1)
+        equal(failing(), ["daybook spool", "long"], "the incidents")
+        equal(own.revisions("long")[-1].get("stop_time"), None, "the stop time")
+
+
+def simultaneous_flushes(site: Site) -> None:
+    """simultaneous flushes count each run once"""
+    spool_runs(site, ["waited"])
+    copy_run(site.spooled()[0], range(1000, 1063))
+    with ThreadPoolExecutor(3) as pool:
+        counts: list[dict[str, int]] = list(pool.map(lambda _: site.flush(), range(3)))
+    equal(sum(count.get("sent", 0) for count in counts), 64, "the runs that were sent")
 
 
 def bad_settings(site: Site) -> None:
@@ -272,11 +345,11 @@ def crc32c(content: bytes) -> int:
     return value ^ 0xFFFFFFFF
 
 
-def copy_run(original: Path, count: int) -> None:
-    """Adds older runs that differ only in their id."""
+def copy_run(original: Path, numbers: range) -> None:
+    """Adds older runs that differ only in their id. Checks share a server, so each needs other numbers."""
     _, run_id, ending = original.name.split("-")
     record: bytes = original.read_bytes().split(b"\n", 1)[1]
-    for number in range(count):
+    for number in numbers:
         body: bytes = record.replace(run_id.encode(), b"%032x" % number)
         path: Path = original.with_name(f"{number:020}-{number:032x}-{ending}")
         path.write_bytes(b"daybook-spool 1 %d\n%s" % (crc32c(body), body))
@@ -285,7 +358,7 @@ def copy_run(original: Path, count: int) -> None:
 def backlog(site: Site) -> None:
     """1,000 runs are sent in order with few descriptors, though the first flush is killed"""
     spool_runs(site, ["waited"])
-    copy_run(site.spooled()[0], 999)
+    copy_run(site.spooled()[0], range(999))
     equal(site.daybook("run", "--flush", env=site.fault("kill-100")).returncode, -signal.SIGKILL, "the kill")
     left: int = len(site.spooled())
     holds(0 < left < 1000, f"{left} runs are left")
@@ -342,6 +415,10 @@ if __name__ == "__main__":
             [
                 outage,
                 hanging,
+                late_signal,
+                slow_mail,
+                late_reports,
+                simultaneous_flushes,
                 bad_settings,
                 bad_connections,
                 destinations,

@@ -15,7 +15,7 @@ from checks.schedule import Lane, Row, select
 
 # Scripts of Tests/cluster that mostly wait for timers, the longest first.
 WAITING_SCRIPTS = (
-    *("monitors", "incident_messages", "token_expiry"),
+    *("monitors", "incident_messages", "token_expiry", "jobs_spool"),
     *("sinks", "mail", "minority", "repair", "members", "streams", "subscriptions", "endurance"),
     *("many_erasures", "syslog_ng", "sink_skips", "can_stop", "cut_links", "slow_uploads"),
     *("disk_full", "smtp", "exim", "node_health", "differing", "receipts", "complete_exports"),

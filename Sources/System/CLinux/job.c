@@ -18,6 +18,8 @@
 #include <time.h>
 #include <unistd.h>
 
+enum { HURRIED_MILLISECONDS = 2000 };
+
 static const int forwarded[] = {SIGTERM, SIGINT, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2, SIGALRM};
 
 static char **arguments;
@@ -88,7 +90,7 @@ int daybook_job_fork(int position, int keeps_output) {
     // If it is ignored, the kernel discards the exit status.
     signal(SIGCHLD, SIG_DFL);
     sigprocmask(SIG_SETMASK, &all, NULL);
-    if (keeps_output) daybook_output_prepare();
+    if (keeps_output) daybook_output_prepare(arguments);
     job = fork();
     if (job == 0) run_child(position, gate_ends, result_ends[1]);
     int code = errno;
@@ -146,15 +148,19 @@ struct daybook_job_end daybook_job_run(void) {
     return end;
 }
 
-int daybook_job_await(int descriptor, int milliseconds) {
-    uint64_t deadline = daybook_clock(0) / 1000000 + (uint64_t)milliseconds;
+void daybook_job_await(int descriptor, int milliseconds) {
+    // A signal does not end the wait at once: `timeout` sends two, and the second can come after the job.
+    static bool is_hurried;
+    int64_t deadline = milliseconds < 0 ? INT64_MAX : (int64_t)(daybook_clock(0) / 1000000) + milliseconds;
     for (;;) {
-        int64_t left = (int64_t)(deadline - daybook_clock(0) / 1000000);
+        int64_t now = (int64_t)(daybook_clock(0) / 1000000);
+        if (is_hurried && deadline > now + HURRIED_MILLISECONDS) deadline = now + HURRIED_MILLISECONDS;
+        if (deadline <= now) return;
         struct pollfd watched[] = {{.fd = descriptor, .events = POLLIN}, {.fd = signals, .events = POLLIN}};
-        if (poll(watched, 2, milliseconds < 0 ? -1 : left < 0 ? 0 : (int)left) == 0) return 0;
-        if (watched[0].revents) return 1;
+        poll(watched, 2, deadline == INT64_MAX ? -1 : (int)(deadline - now));
+        if (watched[0].revents) return;
         for (struct signalfd_siginfo received; next_signal(&received);)
-            if (asks_to_end((int)received.ssi_signo)) return -EINTR;
+            is_hurried |= asks_to_end((int)received.ssi_signo);
     }
 }
 

@@ -13,6 +13,7 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <stdbool.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
@@ -29,7 +30,7 @@ enum { COPY_BYTES = 65536 };
 /// Memory that a copier shares with the wrapper.
 struct tail {
     uint64_t total;
-    bool copier_exits;
+    bool copier_exits, has_discarded;
     uint8_t ring[DAYBOOK_OUTPUT_BYTES];
 };
 
@@ -48,6 +49,7 @@ static struct capture captures[2] = {
     {.file = -1, .pipe = -1, .control = -1}, {.file = -1, .pipe = -1, .control = -1}};
 /// Whether both streams go to one place. They then share the first capture, which keeps their order.
 static bool is_merged;
+static char **command_line;
 
 // The copier: 0 is the job's pipe, 1 the real stream, 2 the control socket.
 
@@ -60,7 +62,7 @@ static void write_all(const uint8_t *bytes, size_t count, struct tail *tail) {
         } else if (errno == EAGAIN) {
             poll(&(struct pollfd){.fd = 1, .events = POLLOUT}, 1, -1);
         } else if (errno != EINTR) {
-            tail->copier_exits = true;
+            tail->has_discarded = tail->copier_exits = true;
             _exit(0);
         }
     }
@@ -108,12 +110,29 @@ static void close_from(int first) {
     for (long number = first, end = sysconf(_SC_OPEN_MAX); number < end; number++) close((int)number);
 }
 
+/// A copier can outlive its job, which `ps` must then no longer show. The words lie one after another.
+static void rename_copier(void) {
+    size_t size = 0;
+    for (char **word = command_line; *word != NULL; word++) size += strlen(*word) + 1;
+    memset(command_line[0], 0, size);
+    snprintf(command_line[0], size, "job-output");
+    prctl(PR_SET_NAME, "job-output");
+}
+
+/// Closes the job's pipe. Returns whether bytes are left in it, which only its other end can tell by then.
+static bool close_input(void) {
+    int other_end = open("/proc/self/fd/0", O_WRONLY | O_NONBLOCK), waiting = 0;
+    if (other_end >= 0) close(0);
+    ioctl(other_end >= 0 ? other_end : 0, FIONREAD, &waiting);
+    return waiting > 0;
+}
+
 static _Noreturn void run_copier(int input, int stream, int control, struct tail *tail) {
     dup2(input, 0);
     dup2(stream, 1);
     dup2(control, 2);
     close_from(3);
-    prctl(PR_SET_NAME, "job-output");
+    rename_copier();
     // The real stream is watched for errors only: when its reader leaves, the job's pipe closes too.
     struct pollfd watched[] = {{.fd = 0, .events = POLLIN}, {.fd = 1}, {.fd = 2, .events = POLLIN}};
     for (;;) {
@@ -125,6 +144,7 @@ static _Noreturn void run_copier(int input, int stream, int control, struct tail
         } else if (watched[0].revents) {
             if (copy(tail, watched[2].fd >= 0) == 0) break;
         } else if (watched[1].revents) {
+            tail->has_discarded = close_input();
             break;
         }
     }
@@ -171,7 +191,8 @@ static void prepare(struct capture *capture, int stream, const struct stat *stat
     }
 }
 
-void daybook_output_prepare(void) {
+void daybook_output_prepare(char **arguments) {
+    command_line = arguments;
     struct stat output, error;
     bool has_output = is_writable(1, &output), has_error = is_writable(2, &error);
     is_merged = has_output && has_error && output.st_dev == error.st_dev && output.st_ino == error.st_ino;
@@ -195,6 +216,12 @@ void daybook_output_close_pipes(void) {
 int daybook_output_drain(int index) {
     if (captures[index].control >= 0) shutdown(captures[index].control, SHUT_WR);
     return captures[index].control;
+}
+
+int daybook_output_was_discarded(void) {
+    for (int i = 0; i < 2; i++)
+        if (captures[i].tail != NULL && captures[i].tail->has_discarded) return 1;
+    return 0;
 }
 
 static size_t read_back(const struct capture *capture, uint8_t *bytes, uint64_t *total) {

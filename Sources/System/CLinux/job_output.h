@@ -4,8 +4,8 @@
 // What job.c needs of job_output.c.
 
 /// Prepares to keep the end of standard output and error. A stream for which that fails is left alone.
-/// All signals must be blocked, and no other thread may run.
-void daybook_output_prepare(void);
+/// All signals must be blocked, and no other thread may run. `arguments` are those of `main`.
+void daybook_output_prepare(char **arguments);
 /// In the job: replaces the streams that are copied by their pipes.
 void daybook_output_redirect(void);
 /// In the wrapper: closes its ends of those pipes.

@@ -52,8 +52,6 @@ package final class JobProcess {
     package let identifier: Int32
     /// Whether the job was killed, or this process was asked to end while it ran.
     private var wasStopped: Bool = false
-    /// Whether this process was asked to end after the job.
-    private var isInterrupted: Bool = false
 
     /// Call it before anything is opened or written.
     package static func prepare() { daybook_job_prepare() }
@@ -85,19 +83,18 @@ package final class JobProcess {
     package func finishOutput() -> (output: StreamTail, error: StreamTail) {
         let descriptors: [Int32] = [daybook_output_drain(0), daybook_output_drain(1)]
         for descriptor in descriptors where descriptor >= 0 {
-            waitUntilReadable(descriptor, milliseconds: wasStopped ? 1_000 : -1)
+            daybook_job_await(descriptor, wasStopped ? 1_000 : -1)
         }
         return (tail(0), tail(1))
     }
 
-    /// After the job: the task's result; nil after the timeout, or once this process is asked to end.
-    package func result<Value>(of task: BackgroundTask<Value>, milliseconds: Int32) -> Value? {
-        waitUntilReadable(task.finished.descriptor.number, milliseconds: max(milliseconds, 0))
-        return task.result(withinMilliseconds: 0)
-    }
+    /// After `finishOutput`: whether the job wrote output that could not be passed on.
+    package var wasOutputDiscarded: Bool { daybook_output_was_discarded() != 0 }
 
-    private func waitUntilReadable(_ descriptor: Int32, milliseconds: Int32) {
-        if !isInterrupted { isInterrupted = daybook_job_await(descriptor, milliseconds) < 0 }
+    /// After the job: the task's result; nil after the timeout, which a signal to end shortens.
+    package func result<Value>(of task: BackgroundTask<Value>, milliseconds: Int32) -> Value? {
+        daybook_job_await(task.finished.descriptor.number, max(milliseconds, 0))
+        return task.result(withinMilliseconds: 0)
     }
 
     private func tail(_ index: Int32) -> StreamTail {

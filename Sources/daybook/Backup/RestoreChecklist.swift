@@ -84,7 +84,8 @@ struct RestoreChecklist {
             items.append(
                 "Tokens: \(Counted.text(tokens, "token")) of the old cluster and all sessions are "
                     + "no longer valid. Old events show only the id of the token that wrote them, "
-                    + "not its name. Create new tokens, or restore again with --keep-tokens.")
+                    + "not its name. Create new tokens, or restore again with --keep-tokens. "
+                    + "With a new token, spooled runs need `daybook run --flush --adopt`.")
         }
         if case let mails = restored.losses.droppedMails, mails > 0 {
             let chat: String = restored.losses.targets.isEmpty ? "" : ", chat alerts included"

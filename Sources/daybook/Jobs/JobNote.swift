@@ -4,21 +4,28 @@ import Linux
 
 /// The one note of a run's last event. A success avoids the word "error", which alert rules look for.
 enum JobNote {
-    static func ended(_ ending: JobEnding, output: StreamTail, error: StreamTail) -> [UInt8] {
+    static let discardedMessage: String = "some of the job's output could not be passed on"
+
+    /// `isDiscarded`: output was not passed on. Without copying, the job's own write would have failed.
+    static func ended(
+        _ ending: JobEnding, output: StreamTail, error: StreamTail, isDiscarded: Bool = false
+    ) -> [UInt8] {
+        let message: String? = message(of: ending) ?? (isDiscarded ? discardedMessage : nil)
         var note: [UInt8] = []
         var object: JSONObjectWriter = JSONObjectWriter(to: &note)
-        object.member("outcome", ending == .exited(0) ? "ok" : "failed", to: &note)
+        object.member("outcome", message == nil ? "ok" : "failed", to: &note)
         object.member("exit_code", Int64(ending.exitCode), to: &note)
         if let signal = ending.signalName { object.member("signal", signal, to: &note) }
-        if let message = message(of: ending) { object.member("message", message, to: &note) }
+        if let message { object.member("message", message, to: &note) }
         let kept: (text: String, isTruncated: Bool) = text(output: output, error: error)
         if !kept.text.isEmpty { object.member("output", kept.text, to: &note) }
         if kept.isTruncated { object.member("output_truncated", true, to: &note) }
+        if isDiscarded { object.member("output_discarded", true, to: &note) }
         object.close(to: &note)
         return note
     }
 
-    static let lost: [UInt8] = {
+    static func lost(reportedAt time: String) -> [UInt8] {
         var note: [UInt8] = []
         var object: JSONObjectWriter = JSONObjectWriter(to: &note)
         object.member("outcome", "failed", to: &note)
@@ -27,11 +34,12 @@ enum JobNote {
             "message",
             "the job's result is unknown: daybook run was killed, its host went down, or it could "
                 + "not store the result", to: &note)
+        object.member("reported_at", time, to: &note)
         object.close(to: &note)
         return note
-    }()
+    }
 
-    static func dropped(_ runs: DroppedRuns) -> [UInt8] {
+    static func dropped(_ runs: DroppedRuns, reportedAt time: String) -> [UInt8] {
         var note: [UInt8] = []
         var object: JSONObjectWriter = JSONObjectWriter(to: &note)
         object.member("outcome", "failed", to: &note)
@@ -42,6 +50,7 @@ enum JobNote {
         object.member("dropped_runs", runs.count, to: &note)
         object.member("first_start", runs.firstStart, to: &note)
         object.member("last_start", runs.lastStart, to: &note)
+        object.member("reported_at", time, to: &note)
         object.close(to: &note)
         return note
     }

@@ -62,7 +62,10 @@ final class JobRecorder {
         let tails: (output: StreamTail, error: StreamTail) = job.finishOutput()
         var ended: JobRun = run
         ended.stop = JobRun.Stop(
-            time: stopTime, note: JobNote.ended(ending, output: tails.output, error: tails.error))
+            time: stopTime,
+            note: JobNote.ended(
+                ending, output: tails.output, error: tails.error,
+                isDiscarded: job.wasOutputDiscarded))
         let storing: BackgroundTask<SpooledRun> = try BackgroundTask(name: "spool") {
             [spooled, ended] in
             let own: SpooledRun = spooled.result()

@@ -33,12 +33,17 @@ struct JobRun: Equatable, Sendable {
         RFC3339.text(Timestamp(microseconds: microseconds))
     }
 
+    static var now: String { time(Clock.wallMicroseconds()) }
+
     /// The start, and the stop if there is one, each as a line. `isLost`: no stop will come.
     func events(application: String?, isLost: Bool = false) -> [[UInt8]] {
         let start: [UInt8] = event(application, note: nil, expectedRevision: 0)
         if let stop { return [start, event(application, note: stop.note, stopTime: stop.time)] }
         guard isLost else { return [start] }
-        return [start, event(application, note: JobNote.lost, expectedRevision: 1)]
+        return [
+            start,
+            event(application, note: JobNote.lost(reportedAt: Self.now), expectedRevision: 1),
+        ]
     }
 
     private func event(

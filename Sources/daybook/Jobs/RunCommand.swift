@@ -106,6 +106,8 @@ enum RunCommand {
         do throws(SystemError) { try recorder?.finish(ending) } catch {
             warn("the result of this run may not be recorded: \(error)")
         }
+        // A job that failed has shown that by itself.
+        if ending == .exited(0), job.wasOutputDiscarded { warn(JobNote.discardedMessage) }
         return ending
     }
 

@@ -5,6 +5,8 @@ import Linux
 final class RunSender: Sendable {
     private static let firstRetryMilliseconds: Int32 = 500
     private static let longestRetryMilliseconds: Int32 = 30_000
+    /// After this time without a response, the stop is also sent on a second connection.
+    private static let repeatMilliseconds: Int32 = 1_000
 
     private let connection: BackgroundTask<JobConnection>
     private let spooled: BackgroundTask<SpooledRun>
@@ -47,17 +49,38 @@ final class RunSender: Sendable {
         }
     }
 
-    /// One attempt. `stored`: nil if the spool hangs.
+    /// `stored`: nil if the spool hangs.
     func sendStop(_ run: JobRun, stored: SpooledRun?) {
         jobEnded.put(true)
-        let client: JobClient
-        do throws(CommandFailure) { client = try JobClient(connection.result()) } catch {
-            return stopDelivery.withLock { $0 = .deferred(error) }
+        let first: BackgroundTask<RunDelivery>? = try? BackgroundTask(name: "send-stop") { [self] in
+            attemptStop(run, stored: stored)
         }
-        let delivery: RunDelivery = client.deliver(run)
-        stopDelivery.withLock { $0 = delivery }
-        stored?.settle(delivery)
-        if delivery.failure == nil { sendWaiting(in: stored?.spool, client) }
+        // A gateway holds its response while alert mail is being sent, but confirms a duplicate at once.
+        if first?.result(withinMilliseconds: Self.repeatMilliseconds) == nil,
+            attemptStop(run, stored: stored) != .recorded
+        {
+            _ = first?.result()
+        }
+        guard delivery?.failure == nil, let client = try? JobClient(connection.result()) else {
+            return
+        }
+        sendWaiting(in: stored?.spool, client)
+    }
+
+    private func attemptStop(_ run: JobRun, stored: SpooledRun?) -> RunDelivery {
+        let delivery: RunDelivery
+        do throws(CommandFailure) {
+            delivery = try JobClient(connection.result()).deliver(run)
+        } catch {
+            delivery = .deferred(error)
+        }
+        let isNews: Bool = stopDelivery.withLock { (known: inout RunDelivery?) -> Bool in
+            guard known == nil || known?.failure != nil else { return false }
+            known = delivery
+            return true
+        }
+        if isNews { stored?.settle(delivery) }
+        return delivery
     }
 
     private func sendWaiting(in spool: Spool?, _ client: JobClient) {

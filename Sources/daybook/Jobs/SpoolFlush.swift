@@ -36,8 +36,9 @@ enum SpoolFlush {
         if summary.otherConnections > 0 {
             throw CommandFailure(
                 .refused,
-                "some runs are meant for another gateway, token or --application: flush with their "
-                    + "flags, or add --adopt to send them with these")
+                "some runs are meant for another gateway, token or --application, or for the cluster "
+                    + "before a restore: flush with their flags, or add --adopt to send them with these"
+            )
         }
         if spool.setAsideCount > 0 { return .refused }
         return summary.waiting > 0 ? .notReady : .done

@@ -60,8 +60,9 @@ enum SpoolLimit {
             report?.run
             ?? JobRun(
                 id: JobRun.newID(), script: reportScript, file: JobRun.writer,
-                host: record.run.host, startTime: JobRun.time(Clock.wallMicroseconds()))
-        run.stop = JobRun.Stop(time: run.startTime, note: JobNote.dropped(dropped))
+                host: record.run.host, startTime: JobRun.now)
+        run.stop = JobRun.Stop(
+            time: run.startTime, note: JobNote.dropped(dropped, reportedAt: JobRun.now))
         return SpoolRecord(destination: record.destination, run: run, dropped: dropped)
     }
 }

@@ -15,7 +15,7 @@ final class SpoolSender {
     private static let batchRuns: Int = 64
     private static let batchBytes: Int = 512 * 1_024
 
-    /// Runs that were recorded to their end.
+    /// Runs that were recorded to their end, and that no other sender has counted.
     private(set) var sentCount: Int = 0
 
     private let spool: Spool
@@ -91,7 +91,13 @@ final class SpoolSender {
     }
 
     private func add(_ entry: SpoolEntry) {
-        let events: [[UInt8]] = entry.record.run.events(
+        var run: JobRun = entry.record.run
+        if let dropped = entry.record.dropped {
+            // Dated anew, so that monitors take it as news however long it has waited.
+            run.stop = JobRun.Stop(
+                time: run.startTime, note: JobNote.dropped(dropped, reportedAt: JobRun.now))
+        }
+        let events: [[UInt8]] = run.events(
             application: client.destination.application, isLost: entry.state == .ended)
         batch.append((entry, events))
         batchByteCount += events.reduce(0) { $0 + $1.count }
@@ -115,8 +121,7 @@ final class SpoolSender {
         case .recorded where entry.record.dropped != nil:
             try SpoolLimit.removeReport(entry, from: spool)
         case .recorded:
-            try spool.remove(entry.name)
-            sentCount += 1
+            if try spool.remove(entry.name) { sentCount += 1 }
         case .refused(let reason):
             try spool.setAside(
                 entry.name, as: Spool.Suffix.refused, because: "it was refused: \(reason)")

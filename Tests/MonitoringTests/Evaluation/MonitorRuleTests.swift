@@ -153,6 +153,22 @@ struct MonitorRuleTests {
         #expect(bench.incidents == ["overdue"])
     }
 
+    @Test(arguments: [false, true])
+    func `a later announcement by the same run is no recovery`(reloads: Bool) {
+        var bench: MonitorBench = bench { $0.schedule = .observed }
+        func notes(_ due: Int) -> String {
+            #"[{"next_due":"\#(RFC3339.text(MonitorBench.time(due)))"}]"#
+        }
+        bench.post("1", start: 0, notes: notes(1_000))
+        bench.wait(1_400)
+        if reloads { bench.takeOver() }
+        bench.post("1", start: 0, notes: notes(2_000))
+        bench.wait(1_000)
+        bench.post("2")
+        bench.wait()
+        #expect(bench.incidents == ["overdue withdrawn", "overdue recovered"])
+    }
+
     @Test func `a job is hung while any of its runs is, and a late start is no run`() {
         var bench: MonitorBench = bench { $0.maxDurationSeconds = 60 }
         bench.post("late", start: 0, lasting: 1)

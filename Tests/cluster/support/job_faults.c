@@ -29,10 +29,11 @@ pid_t fork(void) {
     return -1;
 }
 
-// Goes back a day once the file `clock-set-back` exists.
+// Goes back a day once the file `clock-set-back` exists. The fault `past` is 30 hours back.
 int clock_gettime(clockid_t clock, struct timespec *time) {
     int result = NEXT(clock_gettime)(clock, time);
     if (clock == CLOCK_REALTIME && has("clock") && access("clock-set-back", F_OK) == 0) time->tv_sec -= 86400;
+    if (clock == CLOCK_REALTIME && has("past")) time->tv_sec -= 30 * 3600;
     return result;
 }
 

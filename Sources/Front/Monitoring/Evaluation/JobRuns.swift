@@ -1,3 +1,4 @@
+import Bytes
 import PeerWire
 import Records
 
@@ -20,6 +21,8 @@ struct TrackedRun: Equatable, Sendable {
     var nextDue: Timestamp?
     /// When this revision was recorded, if it was posted without alerts.
     var suppressedAt: Timestamp?
+    /// `RunNotes.reportedAt` of a failure.
+    var reportedAt: Timestamp?
 
     var start: Timestamp { counted.startedAt }
     var sequence: Sequence { counted.sequence }
@@ -46,6 +49,12 @@ extension CountedRun {
     /// outcome, but not a stop.
     func outlasts(openRevision revision: CountedRun) -> Bool {
         hasStopped || duration == Self.withoutDuration && !revision.isFailed
+    }
+
+    /// `TrackedRun.reportedAt`. `item` is its record.
+    func reportedAt(_ item: SliceRecords.Item, in bytes: Span<UInt8>) -> Timestamp? {
+        guard isFailed, let notes = item.record.notes else { return nil }
+        return RunNotes(bytes.copy(notes)).reportedAt(after: startedAt, recordedAt: item.recordedAt)
     }
 
     /// A run that starts over a minute after it was recorded has a wrong clock or zone. It is taken to
@@ -105,8 +114,8 @@ struct JobRuns: Sendable {
                 continue
             }
             // Without a stop, a failure may have come at any time while the run was recent.
-            let end: Timestamp =
-                run.isOpen ? run.start.advanced(byMicroseconds: MonitorPeriod.recent) : run.end
+            let latest: Timestamp = run.start.advanced(byMicroseconds: MonitorPeriod.recent)
+            let end: Timestamp = run.isOpen ? max(latest, run.reportedAt ?? .absent) : run.end
             if let success, run.sequence < success.sequence || end <= success.end { continue }
             found.append(run)
         }

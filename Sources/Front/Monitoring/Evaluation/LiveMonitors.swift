@@ -185,6 +185,7 @@ struct LiveMonitors: Sendable {
             counted: plan.run(of: item, in: bytes),
             id: event.id, script: script, host: host, recordedAt: item.recordedAt)
         if record.suppressesAlerts { run.suppressedAt = item.recordedAt }
+        run.reportedAt = run.counted.reportedAt(item, in: bytes)
         if plan.rule.schedule == .observed, let notes = record.notes {
             run.nextDue = RunNotes(bytes.copy(notes)).nextDue(after: record.startedAt)
         }

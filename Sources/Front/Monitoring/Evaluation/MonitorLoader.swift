@@ -12,10 +12,16 @@ struct LoadedRuns: Sendable {
 
     var histories: [ScriptHistory] = []
     var openRuns: [Sequence: OpenRun] = [:]
-    /// `TrackedRun.suppressedAt` of the runs whose records were read.
+    /// `TrackedRun.suppressedAt` and `reportedAt` of the runs whose records were read.
     var suppressed: [Sequence: Timestamp] = [:]
+    var reported: [Sequence: Timestamp] = [:]
     /// False if a limit has cut the histories.
     var isComplete: Bool = true
+
+    mutating func keepTimes(of run: CountedRun, _ item: SliceRecords.Item, in bytes: Span<UInt8>) {
+        if item.record.suppressesAlerts { suppressed[item.sequence] = item.recordedAt }
+        reported[item.sequence] = run.reportedAt(item, in: bytes)
+    }
 }
 
 /// Reads the histories of monitors as of one sequence. Ask `question` and feed `take` until it has a `result`.
@@ -77,7 +83,8 @@ struct MonitorLoader: Sendable {
     }
 
     var heldBytes: Int {
-        reader.heldBytes + loaded.openRuns.count * 48 + (asked.count + loaded.suppressed.count) * 16
+        reader.heldBytes + loaded.openRuns.count * 48
+            + (asked.count + loaded.suppressed.count + loaded.reported.count) * 16
             + loaded.histories.reduce(0) { sum, history in
                 history.hosts.reduce(sum) {
                     $0 + 128 + $1.runs.count * MemoryLayout<CountedRun>.stride
@@ -191,7 +198,7 @@ struct MonitorLoader: Sendable {
         for item in records.items {
             let run: CountedRun = plan.run(of: item, in: bytes.span)
             if run.startedAt != item.record.startedAt { misdated[item.sequence] = run }
-            if item.record.suppressesAlerts { loaded.suppressed[item.sequence] = item.recordedAt }
+            loaded.keepTimes(of: run, item, in: bytes.span)
             if let notes = item.record.notes {
                 dueTimes[item.sequence] = RunNotes(bytes.span.copy(notes))
                     .nextDue(after: run.startedAt)
@@ -243,10 +250,8 @@ struct MonitorLoader: Sendable {
             if run.outlasts(openRevision: open.run) { stop = run }
         }
         if let stop {
-            if let item = records.items.first(where: { $0.sequence == stop.sequence }),
-                item.record.suppressesAlerts
-            {
-                loaded.suppressed[stop.sequence] = item.recordedAt
+            if let item = records.items.first(where: { $0.sequence == stop.sequence }) {
+                loaded.keepTimes(of: stop, item, in: bytes.span)
             }
             stops[open.run.sequence] = stop
             loaded.openRuns[stop.sequence] = loaded.openRuns.removeValue(forKey: open.run.sequence)

@@ -108,7 +108,8 @@ struct MonitorState: Sendable {
                         counted: run, id: open?.id ?? 0, script: script, host: mark,
                         recordedAt: open?.recordedAt ?? run.startedAt,
                         nextDue: run == host.runs.last ? host.nextDue : nil,
-                        suppressedAt: loaded.suppressed[run.sequence])
+                        suppressedAt: loaded.suppressed[run.sequence],
+                        reportedAt: loaded.reported[run.sequence])
                 }
                 work +=
                     256 + (runs.count + (jobs[offset].runs.history?.hosts[0]?.count ?? 0)) / 4

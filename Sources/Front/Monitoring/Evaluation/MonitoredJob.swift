@@ -21,7 +21,9 @@ struct JobMoment {
 
     /// Whether its result is worth an incident: it is recent, and was not posted without alerts.
     func isReportable(_ run: TrackedRun) -> Bool {
-        run.suppressedAt == nil && now <= run.end.advanced(byMicroseconds: MonitorPeriod.recent)
+        let known: Timestamp = max(run.end, run.reportedAt ?? .absent)
+        return run.suppressedAt == nil
+            && now <= known.advanced(byMicroseconds: MonitorPeriod.recent)
     }
 
     func isDismissed(_ problem: ScriptProblem, _ run: TrackedRun) -> Bool {
@@ -230,8 +232,12 @@ struct MonitoredJob: Sendable {
                 if isDismissed { journal.close(key, .dismissed, moment.time) }
                 return
             }
-            close(
-                key, incident, by: run?.sequence == newest?.sequence ? run : nil, moment, &journal)
+            // A run that was known before the incident has only changed what it announces.
+            let isNewRun: Bool =
+                run?.sequence == newest?.sequence
+                && newest?.recordedAt ?? .absent
+                    >= min(run?.recordedAt ?? .absent, incident.openedAt)
+            close(key, incident, by: isNewRun ? run : nil, moment, &journal)
         }
         missed?.count(upTo: misses, now: moment.now)
         guard let missed, let deadline = missed.deadline, !isDismissed

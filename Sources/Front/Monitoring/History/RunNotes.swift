@@ -50,10 +50,17 @@ struct RunNotes {
     }
 
     /// The last announced time that is after `start`.
-    func nextDue(after start: Timestamp) -> Timestamp? {
+    func nextDue(after start: Timestamp) -> Timestamp? { lastTime("next_due", after: start) }
+
+    /// When its failure came to light, if it says so. That cannot be later than its recording.
+    func reportedAt(after start: Timestamp, recordedAt: Timestamp) -> Timestamp? {
+        lastTime("reported_at", after: start).map { min($0, recordedAt) }
+    }
+
+    private func lastTime(_ name: StaticString, after start: Timestamp) -> Timestamp? {
         let bytes: [UInt8] = bytes
         for note in notes.reversed() where document.kind(note) == .object {
-            guard let value = document.member("next_due", of: note, in: bytes.span),
+            guard let value = document.member(name, of: note, in: bytes.span),
                 let text = document.string(value, from: bytes.span),
                 let time = ExactTime.timestamp(Array(text.utf8)), time > start
             else { continue }

@@ -165,12 +165,14 @@ int daybook_job_fork(int position, int keeps_output);
 struct daybook_job_end daybook_job_run(void);
 /// Replaces this process by the job, with the signal state that it inherited. Returns only an errno.
 int daybook_job_exec(int position);
-/// After the job: 1 once the descriptor is readable, 0 after the timeout (negative: none), -EINTR after
-/// SIGTERM, SIGINT or SIGQUIT.
-int daybook_job_await(int descriptor, int milliseconds);
+/// After the job: waits until the descriptor is readable, or for the timeout (negative: none). After
+/// SIGTERM, SIGINT or SIGQUIT, this wait and each later one take at most 2 seconds more.
+void daybook_job_await(int descriptor, int milliseconds);
 /// A descriptor that becomes readable when all that the job wrote to standard output (0) or error (1) has
 /// been passed on; -1 if there is nothing to wait for.
 int daybook_output_drain(int index);
+/// Whether the job wrote bytes to either stream that could not be passed on.
+int daybook_output_was_discarded(void);
 /// Writes the last DAYBOOK_OUTPUT_BYTES of that stream at most, and the count of all its bytes.
 size_t daybook_output_tail(int index, uint8_t *bytes, uint64_t *total);
 /// Ends this process by the signal, without a core file. Returns only in process 1.
