@@ -132,6 +132,28 @@ import Testing
         }
     }
 
+    @Test func `a due time that was missed stays until a run, or until it is disabled`() throws {
+        var logs: Logs = Logs()
+        logs.start(0, "A")
+        logs.complete(1, "A", due: Logs.due(3_600))
+        logs.line(3_660, 486, "Database Server started.")
+        logs.schedule(3_661, 126, "A", "scheduled for \(Logs.due(86_400))")
+        #expect(try logs.read().runs.map { $0["next_due"] } == [Logs.utc(3_600)])
+        var disabled: Logs = logs
+        disabled.schedule(4_000, 675, "A", "disabled by \"ops\"")
+        #expect(try disabled.read().runs.map { $0["next_due"] } == [nil])
+        logs.start(4_000, "A")
+        #expect(try logs.read().runs.last?["next_due"] == Logs.utc(86_400))
+    }
+
+    @Test func `a due time that passes during the run is replaced`() throws {
+        var logs: Logs = Logs()
+        logs.start(0, "A")
+        logs.schedule(0, 126, "A", "scheduled for \(Logs.due(60))")
+        logs.complete(90, "A", due: Logs.due(120))
+        #expect(try logs.read().runs.map { $0["next_due"] } == [Logs.utc(120)])
+    }
+
     @Test func `the last run of a script has the earliest due time of its schedules`() throws {
         var logs: Logs = Logs()
         logs.start(0, "Morning", script: "Sync", file: "F")

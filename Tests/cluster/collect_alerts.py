@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Collected runs and monitors, with the clock at the logs' date: what opens an incident, and what sends mail."""
 
+import json
 import sys
 import tempfile
 from collections.abc import Iterator
@@ -103,6 +104,32 @@ def check_missed_runs(suite: Suite, site: Site) -> None:
         expect_incidents(site, "changed", [("Kept", "overdue")], LINUX_NOW)
 
 
+def check_restart(suite: Suite, site: Site) -> None:
+    with suite.check("a run that a restart skips is missed, although the server announces the next one"):
+        back = datetime.fromisoformat("2026-10-25T03:01:00Z")
+        lines = [
+            *run_lines("restart", "Weekly", "Weekly", "2026-10-18T03:00:00Z", "10/25/2026 03:00 AM"),
+            line(back, "restart", 486, "Database Server started."),
+            line(back, "restart", 126, 'Schedule "Weekly" scheduled for 11/01/2026 03:00 AM.'),
+        ]
+        site.collect(apply(site.directory / "restart", writes(lines))).expect()
+        expect_incidents(site, "restart", [("Weekly", "overdue")], LINUX_NOW)
+
+
+def check_expired_run(suite: Suite, site: Site) -> None:
+    with suite.check("a change to a run that has expired is not counted as recorded"):
+        lines = run_lines("expired", "Rare", "Rare", "2026-11-03T15:00:00Z", "12/03/2026 03:00 PM")
+        folder, state = apply(site.directory / "expired", writes(lines)), str(site.directory / "state")
+        site.collect(folder, "--state", state).expect()
+        site.advance_clock(3 * 86_400)
+        site.administer("compact", "--policy", "expire:2", "--wait")
+        equal(site.runs("expired"), [], "the runs")
+        moved = 'Schedule "Rare" scheduled for 12/04/2026 03:00 PM.'
+        apply(folder, writes([line(datetime.fromisoformat("2026-11-06T12:00:00Z"), "expired", 126, moved)]))
+        summary = site.collect(folder, "--state", state).expect().rows[0]
+        equal([summary.get(name) for name in ("recorded", "duplicates", "expired")], [0, 0, 1], "the counts")
+
+
 def check_late_name(suite: Suite, site: Site) -> None:
     with suite.check("a schedule that names its script only in a later run leaves no incident behind"):
         began, subject = datetime.fromisoformat("2026-10-25T02:00:00Z"), 'Schedule "Payroll"'
@@ -118,6 +145,22 @@ def check_late_name(suite: Suite, site: Site) -> None:
         site.collect(folder, "--state", state).expect()
         until(lambda: not open_incidents(site, "named"), 60, "the incidents close", 0.1)
         equal([row["script_name"] for row in site.runs("named")], ["Pay", "Pay"], "the scripts")
+
+
+def check_lost_run(suite: Suite, site: Site) -> None:
+    with suite.check("a run that the server's start shows lost after a weekend opens an incident"):
+        began, back = (datetime.fromisoformat(time) for time in ("2026-10-22T18:00:00Z", "2026-10-25T03:50:00Z"))
+        lines = [
+            line(began, "off", 148, 'Schedule "Long" running.'),
+            line(began, "off", 689, 'Schedule "Long" has started FileMaker script "Long".'),
+        ]
+        folder = apply(site.directory / "off", writes(lines))
+        site.collect(folder).expect()
+        apply(folder, writes([line(back, "off", 486, "FileMaker Server started.")]))
+        for _ in range(2):
+            site.collect(folder).expect()
+        equal([row.get("stop_time") for row in site.revisions("off")], [None, None], "the revisions' stops")
+        expect_incidents(site, "off", [("Long", "failing")], LINUX_NOW)
 
 
 def check_failures(suite: Suite, site: Site) -> None:
@@ -153,16 +196,28 @@ def check_rules(suite: Suite, site: Site, mail: Mandrill) -> None:
         folder = apply(site.directory / "reader", writes(sample_lines("linux", "reader")))
         result = collect(folder, environment=site.environment | token)
         holds(result.code in range(1, 5) and result.errors, str(result))
+        holds(" 0 lines" not in result.output, result.output)
         equal(site.runs("reader"), [], "the runs")
+    with suite.check("a run or an appended event whose mail is late counts as recorded"):
+        mail.mode = "hold"
+        failed = run_lines("late", "Late", "Late", "2026-11-10T11:40:00Z", "11/11/2026 11:40 AM", 802)
+        summary = site.collect(apply(site.directory / "late", writes(failed))).expect().rows[0]
+        equal((summary["recorded"], summary["refused"]), (1, 0), "the counts")
+        path = site.directory / "late.ndjson"
+        path.write_text(json.dumps(event("late", application=APPLICATION, notes=["error"])))
+        holds("1 recorded" in site.administer("append", str(path)), "append does not count it")
 
 
 def main() -> int:
     suite = Suite()
     with site_at(LINUX_NOW) as site:
         check_missed_runs(suite, site)
+        check_restart(suite, site)
         check_late_name(suite, site)
+        check_lost_run(suite, site)
     with site_at(WINDOWS_NOW) as site:
         check_failures(suite, site)
+        check_expired_run(suite, site)
     with Mandrill(allocate(1)) as mail, tempfile.TemporaryDirectory(prefix="daybook-") as directory:
         key = Path(directory, "key")
         key.write_text("md-key\n")

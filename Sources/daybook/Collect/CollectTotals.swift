@@ -13,6 +13,7 @@ struct CollectTotals {
     var failed: Int = 0
     var recorded: Int = 0
     var duplicates: Int = 0
+    var expired: Int = 0
     var refused: Int = 0
     /// Of the last read: all open runs, and those that wait for their names.
     var running: Int = 0
@@ -33,6 +34,7 @@ struct CollectTotals {
         failed += later.failed
         recorded += later.recorded
         duplicates += later.duplicates
+        expired += later.expired
         refused += later.refused
         (running, held) = (later.running, later.held)
         report.add(later.report)
@@ -60,11 +62,16 @@ struct CollectTotals {
     func line(isDryRun: Bool) -> String {
         var parts: [String] = isDryRun ? [] : ["\(recorded) recorded"]
         if duplicates > 0 { parts.append("\(duplicates) already there") }
+        if expired > 0 { parts.append("\(expired) expired") }
         if refused > 0 { parts.append("\(refused) refused") }
         let state: [String] =
             (failed > 0 ? ["\(failed) failed"] : []) + (running > 0 ? ["\(running) running"] : [])
         let unknown: Int = report.lines.notUnderstood
-        return "\(Counted.text(runs, "run")) in \(Counted.text(report.lines.lines, "line"))"
+        // A read that was interrupted has not counted its lines.
+        let lines: String =
+            report.lines.lines > 0 || runs == 0
+            ? " in \(Counted.text(report.lines.lines, "line"))" : ""
+        return "\(Counted.text(runs, "run"))\(lines)"
             + (unknown > 0 ? " (\(unknown) not understood)" : "")
             + (parts.isEmpty ? "" : ": " + parts.joined(separator: ", "))
             + (state.isEmpty ? "" : "; " + state.joined(separator: ", ")) + "\n"
@@ -102,7 +109,8 @@ struct CollectTotals {
     var json: [UInt8] {
         let counts: [(StaticString, Int)] = [
             ("runs", runs), ("recorded", recorded), ("duplicates", duplicates),
-            ("refused", refused), ("failed", failed), ("running", running), ("held", held),
+            ("expired", expired), ("refused", refused), ("failed", failed), ("running", running),
+            ("held", held),
             ("lines", report.lines.lines), ("not_understood", report.lines.notUnderstood),
             ("too_long", report.lines.tooLong), ("gaps", report.lines.gaps.count),
             ("unfinished_lines", report.lines.unfinishedFiles.count),

@@ -112,6 +112,9 @@ final class RunCollection {
             case .duplicate(let revision):
                 totals.duplicates += 1
                 sent.settle(post, revision: revision)
+            case .expired:
+                totals.expired += 1
+                sent.settle(post, revision: 0)
             case .refused(let reason):
                 totals.refused += 1
                 hasRefusals = true

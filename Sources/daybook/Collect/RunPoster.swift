@@ -21,6 +21,8 @@ struct RunPoster {
         case recorded(revision: Int)
         /// `revision` is 0 if it is not known to have this content.
         case duplicate(revision: Int)
+        /// An earlier revision was recorded, and has expired since.
+        case expired
         case refused(String)
     }
 
@@ -203,12 +205,11 @@ struct RunPoster {
         gateway.noteProgress()
         if let refusal = response.refusal {
             guard refusal.code != 401 else { throw refusal.failure }
-            // It was recorded, and has expired since.
             let isGone: Bool = refusal.code == 404 && post.expectedRevision > 0
             let reason: String =
                 "it is recorded with other content, and reading that needs the permission "
                 + "audit_events_fmp/read for its application (\(refusal.description))"
-            results.append((post, isGone ? .duplicate(revision: 0) : .refused(reason)))
+            results.append((post, isGone ? .expired : .refused(reason)))
             return nil
         }
         let row: JSONAnswer = try JSONAnswer(response.body)

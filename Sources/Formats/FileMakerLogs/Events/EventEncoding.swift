@@ -46,6 +46,9 @@ extension RunEvent {
         if isScheduled { note.member("schedule", key.name, to: &text) }
         if let ending = run.ending { note.member("ending", ending.rawValue, to: &text) }
         if let id = run.messageID { note.member("message_id", Int64(id), to: &text) }
+        if run.ending == .lost, let time = run.endedAt {
+            note.member("reported_at", EventTime.text(time), to: &text)
+        }
         if let code = run.lastCode { note.member("last_code", Int64(code), to: &text) }
         if !run.steps.isEmpty {
             note.name("steps" as StaticString, to: &text)
@@ -111,7 +114,7 @@ extension RunEvent {
             run: Run(start: start), script: script, otherFile: event.text("file_name"))
         run.ending = note.text("ending").flatMap(Run.Ending.init)
         run.stop = event.time("stop_time")
-        run.endedAt = run.stop
+        run.endedAt = run.stop ?? note.time("reported_at")
         run.messageID = note.number("message_id")
         run.lastCode = note.number("last_code")
         run.account = note.text("account")

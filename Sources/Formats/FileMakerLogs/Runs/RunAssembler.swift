@@ -174,6 +174,7 @@ struct RunAssembler {
             (last, start) = (other, run.start)
         }
         guard schedules[last].run != nil else { return }
+        if entry.id != MessageID.disabled, hasMissedRun(schedules[last], at: entry.time) { return }
         var earliest: (time: Int, due: Announcement)?
         for other in group {
             guard let due = schedules[other].announcement else { continue }
@@ -189,6 +190,15 @@ struct RunAssembler {
         guard old?.due != earliest?.due.due else { return }
         if old != nil { schedules[last].dueChangedAt = entry.time }
         schedules[last].runDue = earliest?.due
+    }
+
+    /// Whether the due time of its last run has passed since that ended. A later announcement, as after
+    /// a restart of the server, must not hide that.
+    private func hasMissedRun(_ schedule: Schedule, at time: Int) -> Bool {
+        guard let end = schedule.run?.endedAt, let due = schedule.runDue,
+            let moment = clock.moment(of: due, options)
+        else { return false }
+        return end < moment.time && moment.time <= time
     }
 
     // MARK: Lines of the other logs
