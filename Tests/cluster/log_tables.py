@@ -145,6 +145,9 @@ def check_guide(suite: Suite, box: Sandbox) -> None:
         box.run(*command_words, "--set", "updated_in=x").expect(0, "read with other").expect(0, "0 events")
         box.run(*command_words, "--set", "updated_in=x", "--from-line", "1").expect(0, "2 recorded")
 
+
+def check_alert_check(suite: Suite, box: Sandbox) -> None:
+    log = box.root / "log.csv"
     with suite.check("alert check reads the table with the same flags, and dates in the same order"):
         rules = write(box, "rules", RULES + "alert = longer than 1 h -> b@example.com\n")
         box.run("alert", "check", rules, "--events", log, *FLAGS).expect(
@@ -188,7 +191,8 @@ def check_suggestions(suite: Suite, box: Sandbox) -> None:
                 holds(result.code == 0 and "3 events read" in result.output, f"{flags} for {text}: {result}")
 
 
-def check_exports(suite: Suite, box: Sandbox) -> None:
+def odd_events() -> list[Row]:
+    """With texts that spreadsheets would take for formulas or numbers."""
     chance = random.Random(8)
     pieces = ("=", "-", "+", "@", "＝", ";", ",", '"', " ", "\u00a0", "\t", "\n", "a", "it's ok", "7", "\\")
 
@@ -199,12 +203,17 @@ def check_exports(suite: Suite, box: Sandbox) -> None:
         event(f"e{n}", script_name=text(), updated_in=text(), notes=[text(), {text(): -1}])
         for n in range(200)
     ]
-    events += [
+    return [
+        *events,
         event("-007"),
         event("-007", notes=[]),
         event("-007", notes=[{"error": 5}]),
         event("1.23457E+11"),
     ]
+
+
+def check_exports(suite: Suite, box: Sandbox) -> None:
+    events = odd_events()
     post(box, [*events, event("gone")])
     box.run("erase", "gone", "--reason", "test", "--wait").expect(0)
     before = rows(box)
@@ -272,6 +281,7 @@ def main() -> int:
     suite = Suite()
     with Sandbox() as box, box.serving(box.root / "data"):
         check_guide(suite, box)
+        check_alert_check(suite, box)
         check_suggestions(suite, box)
     with Sandbox() as box, box.serving(box.root / "data"):
         check_exports(suite, box)

@@ -46,8 +46,12 @@ struct Flag: Sendable {
             isCredential: true)
     }
 
-    static func repeated(_ name: String, _ placeholder: String, _ summary: String) -> Flag {
-        Flag(name: name, form: .repeated(placeholder), summary: summary, isRequired: false)
+    static func repeated(
+        _ name: String, _ placeholder: String, _ summary: String, variable: String? = nil
+    ) -> Flag {
+        Flag(
+            name: name, form: .repeated(placeholder), summary: summary, isRequired: false,
+            ownVariable: variable)
     }
 
     /// The environment variable that stands in for the flag where it is not given.

@@ -15,10 +15,9 @@ enum ImportFlags {
             "mdy, dmy or ymd (default: detected from the file, else the application's)",
             variable: "DAYBOOK_APPEND_DATE_ORDER"),
         .value("columns", "NAMES", "parameter name of each column in order, or PARAMETER=COLUMN,…"),
-        Flag(
-            name: "set", form: .repeated("PARAMETER=VALUE"),
-            summary: "value for events that have none, such as host_name=fms1", isRequired: false,
-            ownVariable: "DAYBOOK_APPEND_SET"),
+        .repeated(
+            "set", "PARAMETER=VALUE", "value for events that have none, such as host_name=fms1",
+            variable: "DAYBOOK_APPEND_SET"),
         .toggle("derive-id", "give events without a unique_id one that is a hash of their row"),
         .toggle("other-to-notes", "put all other columns into notes, under their names"),
         .value("encoding", "NAME", "encoding of a file that is not Unicode, such as windows-1252"),
