@@ -42,6 +42,38 @@ struct ColumnGuessTests {
         #expect(suggestion(text, flags)?.contains("--set file_name=f") == true)
     }
 
+    @Test(arguments: [
+        ("ID,Start\n101,2026-11-24\n", "start_time=Start"),
+        ("Last,Next,Password\n2026-11-24,2026-11-25,x\n", "start_time=Last,=password"),
+        (
+            "Start,Application\n2026-11-24,Server 21.0\n",
+            "start_time=Start,notes.Application=Application"
+        ),
+        (
+            "Row,Beginn,Fehler\n1,2026-11-24,0\n2,2026-11-25,5\n",
+            "start_time=Beginn,notes.error=Fehler,=Row"
+        ),
+        ("Date,Start,End\n11/24/2026,23:50,00:10\n", "start_time=Date+Start,stop_time=Date+End"),
+        ("Date,Duration,Time\n11/24/2026,00:00:40,8:05\n", "start_time=Date+Time"),
+        ("開始,終了\n2026-11-24,2026-11-25\n", "start_time=開始,stop_time=終了"),
+        (
+            "Log::ts_start,Scripts::name,Hosts::name\n2026-11-24,a,b\n",
+            "script_name=Scripts::name,start_time=ts_start"
+        ),
+        ("11/24/2026\t8:05 AM\t8:06 AM\tImport\n", "start_time,start_time,stop_time,script_name"),
+    ])
+    func `columns get the use that their names and cells suggest`(text: String, columns: String) {
+        #expect(failure(text)?.suggestion.prefix(2) == ["--columns", columns])
+    }
+
+    @Test func `a suggestion leaves out what the user has left out`() {
+        let flags: [String] = ["--columns", "=PIN"]
+        #expect(
+            failure("Start,PIN\n2026-11-24,x\n", flags)?.suggestion.prefix(2) == [
+                "--columns", "start_time=Start,=PIN",
+            ])
+    }
+
     @Test func `a file without a header is matched by its cells`() {
         #expect(
             suggestion("24-Nov-2026 10:00,Import,301\n")
@@ -110,7 +142,10 @@ struct ColumnGuessTests {
             suggestionCount += 1
             let comment: Comment = "round \(round): \(flags) for \(text)"
             try #require(!flags.isEmpty, comment)
-            #expect(!flags[1].contains("token") && !flags[1].contains("session_view"), comment)
+            let targets: [Substring] = flags[1].split(separator: ",").map {
+                $0.prefix { $0 != "=" }
+            }
+            #expect(!targets.contains("token") && !targets.contains("session_view"), comment)
             let file: ImportedFile = try ImportedFile(text, flags)
             #expect(file.faults == [] && file.events.count == rows.count, comment)
             // A column of this name may repeat an id on purpose.

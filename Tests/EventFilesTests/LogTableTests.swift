@@ -1,4 +1,5 @@
 import Bytes
+import Records
 import Testing
 
 @testable import EventFiles
@@ -61,7 +62,8 @@ struct LogTableTests {
     }
 
     @Test(arguments: [
-        "", "0", " 0 ", "0,00", "0E+00", "-", "FALSE", "No error", "none", "OK", "NULL",
+        "", "0", " 0 ", "0,00", "0E+00", "-", "FALSE", "No error", "none", "OK", "NULL", "NaN",
+        "\\N",
     ])
     func `a row without an error does not have the word`(cell: String) throws {
         let names: [String] = ["Error", "Error Text", "ErrorLog::Rows"]
@@ -102,6 +104,45 @@ struct LogTableTests {
         #expect(
             try ImportedFile(rows, Self.constants + inOrder).events.map { $0["start_time"] }
                 == events.map { $0["start_time"] })
+    }
+
+    @Test func `a stop that is only a time of day has the date of its start`() throws {
+        let flags: [String] = Self.constants + ["--columns", "start_time,start_time,stop_time"]
+        let rows: String = "11/24/2026,8:05,8:06 AM\n11/24/2026,8:05,2026-11-26 10:00\n"
+        #expect(
+            try ImportedFile(rows, flags).events.map { $0["stop_time"] } == [
+                "11/24/2026 8:06 AM", "2026-11-26 10:00",
+            ])
+    }
+
+    @Test(arguments: [
+        ("12/31/2026 23:50", "12/31/2026 12:10 AM", "2027-01-01 00:10:00"),
+        ("02/11/2026 23:50", "02/11/2026 00:10:00.5", "2026-11-03 00:10:00.500000"),
+        ("2026-10-25 02:50", "2026-10-25 02:10", nil), ("2026-11-24 1:00", "2026-11-24 2:00", nil),
+        ("2026-11-24 23:50Z", "2026-11-24 00:10Z", nil),
+    ])
+    func `only a short run passes midnight`(start: String, stop: String, moved: String?) {
+        #expect(
+            OvernightStop.moved(start: Array(start.utf8), stop: Array(stop.utf8), order: .dayFirst)
+                == moved)
+    }
+
+    @Test func `a column is chosen by its full name, also if it is named like a parameter`() throws
+    {
+        let names: [String] = ["Scripts::Name", "Accounts::Name", "Application"]
+        let flags: [String] = [
+            "--other-to-notes", "--columns", "notes=Accounts::Name,notes.app=Application",
+        ]
+        #expect(try notes(names, ["a", "b", "c"], flags) == #"["b",{"app":"c","Name":"a"}]"#)
+        let omitting: [String] = ["--other-to-notes", "--columns", "=Name,notes.app=Application"]
+        #expect(try notes(names, ["a", "b", "c"], omitting) == #"[{"app":"c"}]"#)
+    }
+
+    @Test func `a repeated flag keeps the columns that were left out`() throws {
+        #expect(try ColumnNames.joined(["=A", "notes=B,=C", "notes=D"]) == "notes=D,=A,=C")
+        #expect(try ColumnNames.joined(["notes=B", "=A"]) == "notes=B,=A")
+        #expect(try ColumnNames.joined(["notes=B", "notes,start_time"]) == "notes,start_time")
+        #expect(throws: UnreadableFile.self) { try ColumnNames.joined(["=A", "notes,start_time"]) }
     }
 
     // MARK: Derived ids
@@ -160,6 +201,16 @@ struct LogTableTests {
         let file: ImportedFile = try ImportedFile(text, Self.constants)
         #expect(file.ids[0] != file.ids[1])
         #expect(file.warnings.map { $0.prefix(23) } == ["line 3 has no stop_time"])
-        #expect(try ImportedFile("start_time\nt\n", Self.constants).warnings == [])
+        let warnings: [String] = try ImportedFile("start_time\nt\n", Self.constants).warnings
+        #expect(warnings.map { $0.prefix(26) } == ["no column is the stop_time"])
+    }
+
+    @Test func `a serial number as the id gets a warning`() throws {
+        func warnings(_ id: String) throws -> [String] {
+            let text: String = "ID,script_name,host_name,file_name,start_time\n\(id),s,h,f,t\n"
+            return try ImportedFile(text, ["--columns", "unique_id=ID"]).warnings
+        }
+        #expect(try warnings("101").map { $0.prefix(19) } == ["unique_id 101 looks"])
+        #expect(try warnings("A-101") == [])
     }
 }

@@ -277,6 +277,34 @@ def check_exports(suite: Suite, box: Sandbox) -> None:
         )
 
 
+def check_dates(suite: Suite, box: Sandbox) -> None:
+    box.run("application", "create", "mixed", "--date-order", "dmy").expect(0)
+    with suite.check("a run that passes midnight stops on the next day, in the application's order"):
+        text = "Date,Start,End,Script,File\n02/11/2026,23:50,00:10,Night,F\n03/11/2026,9:00,9:10,Day,F\n"
+        command = ("append", write(box, "night.csv", text), *FLAGS, "--application", "mixed")
+        box.run(*command).expect(0, "2 recorded")
+        box.run(*command).expect(0, "2 already there")
+        stops = [row["stop_time_utc"][:16] for row in rows(box)]
+        equal(stops, ["2026-11-03T00:10", "2026-11-03T09:10"], "the stops")
+
+    dates = ("11/04/2026 10:00", "11/24/2026 10:00", "2026-11-05 10:00", "11/06/2026 10:00")
+    post(box, [event(f"us{n}", application="mixed", start_time=date) for n, date in enumerate(dates)])
+    post(box, [event("own", application="mixed", start_time="07/11/2026 10:00")])
+    for form in ("csv", "ndjson"):
+        with (
+            suite.check(f"an export as {form} with dates in both orders keeps each row's times"),
+            Sandbox() as empty,
+            empty.serving(empty.root / "data"),
+        ):
+            export = box.root / f"mixed.{form}"
+            box.run("export", "--format", form, "-o", export).expect(0)
+            empty.run("application", "create", "mixed", "--date-order", "dmy").expect(0)
+            shown = empty.run("append", export, "--dry-run").expect(0).output
+            holds(all(row["start_time_utc"] in shown for row in rows(box)), shown)
+            empty.run("append", export).expect(0, "7 recorded")
+            equal(contents(rows(empty)), contents(rows(box)), "the events")
+
+
 def main() -> int:
     suite = Suite()
     with Sandbox() as box, box.serving(box.root / "data"):
@@ -285,6 +313,8 @@ def main() -> int:
         check_suggestions(suite, box)
     with Sandbox() as box, box.serving(box.root / "data"):
         check_exports(suite, box)
+    with Sandbox() as box, box.serving(box.root / "data"):
+        check_dates(suite, box)
     return int(suite.finish())
 
 

@@ -17,13 +17,22 @@ struct ColumnGuess {
     /// How the keys of columns begin.
     private static let hints: [String: [String]] = [
         "script_name": ["script", "skript", "job", "task", "process", "name"],
-        "host_name": ["host", "server", "machine", "computer"],
-        "file_name": ["file", "database", "datei"],
+        "host_name": ["host", "server", "serveur", "machine", "computer"],
+        "file_name": ["file", "database", "datei", "fichier"],
         "start_time": ["start", "begin", "anfang", "début", "debut", "inicio", "inizio"],
         "stop_time": ["stop", "end", "fin", "complet"],
     ]
     private static let idKeys: [String] = [
         "uniqueid", "primarykey", "uuid", "id", "pk", "recordid", "logid", "serial",
+    ]
+
+    /// Columns that change with each export, and must not be part of a derived id.
+    private static let rowNumberKeys: [String] = ["row", "rowno", "rownumber", "index", "zeile"]
+    private static let secretKeys: [String] = ["password", "passwort", "secret", "apikey"]
+    /// Columns with an error that the outcome does not know by their names.
+    private static let errorKeys: [String] = [
+        "fehler", "fehlercode", "fehlernummer", "erreur", "errore", "fout", "err", "errcode",
+        "errorno", "errornr", "errornum", "errornumber", "errormessage", "rc", "returncode",
     ]
 
     private let sample: TableSample
@@ -45,7 +54,7 @@ struct ColumnGuess {
         for separator in sample.separators {
             let all: [TableSample.Row] = sample.rows(separator, limit: Self.sampleRows)
             let dated: [Int] = all.indices.filter { index in
-                all[index].cells.prefix(Self.columnLimit).contains { Self.time($0) != nil }
+                all[index].cells.prefix(Self.columnLimit).contains { CellTime.time($0) != nil }
             }
             for (width, rows) in Dictionary(grouping: dated, by: { all[$0].cells.count })
             where (rows.count, width) > (best?.dated.count ?? 0, best?.width ?? 0) {
@@ -99,12 +108,22 @@ struct ColumnGuess {
         {
             return Self.words(names, trial)
         }
-        // Without its name, a token would be recorded like any other cell.
-        if keys.contains(EventParameter.token) { trial.keepsOtherColumns = false }
+        // Without its name, a token or a column to leave out would be recorded like any other.
+        if keys.contains(EventParameter.token) || !omissions.isEmpty {
+            trial.keepsOtherColumns = false
+        }
         let names: String = inOrder(sources)
         guard let start: Int = found(names)?.start else { return nil }
         guard let bodyStart, start < bodyStart else { return Self.words(names, trial) }
         return Self.words(names, trial) + ["--from-line", "\(sample.text.line(at: bodyStart))"]
+    }
+
+    /// The columns that the user has left out, and those that are named like a secret.
+    private var omissions: [String] {
+        let stated: [String] = options.assignments.filter { $0.target == nil }.map(\.column)
+        let statedKeys: [String] = stated.map { ColumnKey($0).text }
+        return (stated + Self.secretKeys.filter { !statedKeys.contains($0) })
+            .filter { keys.contains(ColumnKey($0).text) }
     }
 
     /// The user's options, with whatever the columns do not supply for every row.
@@ -136,32 +155,64 @@ struct ColumnGuess {
         var parts: [String] = []
         for parameter in Self.parameters {
             guard let columns: [Int] = sources[parameter] else { continue }
-            // Punctuation does not count in a name, and a comma would end it.
-            let names: [String] = columns.map { column in
-                ColumnKey.field(of: header.cells[column])
-                    .split { !$0.isLetter && !$0.isNumber && $0 != "_" }.joined(separator: " ")
-            }
-            for (name, column) in zip(names, columns) {
-                guard !keys[column].isEmpty, ColumnKey(name).text == keys[column],
-                    name.abbreviated == name,
-                    name.unicodeScalars.allSatisfy({ $0.properties.generalCategory != .format })
-                else { return nil }
-            }
+            let names: [String] = columns.compactMap { name(of: $0, header) }
             let joined: String = names.joined(separator: "+")
-            if columns.count > 1, keys.contains(ColumnKey(joined).text) { return nil }
+            guard names.count == columns.count,
+                columns.count == 1 || !keys.contains(ColumnKey(joined).text)
+            else { return nil }
             parts.append("\(parameter)=\(joined)")
         }
-        return parts.joined(separator: ",")
+        for (target, column) in otherUses(besides: Set(sources.values.joined())) {
+            if let name: String = name(of: column, header) { parts.append("\(target)=\(name)") }
+        }
+        return (parts + omissions.map { "=\($0)" }).joined(separator: ",")
     }
 
-    /// A column has one name here, so a stop that shares the date of its start is left to the notes.
+    /// As `--columns` takes it; nil if it cannot be written there.
+    private func name(of column: Int, _ header: TableSample.Row) -> String? {
+        let full: String = header.cells[column]
+        let isAmbiguous: Bool = keys.count { $0 == keys[column] } > 1
+        // Punctuation does not count in a name, and a comma would end it.
+        let name: String =
+            isAmbiguous && !full.contains { ",=+".contains($0) }
+            ? full
+            : ColumnKey.field(of: full).split { !$0.isLetter && !$0.isNumber && $0 != "_" }
+                .joined(separator: " ")
+        let isPlain: Bool = name.unicodeScalars.allSatisfy {
+            ![.format, .control].contains($0.properties.generalCategory)
+        }
+        let isSame: Bool = !keys[column].isEmpty && ColumnKey(name).text == keys[column]
+        return isPlain && isSame && name.abbreviated == name ? name : nil
+    }
+
+    /// Columns that `--other-to-notes` alone would get wrong, with what stands before their `=`.
+    private func otherUses(besides used: Set<Int>) -> [(target: String, column: Int)] {
+        let omitted: [String] = omissions.map { ColumnKey($0).text }
+        let free: [Int] = columns.filter { !used.contains($0) && !omitted.contains(keys[$0]) }
+        let hasOutcome: Bool = keys.contains(where: NotesObject.decidesOutcome)
+        let error: Int? = free.first { !hasOutcome && Self.errorKeys.contains(keys[$0]) }
+        let rowNumber: Int? = free.first { column in
+            Self.rowNumberKeys.contains(keys[column])
+                && zip(rows, rows.dropFirst()).allSatisfy { above, row in
+                    UInt32(above[column]).map { Int($0) + 1 } == Int(row[column]) ?? -1
+                }
+        }
+        // FileMaker's Get ( ApplicationVersion ) is no slug.
+        let application: Int? = free.first { column in
+            keys[column] == "application"
+                && rows.contains { $0[column].contains { $0.isUppercase || " .".contains($0) } }
+        }
+        return [("notes.error", error), ("notes.Application", application), ("", rowNumber)]
+            .compactMap { target, column in column.map { (target, $0) } }
+    }
+
+    /// A column has one name here. A stop in one column takes the date of its start by itself.
     private func inOrder(_ sources: [String: [Int]]) -> String {
         var names: [String] = Array(repeating: "", count: width)
         for parameter in Self.parameters {
-            guard let columns: [Int] = sources[parameter],
-                columns.allSatisfy({ names[$0].isEmpty })
-            else { continue }
-            for column in columns { names[column] = parameter }
+            for column in sources[parameter] ?? [] where names[column].isEmpty {
+                names[column] = parameter
+            }
         }
         return names.joined(separator: ",")
     }
@@ -172,7 +223,7 @@ struct ColumnGuess {
     private func sources() -> [String: [Int]]? {
         let times: [[Int]] = timeColumns()
         let starts: [[Int]] = times.filter { source in
-            2 * rows.count { Self.time(text(source, $0)) != nil } > rows.count
+            2 * rows.count { CellTime.time(text(source, $0)) != nil } > rows.count
         }
         guard
             let start: [Int] = starts.first(where: { $0[0] == stated("start_time") })
@@ -213,36 +264,56 @@ struct ColumnGuess {
     }
 
     private func isHinted(_ column: Int, _ parameter: String) -> Bool {
-        Self.hints[parameter, default: []].contains { keys[column].hasPrefix($0) }
+        // `Account Name` and `Profile` end like hints too.
+        let isTime: Bool = EventParameter.times.contains(parameter)
+        return Self.hints[parameter, default: []].contains {
+            keys[column].hasPrefix($0) || (isTime || $0 == "script") && keys[column].hasSuffix($0)
+        }
     }
 
-    /// Columns with dates, each with the next column if that has their time of day.
+    /// Columns with dates, each with the next column if that has their time of day. A duration is skipped.
     private func timeColumns() -> [[Int]] {
-        columns.filter { column in rows.contains { Self.time($0[column]) != nil } }.map { column in
-            let pair: [Int] = [column, column + 1]
+        columns.filter { column in rows.contains { CellTime.time($0[column]) != nil } }.map {
+            column in
+            let isDuration: Bool =
+                column + 1 < width
+                && ["duration", "dauer", "elapsed"].contains(where: keys[column + 1].hasPrefix)
+            let pair: [Int] = [column, column + (isDuration ? 2 : 1)]
             let isPair: Bool =
-                column + 1 < width && rows.contains { Self.time(text(pair, $0)) != nil }
+                pair[1] < width && rows.contains { CellTime.time(text(pair, $0)) != nil }
             return isPair ? pair : [column]
         }
     }
 
     private func stop(after start: [Int], among times: [[Int]]) -> [Int]? {
-        var candidates: [[Int]] = times.filter { $0 != start }
-        if start.count == 2, header != nil {
-            candidates += columns.filter { !start.contains($0) }.map { [start[0], $0] }
-        }
-        return candidates.first { source in
-            let isNamed: Bool = source.contains {
+        func isNamed(_ source: [Int]) -> Bool {
+            source.contains {
                 $0 != start[0] && ($0 == stated("stop_time") || isHinted($0, "stop_time"))
             }
-            guard isNamed || header == nil else { return false }
+        }
+        let dated: [[Int]] = times.filter { $0 != start }
+        let undated: [[Int]] =
+            start.count < 2 ? [] : columns.filter { !start.contains($0) }.map { [start[0], $0] }
+        var candidates: [[Int]] = (dated + undated).filter(isNamed)
+        // Names in another language say no more than none.
+        if !isHinted(start[0], "start_time") {
+            candidates += dated.filter { !keys[$0[0]].contains("next") }
+        }
+        if header == nil { candidates += undated.filter { $0[1] == start[1] + 1 } }
+        return candidates.first { source in
             let filled: [[String]] = rows.filter { !text(source, $0).isEmpty }
-            return !filled.isEmpty
-                && filled.allSatisfy { Self.isOrdered(text(start, $0), text(source, $0)) }
+            let early: [[String]] = filled.filter {
+                !CellTime.isOrdered(text(start, $0), text(source, $0))
+            }
+            return !filled.isEmpty && (isNamed(source) || 2 * early.count < filled.count)
+                && early.allSatisfy {
+                    source[0] == start[0] && CellTime.isOvernight(text(start, $0), text(source, $0))
+                }
         }
     }
 
-    /// A column that evidently is the table's key. A wrong guess would make revisions of different rows.
+    /// A column that evidently is the table's key. A wrong guess would make revisions of different
+    /// rows, and so would serial numbers with those of another table.
     private func id(among free: [Int]) -> Int? {
         let candidates: [Int] =
             header == nil
@@ -251,6 +322,7 @@ struct ColumnGuess {
         return candidates.first { column in
             let cells: [String] = rows.map { $0[column] }
             return Set(cells).count == cells.count
+                && !cells.contains { RowConversion.isSerial(Array($0.utf8)) }
                 && cells.allSatisfy { cell in
                     Self.fits(cell) && cell.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7F }
                         && (header != nil || cell.contains { $0.isNumber })
@@ -262,9 +334,10 @@ struct ColumnGuess {
     private func suits(_ column: Int, _ parameter: String) -> Bool {
         rows.map { $0[column] }.allSatisfy { cell in
             if cell.isEmpty || parameter == EventParameter.notes { return true }
-            if EventParameter.times.contains(parameter) { return Self.time(cell) != nil }
+            if EventParameter.times.contains(parameter) { return CellTime.time(cell) != nil }
             guard parameter == EventParameter.uniqueID else { return Self.fits(cell) }
-            return Self.fits(cell) && Self.time(cell) == nil && !cell.utf8.contains { $0 < 0x20 }
+            return Self.fits(cell) && CellTime.time(cell) == nil
+                && !cell.utf8.contains { $0 < 0x20 }
         }
     }
 
@@ -277,36 +350,7 @@ struct ColumnGuess {
             && !RowConversion.isRounded(ArraySlice(cell.utf8))
     }
 
-    // MARK: Times
-
     private func text(_ source: [Int], _ row: [String]) -> String {
         row[source[source.count - 1]].isEmpty ? "" : source.map { row[$0] }.joined(separator: " ")
-    }
-
-    /// nil unless it is a valid time in some order of its date.
-    private static func time(_ text: String) -> WrittenTime? {
-        let hasName: Bool = MonthDate.mayHaveName(ArraySlice(text.utf8.prefix(Limits.timeBytes)))
-        let bytes: [UInt8] = Array(((hasName ? MonthDate.numeric(text) : nil) ?? text).utf8)
-        guard let time: WrittenTime = try? WrittenTime(bytes.span, 0..<bytes.count) else {
-            return nil
-        }
-        // `22.0.4` is a version.
-        return readings.contains { (try? $0.moment(time)) != nil } ? time : nil
-    }
-
-    private static func isOrdered(_ start: String, _ stop: String) -> Bool {
-        guard let first: WrittenTime = time(start), let last: WrittenTime = time(stop) else {
-            return false
-        }
-        guard let begin: Timestamp = try? readings[0].moment(first, beside: last),
-            let end: Timestamp = try? readings[0].moment(last, beside: first)
-        else { return false }
-        return begin <= end
-    }
-
-    private static let readings: [TimeReading] = TimeConventions.DateOrder.allCases.map { order in
-        var conventions: TimeConventions = TimeConventions()
-        conventions.dateOrder = order
-        return TimeReading(conventions)
     }
 }

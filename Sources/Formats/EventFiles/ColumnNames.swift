@@ -55,6 +55,35 @@ package enum ColumnNames: Equatable, Sendable {
         }
     }
 
+    /// The names of a repeated flag: the last value that names a parameter, and every `=COLUMN`.
+    package static func joined(_ texts: [String]) throws(UnreadableFile) -> String? {
+        func omissions(_ text: String) -> [String] {
+            text.split(ascii: ",").filter { $0.hasPrefix("=") }
+        }
+        let last: Int? = texts.lastIndex { omissions($0).count < $0.split(ascii: ",").count }
+        let others: [String] = texts.indices.filter { $0 != last }.flatMap { omissions(texts[$0]) }
+        guard !others.isEmpty else { return texts.last }
+        guard let last else { return others.joined(separator: ",") }
+        guard texts[last].contains("=") else {
+            throw UnreadableFile("\(others[0]) cannot be combined with a list of all columns")
+        }
+        return ([texts[last]] + others).joined(separator: ",")
+    }
+
+    /// Whether the start has a column for its date, and the stop has no other.
+    package var sharesDate: Bool {
+        switch self {
+        case .inOrder(let targets):
+            return EventParameter.times.map { name in targets.count { $0?.parameter == name } }
+                == [2, 1]
+        case .of(let assignments):
+            let dates: [ColumnKey?] = EventParameter.times.map { name in
+                assignments.first { $0.target?.parameter == name }?.dateAndTime?.first
+            }
+            return dates[0] != nil && dates[1] ?? dates[0] == dates[0]
+        }
+    }
+
     private static func targets(
         _ names: [String], _ parameters: [EventParameter]
     ) throws(UnreadableFile) -> [ColumnTarget?] {
@@ -89,7 +118,7 @@ package enum ColumnNames: Equatable, Sendable {
             if name.isEmpty {
                 guard !column.isEmpty else { continue }
                 new = ColumnAssignment(target: nil, column: column)
-            } else if ColumnKey(name).parameter(among: parameters) == nil,
+            } else if ColumnTarget(name, parameters) == nil,
                 let reversed: EventParameter = ColumnKey(column).parameter(among: parameters)
             {
                 // People write it the other way round, too.
@@ -101,7 +130,7 @@ package enum ColumnNames: Equatable, Sendable {
             let collects: Bool = new.target == nil || new.target?.parameter == EventParameter.notes
             assignments.removeAll {
                 $0.target == new.target
-                    && (!collects || ColumnKey($0.column) == ColumnKey(new.column))
+                    && (!collects || $0.column.lowercased() == new.column.lowercased())
             }
             assignments.append(new)
         }

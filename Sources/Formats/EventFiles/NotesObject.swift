@@ -31,6 +31,7 @@ struct NotesObject {
     ]
     private static let noErrors: Set<String> = negatives.union([
         "none", "null", "nil", "n/a", "ok", "no error", "no errors", "kein fehler", "[]", "{}", "０",
+        "nan", "\\n",
     ])
     /// No text in these lists is longer, also with some spaces around it.
     private static let wordBytes: Int = 32

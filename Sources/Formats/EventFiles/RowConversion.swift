@@ -7,6 +7,10 @@ struct RowConversion {
         let columns: [Int]
         let form: EventParameter.Form
         let isTime: Bool
+        /// For a stop in one column: the column with the date of its start, if that has its own.
+        let dateColumn: Int?
+        /// Whether `--columns` has made it the unique_id.
+        let isChosenID: Bool
         /// As JSON, with the colon.
         let name: [UInt8]
     }
@@ -16,22 +20,55 @@ struct RowConversion {
     private let identity: [TableLayout.Named]
     /// Whether the table is Daybook's own export.
     private let isExport: Bool
-    private(set) var completion: EventCompletion
+    /// The columns of an export with its times in UTC, and their names as JSON.
+    private let recordedTimes: [(column: Int, name: [UInt8])]
+    /// Whether flags have chosen columns, but none for a stop.
+    private let lacksStop: Bool
+    private var serialID: String?
+    private var completion: EventCompletion
     private var document: JSONDocument = JSONDocument()
     /// The text of one cell.
     private var text: [UInt8] = []
 
-    init(_ layout: TableLayout, _ options: EventFile.Options, isExport: Bool) {
+    init(_ columns: TableColumns, _ options: EventFile.Options, isExport: Bool) {
+        let layout: TableLayout = columns.layout
+        let start: [Int] = layout.fields.first { $0.parameter.name == "start_time" }?.columns ?? []
         fields = layout.fields.map {
-            Field(
+            let sharesDate: Bool =
+                $0.parameter.name == "stop_time" && $0.columns.count == 1 && start.count == 2
+            return Field(
                 columns: $0.columns, form: $0.parameter.form,
                 isTime: EventParameter.times.contains($0.parameter.name),
+                dateColumn: sharesDate ? start[0] : nil,
+                isChosenID: layout.hasChosenID && $0.parameter.name == EventParameter.uniqueID,
                 name: Array("\"\($0.parameter.name)\":".utf8))
         }
         members = layout.members.map { (column: $0.column, member: NotesObject.Member($0.name)) }
         identity = layout.identity
         self.isExport = isExport
+        recordedTimes = (isExport ? EventParameter.times : []).compactMap { time in
+            columns.names.firstIndex { ColumnKey($0) == ColumnKey("\(time)_utc") }
+                .map { (column: $0, name: Array("\"\(time)_utc\":".utf8)) }
+        }
+        lacksStop =
+            (options.derivesID || options.keepsOtherColumns) && options.constant("stop_time") == nil
+            && !layout.fields.contains { $0.parameter.name == "stop_time" }
         completion = EventCompletion(options)
+    }
+
+    var warnings: [String] {
+        var warnings: [String] = completion.warnings
+        if lacksStop {
+            warnings.append(
+                "no column is the stop_time, so runs without an outcome count as running. With "
+                    + "one time only, name its column for both")
+        }
+        if let serialID {
+            warnings.append(
+                "unique_id \(serialID) looks like a serial number: a row of another table with the "
+                    + "same number would replace its event. If so, use --derive-id instead")
+        }
+        return warnings
     }
 
     mutating func event(
@@ -46,6 +83,14 @@ struct RowConversion {
             guard last < cells.count, !cells[last].isEmpty else { continue }
             guard read(field.columns, cells, bytes, after: content.count) else {
                 return .fault(EventFile.tooLong)
+            }
+            if let date: Int = field.dateColumn, Self.isTimeOfDay(text),
+                !read([date, last], cells, bytes, after: content.count)
+            {
+                return .fault(EventFile.tooLong)
+            }
+            if field.isChosenID, serialID == nil, Self.isSerial(text) {
+                serialID = String(decoding: text, as: UTF8.self)
             }
             // An export has its texts in quotes, until a spreadsheet saves it.
             if field.form == .text, !(isExport && cells[last].isQuoted), Self.isRounded(text[...]) {
@@ -71,7 +116,21 @@ struct RowConversion {
             let row: [UInt8] = identity(of: cells, bytes)
             content = completion.complete(content, line: line, row: row, notes: notes.json)
         }
+        appendRecordedTimes(cells, bytes, to: &content)
         return content.count <= EventFile.eventBytes ? .event(content) : .fault(EventFile.tooLong)
+    }
+
+    /// As an export in JSON has them. They show in which order its dates were read.
+    private mutating func appendRecordedTimes(
+        _ cells: [TableRows.Cell], _ bytes: [UInt8], to content: inout [UInt8]
+    ) {
+        for (column, name) in recordedTimes where column < cells.count && !cells[column].isEmpty {
+            guard read([column], cells, bytes, after: content.count) else { continue }
+            content[content.count - 1] = UInt8(ascii: ",")
+            content.append(contentsOf: name)
+            append(.text, to: &content)
+            content.append(UInt8(ascii: "}"))
+        }
     }
 
     /// Reads cells into `text`, with a space between them. False if they cannot fit into an event
@@ -134,6 +193,16 @@ struct RowConversion {
             JSONWriter.append(text.span, in: value.indices, to: &content)
         }
         array.close(to: &content)
+    }
+
+    /// Whether it begins like `8:05` or `20:05`.
+    private static func isTimeOfDay(_ text: [UInt8]) -> Bool {
+        text.prefix(3).dropFirst().contains(UInt8(ascii: ":"))
+    }
+
+    /// Whether it is a number that other tables are likely to have too.
+    static func isSerial(_ text: [UInt8]) -> Bool {
+        text.count < 10 && text.allSatisfy { (0x30...0x39).contains($0) }
     }
 
     /// Whether a spreadsheet wrote a long number as `1.23457E+11`, in which many are the same.

@@ -27,7 +27,7 @@ struct TableEvents {
         mayGrow = options.mayGrow
         let export: ExportRows? = ExportRows(header: columns.names, isResumed: isResumed)
         self.export = export
-        conversion = RowConversion(columns.layout, options, isExport: export != nil)
+        conversion = RowConversion(columns, options, isExport: export != nil)
         rows = TableRows(separator: columns.separator, lineEnd: lineEnd)
         rows.multilineCellLimit = width + Self.surplusCells
     }
@@ -45,7 +45,7 @@ struct TableEvents {
 
     /// `isAtEnd`: every row has been read.
     func warnings(isAtEnd: Bool) -> [String] {
-        var warnings: [String] = conversion.completion.warnings
+        var warnings: [String] = conversion.warnings
         if let line: UInt64 = unclosedQuoteLine {
             warnings.append(
                 "line \(line): missing closing quote; the opening quote is read as text")

@@ -15,6 +15,8 @@ struct TableLayout {
     }
 
     let width: Int
+    /// Whether `--columns` has made a column the unique_id.
+    private(set) var hasChosenID: Bool = false
     /// In the order of their columns.
     private(set) var fields: [Field] = []
     /// The members of the object that is added to notes. Their names differ.
@@ -36,7 +38,8 @@ struct TableLayout {
                 names = both
             }
             for name in names {
-                let columns: [Int] = keys.indices.filter { keys[$0] == name }
+                let columns: [Int] = Self.closest(
+                    keys.indices.filter { keys[$0] == name }, to: assignment, header)
                 guard !columns.isEmpty else { throw Self.lacks(assignment.column, header) }
                 guard let target: ColumnTarget = assignment.target else {
                     omitted.formUnion(columns)
@@ -45,6 +48,7 @@ struct TableLayout {
                 uses.append((target, try Self.single(columns, for: target.parameter, header)))
             }
         }
+        hasChosenID = uses.contains { $0.target.parameter == EventParameter.uniqueID }
         let taken: Set<Int> = omitted.union(uses.map(\.column))
         let needed: [String] = options.neededParameters
         for name in options.parameters.map(\.name)
@@ -141,6 +145,15 @@ struct TableLayout {
             counts[name] = 1
             return Named(column: column.column, name: name)
         }
+    }
+
+    /// Of columns with one key, those that have the very name. `=Password` leaves out that of every table.
+    private static func closest(
+        _ columns: [Int], to assignment: ColumnAssignment, _ header: [String]
+    ) -> [Int] {
+        guard assignment.target != nil || assignment.column.contains("::") else { return columns }
+        let exact: [Int] = columns.filter { header[$0] == assignment.column }
+        return exact.isEmpty ? columns : exact
     }
 
     private static func single(

@@ -161,7 +161,8 @@ struct AppendRun: ~Copyable {
             if next == nil { next = try reader.next(mayWait: mayWait) }
             guard let next else { return }
             let event = plan.apply(to: next)
-            guard window.hasRoom(for: event) else {
+            if window.isEmpty { plan.beginRequest() }
+            guard window.hasRoom(for: event), !plan.isOrderChanging else {
                 held = next
                 return
             }
@@ -216,7 +217,7 @@ struct AppendRun: ~Copyable {
         let body = window.begin()
         if body.isEmpty { return .whole }
         let request = HTTPRequest.events(
-            "/v1/events", body: body, dateOrder: plan.dateOrder,
+            "/v1/events", body: body, dateOrder: plan.requestOrder,
             suppressesAlerts: plan.suppressesAlerts)
         do throws(HTTPFailure) {
             let head = try client.send(request)

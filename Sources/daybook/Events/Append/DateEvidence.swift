@@ -44,7 +44,7 @@ struct DateEvidence {
 
     /// Takes an event's start time and, if it has one, its stop time. Invalid times show nothing.
     mutating func add(_ texts: [[UInt8]], line: UInt64) {
-        let times = texts.compactMap { try? WrittenTime($0.span, 0..<$0.count) }
+        let times = Self.parsed(texts)
         guard times.count == texts.count, !times.isEmpty else { return }
         func sample(_ index: Int) -> Sample {
             Sample(line: line, text: String(decoding: texts[index], as: UTF8.self))
@@ -93,6 +93,25 @@ struct DateEvidence {
         }
         return "\(sample) is \(other.phrase), but dates such as \(ambiguous) are read "
             + "\(used.phrase). If that is wrong, use --date-order \(other.slug)"
+    }
+
+    /// The orders in which `texts` are the `recorded` moments, give or take the offset of a zone.
+    static func orders(of texts: [[UInt8]], recordedAs recorded: [[UInt8]]) -> [DateOrder] {
+        let (times, known): ([WrittenTime], [WrittenTime]) = (parsed(texts), parsed(recorded))
+        guard !times.isEmpty, times.count == texts.count, known.count == times.count,
+            let wanted: [Timestamp] = moments(known, .monthFirst)
+        else { return [] }
+        return DateOrder.allCases.filter { order in
+            moments(times, order).map { found in
+                zip(found, wanted).allSatisfy {
+                    abs($0.microseconds - $1.microseconds) <= 15 * 3_600_000_000
+                }
+            } ?? false
+        }
+    }
+
+    private static func parsed(_ texts: [[UInt8]]) -> [WrittenTime] {
+        texts.compactMap { try? WrittenTime($0.span, 0..<$0.count) }
     }
 
     private mutating func require(_ order: DateOrder, _ sample: @autoclosure () -> Sample) {

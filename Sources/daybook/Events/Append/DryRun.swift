@@ -66,7 +66,10 @@ struct DryRun: ~Copyable {
     }
 
     private mutating func add(_ event: FileEvent) throws {
-        batch.append(plan.apply(to: event))
+        let applied: FileEvent = plan.apply(to: event)
+        if plan.isOrderChanging { try checkBatch() }
+        plan.beginRequest()
+        batch.append(applied)
         batchBytes += event.byteCount
         if batch.count == AppendWindow.eventLimit || batchBytes >= AppendWindow.byteLimit {
             try checkBatch()
@@ -79,7 +82,7 @@ struct DryRun: ~Copyable {
         for case .event(let content) in batch.map(\.content) { contents.append(content) }
         var results: ArraySlice<EventPreview.Result> = []
         if !contents.isEmpty {
-            let response = try preview.results(of: contents, dateOrder: plan.dateOrder)
+            let response = try preview.results(of: contents, dateOrder: plan.requestOrder)
             plan.validate(response.head)
             results = response.results[...]
         }

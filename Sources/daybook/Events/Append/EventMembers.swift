@@ -27,11 +27,26 @@ struct EventMembers {
         guard let start = text("start_time") else { return [] }
         let stop = text("stop_time")
         guard !beginsWithYear(start) || stop.map(beginsWithYear) == false else { return [] }
-        return [start, stop].compactMap(\.self).map { node in
-            var text: [UInt8] = []
-            document.appendUnescaped(node, from: bytes.span, to: &text)
-            return text
-        }
+        return [start, stop].compactMap(\.self).map(unescaped)
+    }
+
+    /// For a row of an export: the moments that its start and stop were recorded as.
+    var recordedTimes: [[UInt8]] {
+        [text("start_time_utc"), text("stop_time_utc")].compactMap(\.self).filter(beginsWithYear)
+            .map(unescaped)
+    }
+
+    /// `event`, which was read last, with its stop on the next day if it came after midnight.
+    mutating func movingOvernightStop(of event: FileEvent, order: DateOrder) -> FileEvent {
+        guard let start = text("start_time"), let stop = text("stop_time"),
+            let moved: String = OvernightStop.moved(
+                start: unescaped(start), stop: unescaped(stop), order: order)
+        else { return event }
+        var content: [UInt8] = bytes
+        content.replaceSubrange(document[stop].range, with: "\"\(moved)\"".utf8)
+        let result: FileEvent = FileEvent(
+            line: event.line, .event(content), next: event.next, nextLine: event.nextLine)
+        return read(result) ? result : event
     }
 
     /// Whether the event names no application, or this one.
@@ -70,6 +85,12 @@ struct EventMembers {
     private func text(_ name: StaticString) -> Int? {
         guard let node = member(name), document.kind(node) == .string else { return nil }
         return document[node].content.isEmpty ? nil : node
+    }
+
+    private func unescaped(_ node: Int) -> [UInt8] {
+        var text: [UInt8] = []
+        document.appendUnescaped(node, from: bytes.span, to: &text)
+        return text
     }
 
     private func beginsWithYear(_ node: Int) -> Bool {

@@ -32,13 +32,7 @@ enum ImportFlags {
         options.derivesID = arguments.isSet("derive-id")
         options.keepsOtherColumns = arguments.isSet("other-to-notes")
         options.isYearFirst = try dateOrder(arguments) == .yearFirst
-        if let text: String = arguments.value("columns") {
-            do throws(UnreadableFile) {
-                options.columns = try ColumnNames(text, options.parameters)
-            } catch {
-                throw UsageError("--columns: \(error)")
-            }
-        }
+        options.columns = try columns(arguments)
         for text in arguments.all("set") {
             do throws(UnreadableFile) {
                 options.constants.append(try EventConstant(text))
@@ -47,6 +41,17 @@ enum ImportFlags {
             }
         }
         return options
+    }
+
+    static func columns(_ arguments: Arguments) throws -> ColumnNames? {
+        do throws(UnreadableFile) {
+            guard let text: String = try ColumnNames.joined(arguments.all("columns")) else {
+                return nil
+            }
+            return try ColumnNames(text, EventParameter.all)
+        } catch {
+            throw UsageError("--columns: \(error)")
+        }
     }
 
     static func application(_ arguments: Arguments) throws -> String? {
@@ -69,7 +74,8 @@ enum ImportFlags {
 
     /// A checksum of the flags that decide which events a file gives.
     static func checksum(_ arguments: Arguments) -> UInt32 {
-        var words: [String] = [arguments.value("columns") ?? ""] + arguments.all("set").sorted()
+        let columns: String? = try? ColumnNames.joined(arguments.all("columns"))
+        var words: [String] = [columns ?? ""] + arguments.all("set").sorted()
         words += ["derive-id", "other-to-notes"].filter { arguments.isSet($0) }
         let bytes: [UInt8] = Array(words.joined(separator: "\0").utf8)
         return CRC32C.checksum(bytes.span, continuing: 0)

@@ -5,7 +5,7 @@ import Linux
 import Records
 
 // Invariants: the date order changes no text of an event, so a repeated import is a duplicate. One
-// order holds for the whole run. A run and its dry run use the same plan.
+// order holds for the whole run, except for rows of an export, which show their own. A run and its dry run use the same plan.
 
 /// For which application an import is recorded, and in which order its dates are read.
 struct ImportPlan {
@@ -28,8 +28,15 @@ struct ImportPlan {
     private(set) var isOwnExport: Bool = false
     let application: String?
     private let statedOrder: DateOrder?
-    /// What requests carry; nil leaves the order to each event's application.
-    private(set) var dateOrder: DateOrder?
+    /// Of the file; nil leaves the order to each event's application.
+    private(set) var dateOrder: DateOrder? {
+        didSet { (requestOrder, eventOrder) = (dateOrder, dateOrder) }
+    }
+    /// What the current request carries, and what the last event needs.
+    private(set) var requestOrder: DateOrder?
+    private var eventOrder: DateOrder?
+    /// Whether stops have the date of their start.
+    private let sharesDate: Bool
     /// Whether a gateway has ignored `dateOrder`.
     private var isOrderIgnored = false
     private var isScanned = false
@@ -47,7 +54,8 @@ struct ImportPlan {
         derivesID = arguments.isSet("derive-id")
         application = try ImportFlags.application(arguments)
         statedOrder = try ImportFlags.dateOrder(arguments)
-        dateOrder = statedOrder
+        sharesDate = try ImportFlags.columns(arguments)?.sharesDate ?? false
+        (dateOrder, requestOrder, eventOrder) = (statedOrder, statedOrder, statedOrder)
         if suppressesAlerts { try requireSuppression() }
     }
 
@@ -59,7 +67,7 @@ struct ImportPlan {
         if let statedOrder { try requireSupport(of: statedOrder) }
         guard reader.isFile else { return }
         try reader.scan { event in
-            if members.read(event), let name = nameForEvent {
+            if members.read(event), recordedOrders.isEmpty, let name = nameForEvent {
                 noteDates(of: name, line: event.line)
             }
         }
@@ -166,7 +174,9 @@ struct ImportPlan {
     // MARK: Each event
 
     /// The event as it is to be sent. Warns of what no scan has seen: a pipe, or lines added since.
-    mutating func apply(to event: FileEvent) -> FileEvent {
+    mutating func apply(to original: FileEvent) -> FileEvent {
+        var event: FileEvent = original
+        eventOrder = requestOrder
         guard members.read(event) else { return event }
         guard let name = nameForEvent else {
             return members.event(event, application: application ?? "")
@@ -177,9 +187,32 @@ struct ImportPlan {
                     + "tokens will not see them, and times without an offset are read as UTC. "
                     + "Use --application SLUG; it does not move events that are already recorded")
         }
-        if let slug = noteDates(of: name, line: event.line) { warnOfDates(of: slug) }
+        let recorded: [DateOrder] = recordedOrders
+        if recorded.isEmpty {
+            if !members.timesInAnyOrder.isEmpty { eventOrder = dateOrder }
+            if let slug = noteDates(of: name, line: event.line) { warnOfDates(of: slug) }
+        } else if recorded != DateOrder.allCases, requestOrder.map(recorded.contains) != true {
+            eventOrder = recorded[0]
+        }
+        if sharesDate {
+            let order: DateOrder = eventOrder ?? settings[name]??.dateOrder ?? .monthFirst
+            event = members.movingOvernightStop(of: event, order: order)
+        }
         guard let application else { return event }
         return members.event(event, application: application)
+    }
+
+    /// Whether the last event needs a request of its own, because its dates have another order.
+    var isOrderChanging: Bool { eventOrder != requestOrder }
+
+    /// Call it when no earlier event waits to be sent.
+    mutating func beginRequest() { requestOrder = eventOrder }
+
+    /// The orders that give the event in `members` the times that its export states.
+    private var recordedOrders: [DateOrder] {
+        guard statedOrder == nil, case let recorded = members.recordedTimes, !recorded.isEmpty
+        else { return [] }
+        return DateEvidence.orders(of: members.timesInAnyOrder, recordedAs: recorded)
     }
 
     /// The application to name for the event in `members`; nil if it contradicts `--application`.
@@ -235,6 +268,11 @@ struct ImportPlan {
     /// Warns if the gateway ignored the date order, and that changes a date.
     mutating func validate(_ head: HTTPResponseHead) {
         if suppressesAlerts, !head.confirmsSuppressedAlerts { isSuppressionIgnored = true }
+        if requestOrder != dateOrder, !head.confirmsDateOrder {
+            warnings.printOnce(
+                "the gateway is too old to be told the order of the export's dates, and reads "
+                    + "them by its own setting")
+        }
         guard let dateOrder, !head.confirmsDateOrder else { return }
         isOrderIgnored = true
         for (_, dates) in evidence.sorted(by: { $0.key < $1.key }) {

@@ -8,6 +8,9 @@ struct LocalImport: ~Copyable {
     private let application: String?
     private let statedOrder: DateOrder?
     private let fromLine: UInt64
+    /// Whether stops have the date of their start.
+    private let sharesDate: Bool
+    private var order: DateOrder
     private var members: EventMembers = EventMembers()
 
     var name: String { reader.name }
@@ -22,23 +25,29 @@ struct LocalImport: ~Copyable {
         self.application = application
         self.statedOrder = statedOrder
         self.fromLine = fromLine
+        sharesDate = options.columns?.sharesDate ?? false
+        order = statedOrder ?? .monthFirst
     }
 
     /// Reads a regular file once, unless the order is stated.
     mutating func dateOrder() throws -> DateOrder {
-        guard statedOrder == nil, reader.isFile else { return statedOrder ?? .monthFirst }
+        guard statedOrder == nil, reader.isFile else { return order }
         var dates: DateEvidence = DateEvidence(expected: .monthFirst)
         var members: EventMembers = EventMembers()
         try reader.scan { event in
             if members.read(event) { dates.add(members.timesInAnyOrder, line: event.line) }
         }
-        return dates.onlyOrder?.order ?? .monthFirst
+        order = dates.onlyOrder?.order ?? .monthFirst
+        return order
     }
 
     mutating func next() throws -> FileEvent? {
-        while let event: FileEvent = try reader.next(mayWait: true) {
+        while var event: FileEvent = try reader.next(mayWait: true) {
             for name in reader.takeUnknownNames() { Warnings.print(name.warning) }
             guard event.line >= fromLine else { continue }
+            if sharesDate, members.read(event) {
+                event = members.movingOvernightStop(of: event, order: order)
+            }
             guard let application, members.read(event) else { return event }
             return members.event(event, application: application)
         }

@@ -1,0 +1,39 @@
+import Records
+
+/// Reads cells as times, while the order of their dates is unknown.
+enum CellTime {
+    /// nil unless it is a valid time in some order of its date.
+    static func time(_ text: String) -> WrittenTime? {
+        let bytes: [UInt8] = numeric(text)
+        guard let time: WrittenTime = try? WrittenTime(bytes.span, 0..<bytes.count) else {
+            return nil
+        }
+        // `22.0.4` is a version.
+        return readings.contains { (try? $0.moment(time)) != nil } ? time : nil
+    }
+
+    private static func numeric(_ text: String) -> [UInt8] {
+        let hasName: Bool = MonthDate.mayHaveName(ArraySlice(text.utf8.prefix(Limits.timeBytes)))
+        return Array(((hasName ? MonthDate.numeric(text) : nil) ?? text).utf8)
+    }
+
+    static func isOvernight(_ start: String, _ stop: String) -> Bool {
+        OvernightStop.moved(start: numeric(start), stop: numeric(stop), order: .monthFirst) != nil
+    }
+
+    static func isOrdered(_ start: String, _ stop: String) -> Bool {
+        guard let first: WrittenTime = time(start), let last: WrittenTime = time(stop) else {
+            return false
+        }
+        guard let begin: Timestamp = try? readings[0].moment(first, beside: last),
+            let end: Timestamp = try? readings[0].moment(last, beside: first)
+        else { return false }
+        return begin <= end
+    }
+
+    private static let readings: [TimeReading] = TimeConventions.DateOrder.allCases.map { order in
+        var conventions: TimeConventions = TimeConventions()
+        conventions.dateOrder = order
+        return TimeReading(conventions)
+    }
+}
