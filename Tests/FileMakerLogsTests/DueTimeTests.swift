@@ -146,6 +146,32 @@ import Testing
         #expect(try logs.read().runs.last?["next_due"] == Logs.utc(86_400))
     }
 
+    @Test func `a missed due time goes only with the schedule that missed it`() throws {
+        var logs: Logs = Logs()
+        for (time, name, due) in [(0.0, "Hourly", 3_600), (100, "Daily", 86_400)] {
+            logs.start(time, name, script: "Sync", file: "F")
+            logs.complete(time + 1, name, due: Logs.due(due))
+        }
+        logs.schedule(3_661, 126, "Hourly", "scheduled for \(Logs.due(7_200))")
+        for (name, due) in [("Daily", 3_600.0), ("Hourly", 86_400)] {
+            var (disabled, recording): (Logs, Recording) = (logs, Recording())
+            try recording.read(logs)
+            disabled.schedule(4_000, 675, name, "disabled by \"ops\"")
+            try recording.read(disabled)
+            #expect(try disabled.read().runs.last?["next_due"] == Logs.utc(due))
+            #expect(recording.newest.last?["next_due"] == Logs.utc(due))
+        }
+    }
+
+    @Test func `a time that had passed when it was announced was not missed`() throws {
+        var logs: Logs = Logs()
+        logs.start(0, "A")
+        logs.complete(1, "A", due: Logs.due(86_400))
+        logs.schedule(3_700, 126, "A", "scheduled for \(Logs.due(3_600))")
+        logs.schedule(3_710, 126, "A", "scheduled for \(Logs.due(7_200))")
+        #expect(try logs.read().runs.map { $0["next_due"] } == [Logs.utc(7_200)])
+    }
+
     @Test func `a due time that passes during the run is replaced`() throws {
         var logs: Logs = Logs()
         logs.start(0, "A")

@@ -174,8 +174,10 @@ struct RunAssembler {
             (last, start) = (other, run.start)
         }
         guard schedules[last].run != nil else { return }
-        if entry.id != MessageID.disabled, hasMissedRun(schedules[last], at: entry.time) { return }
-        var earliest: (time: Int, due: Announcement)?
+        let isWithdrawn: Bool =
+            entry.id == MessageID.disabled && entry.name == schedules[last].runDueSchedule
+        if !isWithdrawn, hasMissedRun(schedules[last], at: entry.time) { return }
+        var earliest: (time: Int, due: Announcement, schedule: String)?
         for other in group {
             guard let due = schedules[other].announcement else { continue }
             let ahead: Int? = clock.moment(of: due, options).flatMap {
@@ -184,21 +186,22 @@ struct RunAssembler {
             // Its own stays even without a moment: later lines may show the date order or a clock change.
             guard let time = ahead ?? (other == last ? .max : nil), time <= earliest?.time ?? .max
             else { continue }
-            earliest = (time, due)
+            earliest = (time, due, schedules[other].key.name)
         }
+        schedules[last].runDueSchedule = earliest?.schedule
         let old: Announcement? = schedules[last].runDue
         guard old?.due != earliest?.due.due else { return }
         if old != nil { schedules[last].dueChangedAt = entry.time }
         schedules[last].runDue = earliest?.due
     }
 
-    /// Whether the due time of its last run has passed since that ended. A later announcement, as after
-    /// a restart of the server, must not hide that.
+    /// Whether the due time of its last run has passed since that ended, and since it was announced. A
+    /// later announcement, as after a restart of the server, must not hide that.
     private func hasMissedRun(_ schedule: Schedule, at time: Int) -> Bool {
         guard let end = schedule.run?.endedAt, let due = schedule.runDue,
             let moment = clock.moment(of: due, options)
         else { return false }
-        return end < moment.time && moment.time <= time
+        return max(end, due.time) < moment.time && moment.time <= time
     }
 
     // MARK: Lines of the other logs

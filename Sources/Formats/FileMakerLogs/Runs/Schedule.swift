@@ -30,6 +30,8 @@ struct Schedule {
     var announcement: Announcement?
     /// The due time that `run` states, which may be that of another schedule of the same script.
     var runDue: Announcement?
+    /// The name of the schedule that announced `runDue`.
+    var runDueSchedule: String?
     var disabledBy: String?
     /// When `runDue` or `disabledBy` changed after the run had one of them.
     var dueChangedAt: Int?
@@ -63,6 +65,7 @@ extension Schedule: StateValue {
         coder.code(&hasEarlierRuns)
         coder.code(&announcement)
         coder.code(&runDue)
+        coder.code(&runDueSchedule)
         coder.code(&disabledBy)
         coder.code(&dueChangedAt)
         coder.code(&requestedBy)
