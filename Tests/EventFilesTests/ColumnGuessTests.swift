@@ -58,7 +58,11 @@ struct ColumnGuessTests {
         ("開始,終了\n2026-11-24,2026-11-25\n", "start_time=開始,stop_time=終了"),
         (
             "Log::ts_start,Scripts::name,Hosts::name\n2026-11-24,a,b\n",
-            "script_name=Scripts::name,start_time=ts_start"
+            "script_name=Scripts::name,host_name=Hosts::name,start_time=ts_start"
+        ),
+        (
+            "start,Users::name,Files::name,Jobs::name\n2026-11-24,a,b,c\n",
+            "script_name=Jobs::name,file_name=Files::name,start_time=start"
         ),
         ("11/24/2026\t8:05 AM\t8:06 AM\tImport\n", "start_time,start_time,stop_time,script_name"),
     ])

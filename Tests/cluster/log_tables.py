@@ -287,6 +287,10 @@ def check_dates(suite: Suite, box: Sandbox) -> None:
         stops = [row["stop_time_utc"][:16] for row in rows(box)]
         equal(stops, ["2026-11-03T00:10", "2026-11-03T09:10"], "the stops")
 
+    with suite.check("on a pipe, the date of such a run gets the same warning as any other"):
+        command_line = f"head -2 night.csv | daybook append - {' '.join(FLAGS)} --application mixed"
+        shell(box, command_line).expect(0, "1 already there").expect(0, "a pipe cannot be checked")
+
     dates = ("11/04/2026 10:00", "11/24/2026 10:00", "2026-11-05 10:00", "11/06/2026 10:00")
     post(box, [event(f"us{n}", application="mixed", start_time=date) for n, date in enumerate(dates)])
     post(box, [event("own", application="mixed", start_time="07/11/2026 10:00")])
@@ -301,8 +305,27 @@ def check_dates(suite: Suite, box: Sandbox) -> None:
             empty.run("application", "create", "mixed", "--date-order", "dmy").expect(0)
             shown = empty.run("append", export, "--dry-run").expect(0).output
             holds(all(row["start_time_utc"] in shown for row in rows(box)), shown)
-            empty.run("append", export).expect(0, "7 recorded")
+            told = empty.run("append", export).expect(0, "7 recorded").output
+            holds("is not a parameter" not in told, told)
             equal(contents(rows(empty)), contents(rows(box)), "the events")
+
+
+def check_omissions(suite: Suite, box: Sandbox) -> None:
+    table = write(box, "users.csv", "Script,File,Start,User,Password\nLogin,F,2026-11-24 10:00,ann,hush\n")
+    names = ("--columns", "script_name=Script,file_name=File,start_time=Start")
+    omission = ("--columns", "=Password")
+    others = ("--set", "host_name=fms1", "--derive-id", "--other-to-notes")
+    with suite.check("a column is left out wherever its --columns stands"):
+        box.run("append", table, *omission, *names, *others).expect(0, "1 recorded")
+        box.run("append", table, *names, *omission, *others).expect(0, "1 already there")
+        box.run("append", table, "--columns", "=Pasword", *names, *others).expect(1, "no column Pasword")
+        equal([row["notes"] for row in rows(box)], [[{"User": "ann"}]], "the notes")
+
+    with suite.check("and so is a member of JSON"):
+        path = write(box, "users.ndjson", json.dumps(event("json", User="bob", Password="hush")))
+        box.run("append", path, *omission, *others).expect(0, "1 recorded")
+        equal(rows(box)[-1]["notes"], [{"User": "bob"}], "the notes")
+        box.run("append", path, "--columns", "=Pasword", *others, "--dry-run").expect(0, "no member Pasword")
 
 
 def main() -> int:
@@ -315,6 +338,8 @@ def main() -> int:
         check_exports(suite, box)
     with Sandbox() as box, box.serving(box.root / "data"):
         check_dates(suite, box)
+    with Sandbox() as box, box.serving(box.root / "data"):
+        check_omissions(suite, box)
     return int(suite.finish())
 
 

@@ -120,7 +120,7 @@ struct ColumnGuess {
 
     /// The columns that the user has left out, and those that are named like a secret.
     private var omissions: [String] {
-        let stated: [String] = options.assignments.filter { $0.target == nil }.map(\.column)
+        let stated: [String] = options.omissions
         let statedKeys: [String] = stated.map { ColumnKey($0).text }
         return (stated + Self.secretKeys.filter { !statedKeys.contains($0) })
             .filter { keys.contains(ColumnKey($0).text) }
@@ -259,6 +259,7 @@ struct ColumnGuess {
             return targets.firstIndex { $0?.parameter == parameter }
         }
         let name: String? = options.assignments.first { $0.target?.parameter == parameter }?.column
+        if let name, let exact: Int = header?.cells.firstIndex(of: name) { return exact }
         let wanted: [String] = [name, parameter].compactMap { $0 }.map { ColumnKey($0).text }
         return wanted.compactMap { $0.isEmpty ? nil : keys.firstIndex(of: $0) }.first
     }
@@ -266,8 +267,15 @@ struct ColumnGuess {
     private func isHinted(_ column: Int, _ parameter: String) -> Bool {
         // `Account Name` and `Profile` end like hints too.
         let isTime: Bool = EventParameter.times.contains(parameter)
+        var key: String = keys[column]
+        // `Hosts::Name` differs from `Scripts::Name` only by its table.
+        if key == "name", keys.count(where: { $0 == "name" }) > 1,
+            let table: Substring = header?.cells[column].split(separator: "::").first
+        {
+            key = ColumnKey(String(table)).text
+        }
         return Self.hints[parameter, default: []].contains {
-            keys[column].hasPrefix($0) || (isTime || $0 == "script") && keys[column].hasSuffix($0)
+            key.hasPrefix($0) || (isTime || $0 == "script") && key.hasSuffix($0)
         }
     }
 

@@ -52,6 +52,10 @@ struct EventCompletion {
     private let options: EventFile.Options
     private let known: Set<String>
     private var constants: [Constant] = []
+    /// The names of `=COLUMN`.
+    private let omitted: Set<ColumnKey>
+    /// Those that no event has had; nil unless JSON is read.
+    private var unseenOmissions: [String]?
     private let hash: SHA256 = SHA256()
     private var document: JSONDocument = JSONDocument()
     /// Of events with a derived id.
@@ -61,6 +65,7 @@ struct EventCompletion {
     init(_ options: EventFile.Options) {
         self.options = options
         known = Set(options.parameters.map(\.name))
+        omitted = Set(options.omissions.map { ColumnKey($0) })
         for parameter in options.parameters.sorted(by: { $0.name < $1.name }) {
             guard let text: String = options.constant(parameter.name) else { continue }
             var json: [UInt8] = []
@@ -75,11 +80,16 @@ struct EventCompletion {
     }
 
     /// Whether flags ask for anything.
-    var isRequested: Bool { !constants.isEmpty || options.derivesID || options.keepsOtherColumns }
+    var isRequested: Bool {
+        !constants.isEmpty || !omitted.isEmpty || options.derivesID || options.keepsOtherColumns
+    }
 
     var warnings: [String] {
-        guard hasStopped, let firstRunningLine else { return [] }
-        return [
+        let unseen: [String] = (unseenOmissions ?? []).map {
+            "the events have no member \($0.abbreviated) to leave out"
+        }
+        guard hasStopped, let firstRunningLine else { return unseen }
+        return unseen + [
             "line \(firstRunningLine) has no stop_time. If a later export has one, that row gets "
                 + "another derived id and becomes a second event: import the table's own key as "
                 + "unique_id, or export only finished runs"
@@ -94,6 +104,8 @@ struct EventCompletion {
         // What cannot be parsed here is refused by the gateway too.
         guard (try? document.parse(event.span)) != nil else { return event }
         var others: NotesObject = NotesObject()
+        // A table's layout has left out its columns already.
+        if row == nil { unseenOmissions = unseenOmissions ?? options.omissions }
         var members: [(name: String, json: [UInt8])] = members(of: event, others: &others)
         func has(_ name: String) -> Bool { members.contains { $0.name == name } }
         var identity: [UInt8] = []
@@ -132,8 +144,8 @@ struct EventCompletion {
         output += bytes
     }
 
-    /// The members of the parsed event, without empty ones that flags replace.
-    private func members(
+    /// The members of the parsed event, without omitted ones, and empty ones that flags replace.
+    private mutating func members(
         of event: [UInt8], others: inout NotesObject
     ) -> [(name: String, json: [UInt8])] {
         var members: [(name: String, json: [UInt8])] = []
@@ -141,6 +153,10 @@ struct EventCompletion {
         while let node: Int = next {
             next = document.nextName(after: node, in: document.root)
             let name: String = document.string(node, from: event.span) ?? ""
+            if unseenOmissions != nil, !omitted.isEmpty, omitted.contains(ColumnKey(name)) {
+                unseenOmissions?.removeAll { ColumnKey($0) == ColumnKey(name) }
+                continue
+            }
             let value: Int = document.value(of: node)
             let json: [UInt8] = Array(event[document[value].range])
             let isEmpty: Bool = document.kind(value) == .null || json == [0x22, 0x22]

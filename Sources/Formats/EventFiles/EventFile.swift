@@ -32,6 +32,9 @@ package struct EventFile {
             if case .of(let assignments)? = columns { assignments } else { [] }
         }
 
+        /// The columns of `=COLUMN`.
+        var omissions: [String] { assignments.filter { $0.target == nil }.map(\.column) }
+
         func constant(_ name: String) -> String? { constants.last { $0.name == name }?.value }
 
         /// The required parameters that no flag supplies.

@@ -6,8 +6,8 @@ package enum OvernightStop {
     private static let longestMicroseconds: Int64 = 12 * 3_600 * 1_000_000
     private static let dayMicroseconds: Int = 24 * 3_600 * 1_000_000
 
-    /// The stop on the next day, as `2026-11-25 00:10:00`. nil unless it is before the start, both are
-    /// local times, and the run then takes at most 12 hours.
+    /// The stop on the next day: as `2026-11-25 00:10:00`, or in UTC if it has an offset. nil unless it
+    /// is before the start, both or neither have an offset, and the run then takes at most 12 hours.
     package static func moved(
         start: [UInt8], stop: [UInt8], order: TimeConventions.DateOrder
     ) -> String? {
@@ -16,7 +16,7 @@ package enum OvernightStop {
         let reading: TimeReading = TimeReading(conventions)
         guard let first: WrittenTime = try? WrittenTime(start.span, 0..<start.count),
             let last: WrittenTime = try? WrittenTime(stop.span, 0..<stop.count),
-            !first.namesZone, !last.namesZone,
+            first.namesZone == last.namesZone,
             let begin: Timestamp = try? reading.moment(first, beside: last),
             let end: Timestamp = try? reading.moment(last, beside: first), end < begin
         else { return nil }
@@ -24,6 +24,7 @@ package enum OvernightStop {
         guard begin < moved, moved.microseconds - begin.microseconds <= longestMicroseconds else {
             return nil
         }
+        guard !last.namesZone else { return RFC3339.text(moved) }
         let text: Substring = RFC3339.text(moved).dropLast()
         let time: Substring = text.hasSuffix(".000000") ? text.dropLast(7) : text
         return String(time.map { $0 == "T" ? " " : $0 })

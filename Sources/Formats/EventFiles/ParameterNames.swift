@@ -22,6 +22,13 @@ struct ParameterNames {
     /// Further ones are not told.
     static let limit = 20
 
+    /// What Daybook adds to the events that it exports.
+    private static let exportedNames: Set<String> = [
+        "start_time_utc", "stop_time_utc", "duration_seconds", "outcome", "outcome_note",
+        "outcome_rule", "alerts_suppressed", "sequence", "revision", "recorded_at", "leaf_hash",
+        "written_by", "written_by_name",
+    ]
+
     private let known: [[UInt8]]
     private var seen: Set<String> = []
     private var found: [UnknownName] = []
@@ -43,7 +50,11 @@ struct ParameterNames {
         var name = document.firstChild(of: document.root)
         while let current = name {
             if !isKnown(current, document, bytes, &place) {
-                add(document.string(current, from: bytes) ?? "", line: line)
+                let text: String = document.string(current, from: bytes) ?? ""
+                let isExported: Bool =
+                    Self.exportedNames.contains(text)
+                    && document.member("leaf_hash", of: document.root, in: bytes) != nil
+                if !isExported { add(text, line: line) }
             }
             name = document.nextName(after: current, in: document.root)
         }

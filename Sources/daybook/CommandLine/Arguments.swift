@@ -92,8 +92,8 @@ struct Arguments: Sendable {
     /// Whether `--help` or `-h` is among them; nothing is required then.
     private(set) var asksForHelp = false
     private var values: [String: [String]] = [:]
-    /// Flags of one value that were given with different ones, of which the last counts.
-    private(set) var overridden: Set<String> = []
+    /// Of flags of one value: the values that a different, later one has replaced.
+    private(set) var overridden: [String: [String]] = [:]
     /// Of the flags that have a value, by their names.
     private(set) var origins: [String: FlagOrigin] = [:]
     /// What is wrong with variables and the file, if that is collected.
@@ -179,7 +179,9 @@ struct Arguments: Sendable {
             if case .repeated = flag.form {
                 values[flag.name, default: []].append(value)
             } else {
-                if values[flag.name] ?? [value] != [value] { overridden.insert(flag.name) }
+                if let earlier = values[flag.name], earlier != [value] {
+                    overridden[flag.name, default: []] += earlier
+                }
                 values[flag.name] = [value]
             }
         }

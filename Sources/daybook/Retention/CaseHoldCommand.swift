@@ -58,7 +58,7 @@ enum CaseHoldCommand {
         for (flag, member) in conditions {
             guard let value = arguments.value(flag.name) else { continue }
             guard !value.isEmpty else { throw UsageError("--\(flag.name) is empty") }
-            guard !arguments.overridden.contains(flag.name) else {
+            guard arguments.overridden[flag.name] == nil else {
                 throw UsageError("--\(flag.name) takes one value: add a hold for each")
             }
             members.append((member, value))

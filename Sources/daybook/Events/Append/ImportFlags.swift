@@ -45,13 +45,16 @@ enum ImportFlags {
 
     static func columns(_ arguments: Arguments) throws -> ColumnNames? {
         do throws(UnreadableFile) {
-            guard let text: String = try ColumnNames.joined(arguments.all("columns")) else {
-                return nil
-            }
+            guard let text: String = try columnsText(arguments) else { return nil }
             return try ColumnNames(text, EventParameter.all)
         } catch {
             throw UsageError("--columns: \(error)")
         }
+    }
+
+    private static func columnsText(_ arguments: Arguments) throws(UnreadableFile) -> String? {
+        try ColumnNames.joined(
+            arguments.overridden["columns", default: []] + arguments.all("columns"))
     }
 
     static func application(_ arguments: Arguments) throws -> String? {
@@ -74,7 +77,7 @@ enum ImportFlags {
 
     /// A checksum of the flags that decide which events a file gives.
     static func checksum(_ arguments: Arguments) -> UInt32 {
-        let columns: String? = try? ColumnNames.joined(arguments.all("columns"))
+        let columns: String? = try? columnsText(arguments)
         var words: [String] = [columns ?? ""] + arguments.all("set").sorted()
         words += ["derive-id", "other-to-notes"].filter { arguments.isSet($0) }
         let bytes: [UInt8] = Array(words.joined(separator: "\0").utf8)

@@ -183,9 +183,10 @@ struct ImportPlan {
         }
         if name.isEmpty, settings[name]??.application == "" {
             warnings.printOnce(
-                "the token belongs to no application, so neither do these events: applications' "
-                    + "tokens will not see them, and times without an offset are read as UTC. "
-                    + "Use --application SLUG; it does not move events that are already recorded")
+                "the token belongs to no application, so neither do events that name none: "
+                    + "applications' tokens will not see them, and times without an offset are "
+                    + "read as UTC. Use --application SLUG; it does not move events that are "
+                    + "already recorded")
         }
         let recorded: [DateOrder] = recordedOrders
         if recorded.isEmpty {
@@ -224,8 +225,14 @@ struct ImportPlan {
     /// Adds the dates of the event in `members` to its application's evidence, and returns the slug.
     @discardableResult
     private mutating func noteDates(of name: String, line: UInt64) -> String? {
-        let times = members.timesInAnyOrder
+        var times = members.timesInAnyOrder
         guard !times.isEmpty else { return nil }
+        // Until it is moved, such a stop makes the event invalid in every order.
+        if sharesDate, times.count == 2,
+            OvernightStop.moved(start: times[0], stop: times[1], order: .monthFirst) != nil
+        {
+            times.removeLast()
+        }
         if settings[name] == nil {
             guard settings.count < Self.applicationLimit else {
                 warnings.printOnce(
