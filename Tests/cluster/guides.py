@@ -141,7 +141,7 @@ def clients(terminal: Terminal, server: Server) -> None:
     terminal.run(guide('"rows": 1200', "clients"), "action-successful")
     row = ",Import,fm1,A.fmp12,11/02/2026 08:15:30\n"
     terminal.write("events.csv", f"unique_id,script_name,host_name,file_name,start_time\ncsv-1{row}")
-    terminal.write("scripts.csv", f"ID,Script,Server,file_name,start_time\ncsv-2{row}")
+    terminal.write("scripts.csv", f"UUID,Script,Server,file_name,start_time\ncsv-2{row}")
     terminal.run(guide("events.csv --dry-run", "clients"), "2026-11-02T08:15:30")
     terminal.run(guide("append events.csv\n", "clients") + guide("--columns", "clients"))
     terminal.run(guide("@events.ndjson", "clients"), '"duplicate":false')

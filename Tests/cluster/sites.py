@@ -153,13 +153,17 @@ def find_erased_event(site):
 
 def find_moved_times(site, since):
     lines = (site.desk / "missing.ndjson").read_text()
-    for unique_id, day, utc in (("us", "03/04", "03-04"), ("eu", "24/11", "11-24")):
-        row = event(unique_id, start_time=f"{day}/2026 10:00Z", start_time_utc=f"2026-{utc}T10:00:00.000000Z")
+    for unique_id, written, utc in (
+        ("us", "03/04/2026 10:00Z", "03-04T10"),
+        ("eu", "24/11/2026 10:00Z", "11-24T10"),
+        ("zone", "2026-11-24 10:00", "11-24T09"),
+    ):
+        row = event(unique_id, start_time=written, start_time_utc=f"2026-{utc}:00:00.000000Z")
         lines += json.dumps(row) + "\n"
     (site.desk / "missing.ndjson").write_text(lines)
     site.run(f"daybook append missing.ndjson {client('new1', 'new-setup', 'token')}")
     output = site.run(f"SINCE={since:%Y-%m-%dT%H:%M:%SZ}\n" + step("utc()"))
-    equal([json.loads(line)[0] for line in output.splitlines() if line.startswith("[")], ["us"], "the moved")
+    equal([json.loads(line)[0] for line in output.splitlines() if line.startswith("[")], ["zone"], "the moved")
 
 
 def main() -> int:
@@ -173,7 +177,7 @@ def main() -> int:
         "the old site serves when it returns, but not to clients of the new authority": return_old_site,
         "events that only the old site has are recovered, once": lambda site: recover_events(site, since),
         "an event that the old site erased is found in the new cluster": find_erased_event,
-        "an event whose date is read anew is listed": lambda site: find_moved_times(site, since),
+        "dates keep their order, and a time of another zone is listed": lambda site: find_moved_times(site, since),
     }
     with tempfile.TemporaryDirectory(prefix="daybook-sites-") as root:
         site = Site(Path(root), PORT, {}, hosts)
