@@ -5,35 +5,44 @@ import PackageDescription
 // threads, clocks and descriptors. A target may import only what is listed for it here;
 // `tools/tidy` compares the import lines with this table.
 
-/// One build serves the tests and the simulator (`tools/build --tests`). It alone has the planted
-/// bugs, as run-time switches.
-let isTestBuild = Context.environment["DAYBOOK_PLANTED_BUGS"] != nil
+/// Names of test targets, between `|`. `tools/test` builds these alone with sanitizers.
+let selectedTests: String? = Context.environment["DAYBOOK_TESTS"]
 
-/// Where simulations spend their time. The test build optimizes only these, because optimizing is
-/// most of a build's time.
+/// Where simulations spend their time. Even a debug build optimizes these, or its tests would be too
+/// slow. To step through one in a debugger, take it out of this list.
 let hotModules: Set = [
     "BugZoo", "Bytes", "Columns", "Compaction", "Consensus", "Crypto", "JSON", "Ledger",
-    "Maintenance", "Monitoring",
-    "ModelCheck", "PeerWire", "Reading", "Records", "Replica", "RevisionTables", "SegmentLog",
-    "Simulation", "Transparency", "TreeFiles",
+    "Maintenance", "ModelCheck", "Monitoring", "PeerWire", "Queries", "Reading", "Records",
+    "Replica", "RevisionTables", "SegmentLog", "Simulation", "Times", "Transparency", "TreeFiles",
+]
+
+let hotFlags: [String] = [
+    "-O", "-whole-module-optimization", "-num-threads", "2", "-cross-module-optimization",
+    // Optimized code has few variables to show, and describing them takes long.
+    "-Xfrontend", "-gline-tables-only",
+    // SwiftPM asks for batch mode, which the compiler would ignore with a warning.
+    "-disable-batch-mode",
 ]
 
 func settings(of name: String) -> [SwiftSetting] {
-    let common: [SwiftSetting] = [
+    var settings: [SwiftSetting] = [
         .enableUpcomingFeature("ExistentialAny"),
         .enableUpcomingFeature("InternalImportsByDefault"),
         .enableUpcomingFeature("MemberImportVisibility"),
         .strictMemorySafety(),
         .treatAllWarnings(as: .error),
     ]
-    guard isTestBuild else { return common }
-    let optimization = hotModules.contains(name) ? "-cross-module-optimization" : "-Onone"
-    return common + [
-        .define("PLANTED_BUGS"), .unsafeFlags([optimization], .when(configuration: .release)),
-    ]
+    guard selectedTests == nil else { return settings }
+    // The debug build serves the tests and the simulator. It alone has the planted bugs, as switches
+    // that only they can turn on.
+    settings.append(.define("PLANTED_BUGS", .when(configuration: .debug)))
+    if hotModules.contains(name) {
+        settings.append(.unsafeFlags(hotFlags, .when(configuration: .debug)))
+    }
+    return settings
 }
 
-/// The folders of `Sources`. `Server` and `daybook` stand beside them.
+/// The folders of `Sources`. `Server`, `ClientCommands` and `daybook` stand beside them.
 let groups: [String: [String]] = [
     "System": [
         "CChecksum", "CCommit", "CCurl", "CIconv", "CLinux", "COpenSSL", "CSearch", "CZlib",
@@ -41,7 +50,7 @@ let groups: [String: [String]] = [
     ],
     "Formats": [
         "Bytes", "Compression", "Crypto", "EventFiles", "FileMakerLogs", "HTTPWire", "JSON",
-        "Records", "Tar", "Transparency",
+        "Queries", "Records", "Tar", "Times", "Transparency",
     ],
     "Storage": [
         "Columns", "Compaction", "Maintenance", "RevisionTables", "SegmentInspection", "SegmentLog",
@@ -49,7 +58,8 @@ let groups: [String: [String]] = [
     ],
     "Cluster": ["Consensus", "Ledger", "PeerWire", "Reading", "Replica", "Restoration"],
     "Front": [
-        "CConsole", "ClusterClient", "Delivery", "ExportVerification", "Gateway", "Monitoring",
+        "CConsole", "ClusterClient", "Delivery", "ExportFormat", "ExportVerification", "Gateway",
+        "Monitoring",
     ],
     "Testing": ["BugZoo", "ModelCheck", "Simulation"],
 ]
@@ -80,25 +90,21 @@ func program(_ name: String, path: String? = nil, imports: [String]) -> Target {
 let fuzzProgram: Target = program(
     "fuzz", path: "tools/fuzzer",
     imports: [
-        "Bytes", "Columns", "Compression", "Consensus", "Crypto", "EventFiles",
-        "ExportVerification", "FileMakerLogs", "Gateway", "HTTPWire", "JSON",
-        "Ledger", "Maintenance", "Monitoring", "PeerWire", "Reading", "Records", "Replica",
-        "RevisionTables", "SegmentLog", "Simulation", "Tar", "Transparency",
+        "Bytes", "Columns", "Compression", "Consensus", "Crypto", "EventFiles", "ExportFormat",
+        "ExportVerification", "FileMakerLogs", "Gateway", "HTTPWire", "JSON", "Ledger",
+        "Maintenance", "Monitoring", "PeerWire", "Queries", "Reading", "Records", "Replica",
+        "RevisionTables", "SegmentLog", "Simulation", "Tar", "Times", "Transparency",
     ])
 
-/// libFuzzer brings its own `main`, and goes into one build alone (`tools/fuzz`). The test build
-/// compiles the same files as a library, so that a change which breaks them fails at once.
-let fuzzer: [Target] =
+/// libFuzzer brings its own `main`, and goes into one build alone (`tools/fuzz`). Otherwise the same
+/// files are compiled with the tests, so that a change which breaks them fails at once.
+let fuzzer: Target =
     if Context.environment["DAYBOOK_FUZZER"] != nil {
-        [fuzzProgram]
-    } else if isTestBuild {
-        [
-            .target(
-                name: fuzzProgram.name, dependencies: fuzzProgram.dependencies,
-                path: fuzzProgram.path, swiftSettings: fuzzProgram.swiftSettings)
-        ]
+        fuzzProgram
     } else {
-        []
+        .testTarget(
+            name: fuzzProgram.name, dependencies: fuzzProgram.dependencies, path: fuzzProgram.path,
+            swiftSettings: fuzzProgram.swiftSettings)
     }
 
 let package = Package(
@@ -131,9 +137,12 @@ let package = Package(
         module("Crypto", imports: ["Bytes", "COpenSSL"]),
         module("JSON", imports: ["Bytes"]),
         module(
-            "EventFiles", imports: ["Bytes", "CIconv", "Compression", "Crypto", "JSON", "Records"]),
+            "EventFiles",
+            imports: ["Bytes", "CIconv", "Compression", "Crypto", "JSON", "Records", "Times"]),
         module("Records", imports: ["Bytes", "Crypto", "JSON"]),
-        module("FileMakerLogs", imports: ["Bytes", "Crypto", "JSON", "Records"]),
+        module("Times", imports: ["Bytes", "Records"]),
+        module("Queries", imports: ["Bytes", "Records", "Times"]),
+        module("FileMakerLogs", imports: ["Bytes", "Crypto", "JSON", "Records", "Times"]),
         module("Tar"),
         module("Transparency", imports: ["Bytes", "Crypto"]),
 
@@ -164,7 +173,9 @@ let package = Package(
                 "BugZoo", "Bytes", "Columns", "Compaction", "Crypto", "RevisionTables", "Records",
                 "SegmentLog", "Transparency", "TreeFiles",
             ]),
-        module("PeerWire", imports: ["Bytes", "Consensus", "Ledger", "Records", "Transparency"]),
+        module(
+            "PeerWire",
+            imports: ["Bytes", "Consensus", "Ledger", "Records", "Times", "Transparency"]),
         module(
             "Reading",
             imports: [
@@ -187,39 +198,45 @@ let package = Package(
             ]),
         module(
             "ClusterClient",
-            imports: [
-                "BugZoo", "Bytes", "Crypto", "Ledger", "PeerWire", "Records", "Transparency",
-            ]),
+            imports: ["BugZoo", "Bytes", "Crypto", "PeerWire", "Records", "Transparency"]),
         module(
             "Monitoring",
-            imports: ["Bytes", "Crypto", "JSON", "Ledger", "PeerWire", "Records"]),
+            imports: ["Bytes", "JSON", "Ledger", "PeerWire", "Queries", "Records", "Times"]),
         module(
             "Delivery",
             imports: [
                 "BugZoo", "Bytes", "ClusterClient", "Crypto", "HTTPWire", "JSON", "Ledger",
-                "Monitoring",
-                "PeerWire", "Records",
+                "Monitoring", "PeerWire", "Records", "Times",
             ]),
+        module("ExportFormat", imports: ["Bytes", "Crypto", "JSON", "PeerWire", "Records", "Tar"]),
         module(
             "Gateway",
             imports: [
-                "BugZoo", "Bytes", "ClusterClient", "Compression", "Crypto", "Delivery", "HTTPWire",
-                "JSON", "Ledger", "Monitoring", "PeerWire", "Records", "Tar", "Transparency",
+                "Bytes", "ClusterClient", "Compression", "Crypto", "Delivery", "ExportFormat",
+                "HTTPWire", "JSON", "Ledger", "Monitoring", "PeerWire", "Queries", "Records",
+                "Times", "Transparency",
             ]),
         module(
             "ExportVerification",
-            imports: ["Bytes", "Crypto", "Gateway", "JSON", "Records", "Tar", "Transparency"]),
+            imports: ["Bytes", "Crypto", "ExportFormat", "JSON", "Records", "Tar", "Transparency"]),
 
         // Drivers.
-        module("Linux", imports: ["Bytes", "CCurl", "CLinux", "COpenSSL", "SegmentLog"]),
+        module("Linux", imports: ["Bytes", "CCurl", "CLinux", "COpenSSL", "SegmentLog", "Times"]),
         module(
             "Server",
             imports: [
-                "Bytes", "Columns", "CConsole", "Compression", "Consensus", "Crypto",
-                "RevisionTables",
-                "ClusterClient", "Delivery", "Gateway", "HTTPWire",
-                "Ledger", "Linux", "Maintenance", "Monitoring", "PeerWire", "Reading", "Records",
-                "Replica", "SegmentLog", "Transparency",
+                "Bytes", "CConsole", "ClusterClient", "Columns", "Compression", "Consensus",
+                "Crypto", "Delivery", "Gateway", "HTTPWire", "Ledger", "Linux", "Maintenance",
+                "Monitoring", "PeerWire", "Reading", "Records", "Replica", "RevisionTables",
+                "SegmentLog", "Times", "Transparency",
+            ]),
+        module(
+            "ClientCommands",
+            imports: [
+                "Bytes", "CCommit", "CConsole", "Crypto", "EventFiles", "ExportFormat",
+                "ExportVerification", "FileMakerLogs", "HTTPWire", "JSON", "Linux", "Monitoring",
+                "Queries", "Records", "Replica", "Restoration", "SegmentInspection", "SegmentLog",
+                "Tar", "Times", "Transparency", "TreeFiles",
             ]),
         module("ModelCheck", imports: ["BugZoo", "Consensus", "Records"]),
         module(
@@ -236,13 +253,10 @@ let package = Package(
         program(
             "daybook",
             imports: [
-                "Bytes", "Columns", "CCommit", "CConsole", "Consensus", "Crypto", "EventFiles",
-                "ExportVerification", "FileMakerLogs",
-                "ClusterClient", "Delivery", "RevisionTables",
-                "Gateway", "HTTPWire", "JSON", "Linux", "Maintenance", "Monitoring", "Records",
-                "Replica",
-                "Restoration", "SegmentInspection", "SegmentLog", "Server", "Tar", "Transparency",
-                "TreeFiles",
+                "Bytes", "ClientCommands", "Columns", "Consensus", "Crypto", "Delivery",
+                "EventFiles", "Gateway", "HTTPWire", "JSON", "Linux", "Maintenance", "Records",
+                "Replica", "Restoration", "RevisionTables", "SegmentInspection", "SegmentLog",
+                "Server", "Tar", "Transparency",
             ]),
         program(
             "simulate", path: "tools/simulator",
@@ -253,7 +267,7 @@ let package = Package(
         program(
             "parse-requests", path: "tools/conformance/parser",
             imports: ["Bytes", "HTTPWire", "JSON", "Linux"]),
-        program("bench", path: "tools/bench/load", imports: ["Bytes", "JSON", "Linux"]),
+        program("bench", path: "tools/bench/load", imports: ["Linux"]),
 
         // Tests mirror Sources.
         tests(of: "Bytes"),
@@ -261,11 +275,14 @@ let package = Package(
         tests(of: "Crypto", imports: ["Bytes"]),
         tests(of: "JSON", imports: ["Bytes"]),
         tests(of: "EventFiles", imports: ["Bytes", "Compression", "JSON", "Records"]),
-        tests(of: "Records", imports: ["Bytes", "Crypto", "JSON"], resources: [.copy("Golden")]),
-        tests(of: "FileMakerLogs", imports: ["Bytes", "Crypto", "JSON", "Records"]),
+        tests(
+            of: "Records", imports: ["Bytes", "Crypto", "JSON", "Queries", "Times"],
+            resources: [.copy("Golden")]),
+        tests(of: "FileMakerLogs", imports: ["Bytes", "JSON", "Records", "Times"]),
         tests(of: "Tar"),
         tests(
-            of: "Monitoring", imports: ["Bytes", "Crypto", "JSON", "Ledger", "PeerWire", "Records"]),
+            of: "Monitoring",
+            imports: ["Bytes", "Crypto", "Ledger", "PeerWire", "Records", "Times"]),
         tests(of: "Transparency", imports: ["Bytes", "Crypto"]),
         tests(of: "HTTPWire", imports: ["Bytes"]),
         tests(
@@ -291,15 +308,15 @@ let package = Package(
         tests(
             of: "PeerWire",
             imports: [
-                "Bytes", "Consensus", "Crypto", "Ledger", "Linux", "Records", "SegmentLog",
+                "Bytes", "Consensus", "Crypto", "Ledger", "Linux", "Queries", "Records",
+                "SegmentLog", "Times",
             ]),
         tests(
             of: "Replica",
             imports: [
-                "Bytes", "Columns", "Compaction", "Consensus", "Crypto", "RevisionTables", "Ledger",
-                "Linux",
-                "Maintenance", "PeerWire", "Reading", "Records", "SegmentLog", "Simulation",
-                "Transparency", "TreeFiles",
+                "Bytes", "Columns", "Compaction", "Consensus", "Crypto", "Ledger", "Linux",
+                "Maintenance", "PeerWire", "Queries", "Reading", "Records", "RevisionTables",
+                "SegmentLog", "Simulation", "Times", "Transparency", "TreeFiles",
             ]),
         tests(
             of: "Restoration",
@@ -312,19 +329,20 @@ let package = Package(
             of: "Delivery",
             imports: [
                 "Bytes", "ClusterClient", "Crypto", "HTTPWire", "JSON", "Ledger", "Monitoring",
-                "PeerWire", "Records",
+                "PeerWire", "Records", "Times",
             ]),
         tests(
             of: "Gateway",
             imports: [
-                "Bytes", "ClusterClient", "Compression", "Crypto", "Delivery", "HTTPWire", "JSON",
-                "Ledger", "Monitoring", "PeerWire", "Records", "Tar", "Transparency",
+                "Bytes", "ClusterClient", "Compression", "Crypto", "Delivery", "ExportFormat",
+                "HTTPWire", "JSON", "Ledger", "PeerWire", "Queries", "Records", "Tar", "Times",
+                "Transparency",
             ],
             resources: [.copy("Data")]),
         tests(
             of: "ExportVerification",
-            imports: ["Bytes", "Crypto", "Gateway", "Records", "Tar", "Transparency"]),
-        tests(of: "Linux", imports: ["Bytes", "Crypto", "SegmentLog"]),
+            imports: ["Bytes", "Crypto", "ExportFormat", "Records", "Tar", "Transparency"]),
+        tests(of: "Linux", imports: ["Crypto", "SegmentLog"]),
         tests(of: "ModelCheck", imports: ["Consensus", "Records"]),
         tests(
             of: "Simulation",
@@ -332,21 +350,23 @@ let package = Package(
         tests(
             of: "daybook",
             imports: [
-                "Bytes", "Delivery", "EventFiles", "HTTPWire", "JSON", "Linux", "Monitoring",
-                "PeerWire", "Records", "Replica", "SegmentInspection",
+                "Bytes", "ClientCommands", "Delivery", "EventFiles", "Gateway", "HTTPWire", "JSON",
+                "Linux", "Monitoring", "PeerWire", "Records", "Replica", "SegmentInspection",
+                "Times",
             ]),
         tests(
             of: "Server",
             imports: [
-                "Bytes", "Compression", "Crypto", "Delivery", "Gateway", "HTTPWire", "JSON",
-                "Linux", "PeerWire", "Records", "Replica", "SegmentLog",
+                "Bytes", "Compression", "Crypto", "Delivery", "Gateway", "HTTPWire", "Linux",
+                "Records", "Replica", "SegmentLog", "Times",
             ]),
-    ] + fuzzer,
+        fuzzer,
+    ],
     swiftLanguageModes: [.v6]
 )
 
-/// `tools/test` builds a few tests with sanitizers: these, what they import, and nothing else.
-if let tests = Context.environment["DAYBOOK_TESTS"] {
+// Keeps the selected tests, what they import, and nothing else.
+if let tests = selectedTests {
     var needed: Set<String> = []
     var found = Set(tests.split(separator: "|").map(String.init))
     while !found.isEmpty {

@@ -1,3 +1,4 @@
+import ClientCommands
 import Linux
 
 CrashReport.install(version: Version.current.withCommit)

@@ -10,12 +10,12 @@ struct OlderNodesTests {
     func `an older follower is passed over for a read that it does not know`(
         consistency: Query.Consistency
     ) {
-        var cluster: ScriptedCluster = ScriptedCluster(open: [1])
+        var cluster = ScriptedCluster(open: [1])
         cluster.client.opened(NodeID(2), speaking: 3...5)
         cluster.lead(1, term: 1)
         cluster.follow(2)
         for form in [SliceRequest.Form.export, .rows] {
-            let slice: SliceRequest = SliceRequest(
+            let slice = SliceRequest(
                 from: .zero, until: nil, form: form, byteLimit: 100, filter: EventFilter())
             cluster.client.query(
                 consistency, .slice(slice), anywhere: consistency != .stale,
@@ -27,12 +27,12 @@ struct OlderNodesTests {
 
     @Test(arguments: [4, 5] as [UInt16])
     func `an older leader is not sent a query`(version: UInt16) {
-        var cluster: ScriptedCluster = ScriptedCluster(open: [])
+        var cluster = ScriptedCluster(open: [])
         cluster.client.opened(NodeID(1), speaking: 3...version)
         cluster.lead(1, term: 1)
-        var filter: EventFilter = EventFilter()
+        var filter = EventFilter()
         filter.require(.term(.finished))
-        let slice: SliceRequest = SliceRequest(
+        let slice = SliceRequest(
             from: .zero, until: nil, form: .rows, byteLimit: 100, filter: filter)
         cluster.client.query(
             .linearizable, .slice(slice), exchange: ExchangeID(7), now: cluster.now)

@@ -7,14 +7,14 @@ import Testing
 /// Deadlines of queries move while their node makes progress, within a bound.
 @Suite struct QueryDeadlineTests {
     private func scan(_ cluster: inout ScriptedCluster, exchange: UInt64) {
-        let request: SliceRequest = SliceRequest(
+        let request = SliceRequest(
             from: .zero, until: nil, form: .rows, byteLimit: 1, filter: EventFilter())
         cluster.client.query(
             .linearizable, .slice(request), exchange: ExchangeID(exchange), now: cluster.now)
     }
 
     @Test func `a query waits while data arrives from its node, for five deadlines at most`() {
-        var cluster: ScriptedCluster = ScriptedCluster()
+        var cluster = ScriptedCluster()
         cluster.lead(1, term: 1)
         scan(&cluster, exchange: 1)
         _ = cluster.turn()
@@ -30,7 +30,7 @@ import Testing
 
     @Test func `queued scans wait while others are answered, and time out when that stops`() throws
     {
-        var cluster: ScriptedCluster = ScriptedCluster()
+        var cluster = ScriptedCluster()
         cluster.lead(1, term: 1)
         for exchange in 1...5 as ClosedRange<UInt64> { scan(&cluster, exchange: exchange) }
         _ = cluster.turn()

@@ -49,12 +49,12 @@ import Testing
     }
 
     @Test func `reads at the end of the log wait for no scan, and go several at a time`() throws {
-        var cluster: ScriptedCluster = ScriptedCluster()
-        var status: NodeStatus = NodeStatus(node: NodeID(1))
+        var cluster = ScriptedCluster()
+        var status = NodeStatus(node: NodeID(1))
         (status.role, status.serves, status.nextSequence) = (.leader, true, Sequence(9))
         cluster.client.heard(status)
         for from in [8, 8] + [UInt64](repeating: 9, count: 100) {
-            let slice: SliceRequest = SliceRequest(
+            let slice = SliceRequest(
                 from: Sequence(from), until: nil, form: .rows, byteLimit: 1, filter: EventFilter())
             cluster.client.query(
                 .linearizable, .slice(slice), exchange: ExchangeID(from), now: cluster.now)

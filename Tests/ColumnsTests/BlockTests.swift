@@ -13,10 +13,10 @@ struct BlockTests {
     ) throws -> (certain: Int, undecided: Int) {
         let found: RowMatches = try BlockFilter(filter, settings).matches(
             among: block.rowSet(of: block.sequences), of: block)
-        let compiled: CompiledFilter = CompiledFilter(filter)
+        let compiled = CompiledFilter(filter)
         var expected: RowSet = found.certain.cleared
         for (sequence, bytes) in trial.records {
-            let record: RecordView = try RecordView(decoding: bytes.span, at: 0, end: bytes.count)
+            let record = try RecordView(decoding: bytes.span, at: 0, end: bytes.count)
             if compiled.accepts(record, in: bytes.span, recordedAt: BlockTrial.time(of: sequence)) {
                 expected.insert(Int(sequence.value - block.base))
             }
@@ -27,7 +27,7 @@ struct BlockTests {
     }
 
     private func notes(_ text: String) -> EventFilter {
-        var filter: EventFilter = EventFilter()
+        var filter = EventFilter()
         filter.search = TextCondition(term: text, in: .notes)
         return filter
     }
@@ -36,14 +36,14 @@ struct BlockTests {
     func `drawn filters agree with the evaluator of records, and decide most rows`(seed: UInt64)
         throws
     {
-        let trial: BlockTrial = try BlockTrial(seed: seed, count: 120)
+        let trial = try BlockTrial(seed: seed, count: 120)
         // Without a cache, with one that evicts, and with one that holds everything.
         let cacheBytes: Int = [0, 3_000, 1 << 20][Int(seed)]
         let block: ColumnBlock = BlockTrial.open(trial.encoded, cacheBytes: cacheBytes)
-        var events: DrawnEvents = DrawnEvents(seed: seed + 50)
+        var events = DrawnEvents(seed: seed + 50)
         var (certain, undecided): (Int, Int) = (0, 0)
         for number in 0..<400 {
-            var settings: ColumnSettings = ColumnSettings()
+            var settings = ColumnSettings()
             if number.isMultiple(of: 40) { settings.sliceWork = 100 }
             let found = try compare(
                 events.filter(recorded: BlockTrial.recorded), trial, block, settings)
@@ -54,7 +54,7 @@ struct BlockTests {
     }
 
     @Test func `a rare number reads only its page of notes`() throws {
-        let trial: BlockTrial = try BlockTrial(seed: 1, count: 4_000) {
+        let trial = try BlockTrial(seed: 1, count: 4_000) {
             "[\(10_000_019 + $0 * 7_919)]"
         }
         let block: ColumnBlock = BlockTrial.open(trial.encoded)
@@ -72,7 +72,7 @@ struct BlockTests {
             String(repeating: "한", count: 9_000) + " x", String(repeating: "é", count: 20) + " e",
             "é é e", "é",
         ]
-        let trial: BlockTrial = try BlockTrial(seed: 1, count: 4) { "[\"\(texts[$0])\"]" }
+        let trial = try BlockTrial(seed: 1, count: 4) { "[\"\(texts[$0])\"]" }
         let block: ColumnBlock = BlockTrial.open(trial.encoded)
         let undecided: RowSet = try block.rows(with: .irregular)
         #expect(undecided.contains(Int(trial.records[0].sequence.value - block.base)))
@@ -82,7 +82,7 @@ struct BlockTests {
     }
 
     @Test func `links give the newest revisions at every moment`() throws {
-        let trial: BlockTrial = try BlockTrial(seed: 5, count: 90)
+        let trial = try BlockTrial(seed: 5, count: 90)
         let block: ColumnBlock = BlockTrial.open(trial.encoded)
         let ids: [[UInt8]] = try trial.records.map { record in
             let bytes: [UInt8] = record.bytes
@@ -105,9 +105,9 @@ struct BlockTests {
             ([0, 1, .max], 8),
         ] as [([UInt64], Int)])
     func `numbers take the fewest bytes, and come back`(values: [UInt64], width: Int) {
-        let layout: IntegerLayout = IntegerLayout(of: values)
+        let layout = IntegerLayout(of: values)
         let rows: [Int32] = values.indices.map { Int32(2 * $0 + 1) }
-        let column: IntegerColumn = IntegerColumn(
+        let column = IntegerColumn(
             layout: layout,
             packed: layout.interleave(layout.planes(of: values, at: rows, rowCount: 7)))
         var found: [UInt64] = values.map { _ in 0 }
@@ -116,10 +116,10 @@ struct BlockTests {
     }
 
     @Test func `sets of rows find their first member in either direction`() {
-        var random: RandomSource = RandomSource(seed: 1)
+        var random = RandomSource(seed: 1)
         for _ in 0..<300 {
             let members: [Int] = Set((0..<random.below(4)).map { _ in random.below(200) }).sorted()
-            var rows: RowSet = RowSet(0..<0, rowCount: 200)
+            var rows = RowSet(0..<0, rowCount: 200)
             for row in members { rows.insert(row) }
             let ends: [Int] = [random.below(201), random.below(201)].sorted()
             let range: Range<Int> = ends[0]..<ends[1]
@@ -130,13 +130,13 @@ struct BlockTests {
     }
 
     @Test func `a header reads back, and forged blocks reach no trap`() throws {
-        let trial: BlockTrial = try BlockTrial(seed: 2, count: 20)
+        let trial = try BlockTrial(seed: 2, count: 20)
         var bytes: [UInt8] = []
         trial.encoded.header.append(to: &bytes)
         var (cursor, end): (ByteCursor, Int) = (ByteCursor(0..<bytes.count), 0)
-        let header: BlockHeader = try BlockHeader(&cursor, bytes.span, offset: &end)
+        let header = try BlockHeader(&cursor, bytes.span, offset: &end)
         #expect(header == trial.encoded.header && end == trial.encoded.bytes.count)
-        var random: RandomSource = RandomSource(seed: 3)
+        var random = RandomSource(seed: 3)
         let readable: Int = (0..<400).count { _ in
             trial.readForged((0..<12).map { _ in UInt8(random.below(256)) })
         }

@@ -14,13 +14,13 @@ struct BlockTrial {
 
     private(set) var records: [(sequence: Sequence, bytes: [UInt8])] = []
     let encoded: EncodedBlock
-    private let zstd: Zstandard = Zstandard()
+    private let zstd: Zstandard = .init()
 
     /// `notes` replaces the drawn notes of an event. Some sequences have no event.
     init(seed: UInt64, count: Int, notes: (Int) -> String? = { _ in nil }) throws {
-        var events: DrawnEvents = DrawnEvents(seed: seed)
-        var sequence: Sequence = Sequence(100 + seed % 64)
-        var builder: BlockBuilder = BlockBuilder(first: sequence, seed: RevisionKey.Seed(seed))
+        var events = DrawnEvents(seed: seed)
+        var sequence = Sequence(100 + seed % 64)
+        var builder = BlockBuilder(first: sequence, seed: RevisionKey.Seed(seed))
         var newest: [Int: Sequence] = [0: Sequence(7)]
         for number in 0..<count {
             let id: Int = events.random.below(30)
@@ -52,7 +52,7 @@ struct BlockTrial {
     func readForged(_ input: [UInt8]) -> Bool {
         guard let forged = forge(input) else { return false }
         let block: ColumnBlock = Self.open(forged)
-        var events: DrawnEvents = DrawnEvents(seed: UInt64(CRC32C.checksum(input.span)))
+        var events = DrawnEvents(seed: UInt64(CRC32C.checksum(input.span)))
         let all: RowSet = block.rowSet(of: block.sequences)
         do throws(ByteDefect) {
             for _ in 0..<6 {
@@ -64,7 +64,7 @@ struct BlockTrial {
             _ = try block.superseded(before: block.sequences.lowerBound.advanced(by: 1))
             try block.forEachFarLink(from: .zero) { _ in }
             let rows: [Int32] = all.rows(isFalling: false)
-            var numbers: [UInt64] = [UInt64](repeating: 0, count: rows.count)
+            var numbers = [UInt64](repeating: 0, count: rows.count)
             for column in Column.allCases {
                 try block.numbers(column).gather(rows.span, into: &numbers)
             }
@@ -80,12 +80,12 @@ struct BlockTrial {
             var bytes: [UInt8] = bytes
             for start in stride(from: 0, to: input.count - 3, by: 4)
             where !bytes.isEmpty && min(Int(input[start]) % (2 * count), count) == target {
-                let offset: Int = Int(input.span.littleEndian(UInt16.self, at: start + 1))
+                let offset = Int(input.span.littleEndian(UInt16.self, at: start + 1))
                 bytes[offset % bytes.count] = input[start + 3]
             }
             return bytes
         }
-        var forged: EncodedBlock = EncodedBlock(header: encoded.header)
+        var forged = EncodedBlock(header: encoded.header)
         forged.header.sections = []
         for (number, section) in encoded.header.sections.enumerated() {
             let bytes: [UInt8] = (try? original.cache.load(section, from: original.storage)) ?? []

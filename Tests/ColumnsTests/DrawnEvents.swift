@@ -53,7 +53,7 @@ struct DrawnEvents {
     mutating func record(id: String, number: Int, writtenBy: String, notes: String? = nil)
         -> [UInt8]
     {
-        var parameters: EventParameters = EventParameters()
+        var parameters = EventParameters()
         var values: [UInt8] = []
         func add(_ text: String) -> Range<Int> {
             defer { values += text.utf8 }
@@ -88,7 +88,7 @@ struct DrawnEvents {
 
     /// `recorded` is about when the events were recorded.
     mutating func filter(recorded: ClosedRange<Int64>) -> EventFilter {
-        var filter: EventFilter = EventFilter()
+        var filter = EventFilter()
         if !oneIn(6) { filter.require(expression(depth: 2, recorded)) }
         if oneIn(4) {
             filter.reach = EventReach(

@@ -243,10 +243,10 @@ import Testing
     }
 
     @Test func `changes of leases go once no state table needs them`() throws {
-        let change: LeaseChange = LeaseChange(
+        let change = LeaseChange(
             subject: .mail, generation: .permanent, holder: Identifier(high: 1, low: 2),
             action: .hold, position: .zero)
-        let command: DirectoryCommand = DirectoryCommand(
+        let command = DirectoryCommand(
             request: Identifier(high: 0, low: 0), author: TokenID(0),
             change: .directory(.leases([change])))
         var rules = CompactionRules(.erasures)

@@ -2,7 +2,7 @@ import Compression
 import Testing
 
 struct ZstandardTests {
-    private let zstd: Zstandard = Zstandard()
+    private let zstd: Zstandard = .init()
     private let text: [UInt8] = Array(String(repeating: "an audit event, ", count: 4_096).utf8)
 
     @Test func `a frame is smaller than its content, and gives it back`() {

@@ -33,7 +33,7 @@ import Testing
 
     @Test(arguments: 1...20 as ClosedRange<UInt64>)
     func `any text is inert, and within its limit`(seed: UInt64) {
-        var random: Generator = Generator(state: seed)
+        var random = Generator(state: seed)
         for _ in 0..<20 {
             let text: String = random.text(count: Int.random(in: 0...150, using: &random))
             let limit: Int = Int.random(in: 24...255, using: &random)
@@ -56,16 +56,16 @@ import Testing
 
     @Test(arguments: 1...6 as ClosedRange<UInt64>)
     func `the largest messages are JSON that the services take`(seed: UInt64) throws {
-        var random: Generator = Generator(state: seed)
+        var random = Generator(state: seed)
         let text: String = seed == 1 ? String(repeating: "\"", count: 255) : random.text(count: 255)
         let mail: OwedMail = try ChatSchedulerTests.alert(1, to: "teams:x", text: text)
         guard case .alert(let event) = mail.order.subject else { return }
-        let entry: ChatEntry = ChatEntry(event, console: "https://daybook.example.com/console/")
+        let entry = ChatEntry(event, console: "https://daybook.example.com/console/")
         let entries: [ChatEntry] = Array(repeating: entry, count: ChatEntry.limit)
         let (slack, teams): ([UInt8], [UInt8]) = (
             SlackEncoder.body([entry]), TeamsEncoder.body(entries)
         )
-        var document: JSONDocument = JSONDocument()
+        var document = JSONDocument()
         try document.parse(slack.span)
         try document.parse(teams.span)
         #expect(teams.count <= TeamsEncoder.messageBytes)
@@ -87,22 +87,22 @@ import Testing
     func `only the service's own success counts, and nothing is skipped`(
         kind: Sink.Kind, status: Int, body: String, outcome: SinkOutcome
     ) {
-        let head: HTTPResponseHead = HTTPResponseHead(status: status)
+        let head = HTTPResponseHead(status: status)
         #expect(ChatEncoder.outcome(head, Array(body.utf8), kind: kind) == outcome)
     }
 
     @Test(arguments: ["30", "Thu, 01 Jan 1970 00:00:40 GMT"])
     func `Retry-After is seconds or a date`(value: String) {
-        var head: HTTPResponseHead = HTTPResponseHead(status: 429)
+        var head = HTTPResponseHead(status: 429)
         head.headers = [("retry-after", value)]
-        let time: Timestamp = Timestamp(microseconds: 10_000_000)
+        let time = Timestamp(microseconds: 10_000_000)
         #expect(
             ChatEncoder.outcome(head, [], kind: .slack, at: time) == .later("HTTP 429", seconds: 30)
         )
     }
 
     @Test func `a secret file has a URL and headers, which errors never quote`() throws {
-        let secret: SinkSecret = try SinkSecret(
+        let secret = try SinkSecret(
             "\(Self.url)\r\nX-Key: T0psecret-key\r\ncontent-type: text/json\r\n", of: .json)
         let address: ServiceAddress = try secret.destination(of: Sink(.json, address: ""))
         #expect(address.target == "/services/T0psecret?sig=a%2Fb")
@@ -128,7 +128,7 @@ import Testing
 
     @Test(arguments: 1...10 as ClosedRange<UInt64>)
     func `no secret file yields a header that breaks its request`(seed: UInt64) {
-        var random: Generator = Generator(state: seed)
+        var random = Generator(state: seed)
         for _ in 0..<100 {
             let text: String = "\(Self.url)\nX\(random.text(count: 1)): a\(random.text(count: 4))"
             for header in (try? SinkSecret(text, of: .json))?.headers ?? [] {
@@ -139,9 +139,9 @@ import Testing
     }
 
     @Test func `rules name targets, and need no sender for them`() throws {
-        let rules: MailRules = try MailRules("alert = longer than 1 s -> slack:ops-1, json:a")
+        let rules = try MailRules("alert = longer than 1 s -> slack:ops-1, json:a")
         #expect(rules.hasChatTargets && !rules.sendsMail)
-        let long: String = String(repeating: "a", count: ChatTarget.nameBytes + 1)
+        let long = String(repeating: "a", count: ChatTarget.nameBytes + 1)
         for recipient in [
             "slack:", "slack:Ops", "slack:../x", "splunk:x", "slack:\(long)", Self.url,
             "slack:ops, a@example.com",
@@ -162,15 +162,15 @@ import Testing
         bytes.append(littleEndian: id)
         bytes.append(littleEndian: UInt32(1))
         for _ in 0..<6 { bytes.append(counted: text.cut(toBytes: 255)) }
-        var cursor: ByteCursor = ByteCursor(0..<bytes.count)
-        let event: AlertedEvent = try AlertedEvent(&cursor, bytes.span)
-        let order: MailOrder = MailOrder(recipient: recipient, subject: .alert(event))
+        var cursor = ByteCursor(0..<bytes.count)
+        let event = try AlertedEvent(&cursor, bytes.span)
+        let order = MailOrder(recipient: recipient, subject: .alert(event))
         return OwedMail(id: id, order: order, owedAt: .absent, dueAt: .absent)
     }
 
     /// Gateways, and a leader that logs and grants at once, in steps of 100 ms.
     private struct World {
-        var book: MailBook = MailBook()
+        var book: MailBook = .init()
         var gateways: [ChatScheduler] = []
         var milliseconds: Int = 0
         private var version: UInt64 = 0
@@ -230,7 +230,7 @@ import Testing
 
     @Test(arguments: [("slack", 10, 1_000), ("teams", 10, 12_000), ("json", 1, 100)])
     func `one gateway sends, at the service's pace`(kind: String, count: Int, pace: Int) throws {
-        var world: World = try World(
+        var world = try World(
             files: [["ops"], ["ops"]], alerts: Array(repeating: "\(kind):ops", count: 2 * count))
         let (first, second, third) = (world.next(.taken), world.next(.taken), world.next(.taken))
         #expect(first?.count == count && second?.count == count && third == nil)
@@ -239,7 +239,7 @@ import Testing
     }
 
     @Test func `the next holder respects Retry-After too`() throws {
-        var world: World = try World(files: [["ops"], ["ops"]], alerts: ["slack:ops"])
+        var world = try World(files: [["ops"], ["ops"]], alerts: ["slack:ops"])
         let first = world.next(.later("HTTP 429", seconds: 40))
         world.step()
         // The first gateway is gone, and its lease is over.
@@ -251,7 +251,7 @@ import Testing
     }
 
     @Test func `each target goes to a gateway that has its file, or is reported`() throws {
-        var world: World = try World(
+        var world = try World(
             files: [["a"], ["b"]], alerts: ["slack:a", "slack:b", "slack:c", "c@example.com"])
         let (first, second, third) = (world.next(.taken), world.next(.taken), world.next(.taken))
         #expect(first?.gateway == 0 && second?.gateway == 1 && third == nil)
@@ -259,7 +259,7 @@ import Testing
     }
 
     @Test func `a refusal is retried, and an erased alert is withdrawn`() throws {
-        var world: World = try World(files: [["ops"]], alerts: ["json:ops"])
+        var world = try World(files: [["ops"]], alerts: ["json:ops"])
         _ = world.next(.paused("HTTP 403"))
         for _ in 0..<600 where world.running.isEmpty { world.step() }
         #expect(world.running.count == 1 && world.gateways[0].outdated.isEmpty)
@@ -270,9 +270,9 @@ import Testing
     }
 
     @Test func `no post waits for a chat target, and mail leaves its alerts alone`() throws {
-        let world: World = try World(files: [], alerts: ["slack:ops"])
+        let world = try World(files: [], alerts: ["slack:ops"])
         #expect(MailScheduler.owed(for: Sequence(1), in: world.book).isEmpty)
-        var mail: MailScheduler = MailScheduler(
+        var mail = MailScheduler(
             gateway: Identifier(high: 1, low: 1), delivers: true)
         mail.advance(world.book, now: world.moment.now, wall: world.moment.wall)
         #expect(mail.leaseRequests.isEmpty && mail.attempts.isEmpty)

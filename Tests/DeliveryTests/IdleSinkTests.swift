@@ -7,9 +7,9 @@ import Testing
 
 /// One gateway that holds many sinks, beside a log that gets an event every millisecond.
 private struct ManySinks {
-    var directory: Directory = Directory()
-    var scheduler: SinkScheduler = SinkScheduler(gateway: Identifier(high: 1, low: 1))
-    var now: Instant = Instant(nanoseconds: 100_000_000_000)
+    var directory: Directory = .init()
+    var scheduler: SinkScheduler = .init(gateway: Identifier(high: 1, low: 1))
+    var now: Instant = .init(nanoseconds: 100_000_000_000)
     var end: UInt64 = 0
     /// Reads that were answered, by sink.
     var reads: [String: Int] = [:]
@@ -19,7 +19,7 @@ private struct ManySinks {
         scheduler.rules = .v4
         make(.knowOwners)
         for number in 0..<count {
-            let row: SubscriptionRow = SubscriptionRow(
+            let row = SubscriptionRow(
                 name: "sink-\(number)", application: Sink.application, reach: .all, filters: [],
                 term: "", maker: "1", position: .zero,
                 sink: Sink(.splunk, address: "https://example.com"))
@@ -47,7 +47,7 @@ private struct ManySinks {
                 scheduler.receive(LeaseGrant(for: request))
             }
             for question in scheduler.questions {
-                var slice: Slice = Slice(head: RowsHead(id: 1, outcome: .found))
+                var slice = Slice(head: RowsHead(id: 1, outcome: .found))
                 slice.head.next = Sequence(min(question.from.value + reach, end))
                 slice.head.end = Sequence(end)
                 scheduler.take(slice, of: question.exchange, now: now)
@@ -61,7 +61,7 @@ private struct ManySinks {
 @Suite struct IdleSinkTests {
     @Test(arguments: [10, 100])
     func `sinks that select nothing read no more together than one alone`(count: Int) {
-        var sinks: ManySinks = ManySinks(count: count)
+        var sinks = ManySinks(count: count)
         sinks.pass(milliseconds: 500)
         let total: Int = sinks.reads.values.reduce(0, +)
         #expect(total <= 800)
@@ -70,7 +70,7 @@ private struct ManySinks {
     }
 
     @Test func `a single sink never waits`() {
-        var sinks: ManySinks = ManySinks(count: 1)
+        var sinks = ManySinks(count: 1)
         sinks.pass(milliseconds: 10)
         sinks.reads = [:]
         sinks.pass(milliseconds: 100)
@@ -78,7 +78,7 @@ private struct ManySinks {
     }
 
     @Test func `sinks that are behind never wait`() {
-        var sinks: ManySinks = ManySinks(count: 10, end: 1_000_000)
+        var sinks = ManySinks(count: 10, end: 1_000_000)
         sinks.pass(milliseconds: 10)
         sinks.reads = [:]
         sinks.pass(milliseconds: 100)
@@ -86,10 +86,10 @@ private struct ManySinks {
     }
 
     @Test func `a read that waits has a deadline, at which it begins`() throws {
-        var sinks: ManySinks = ManySinks(count: 30)
+        var sinks = ManySinks(count: 30)
         sinks.pass(milliseconds: 10)
         let deadline: Instant = try #require(sinks.scheduler.deadline)
-        let remaining: Int = Int(deadline.nanoseconds(since: sinks.now) / 1_000_000)
+        let remaining = Int(deadline.nanoseconds(since: sinks.now) / 1_000_000)
         try #require((1..<30).contains(remaining))
         sinks.reads = [:]
         sinks.pass(milliseconds: remaining - 1)

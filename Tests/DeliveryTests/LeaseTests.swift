@@ -5,13 +5,13 @@ import Testing
 
 /// A gateway's side of the lease of a sink, with a directory that the test writes.
 private struct Holder {
-    static let own: Identifier = Identifier(high: 1, low: 1)
-    static let other: Identifier = Identifier(high: 2, low: 2)
+    static let own: Identifier = .init(high: 1, low: 1)
+    static let other: Identifier = .init(high: 2, low: 2)
 
     var record: LeaseRecord = Holder.record(createdAt: 5, round: 0)
     var lease: Lease
     var rules: LogRules
-    var now: Instant = Instant(nanoseconds: 100_000_000_000)
+    var now: Instant = .init(nanoseconds: 100_000_000_000)
     var wall: Timestamp { Timestamp(microseconds: Int64(now.nanoseconds / 1_000)) }
 
     init(_ rules: LogRules) {
@@ -68,7 +68,7 @@ private struct Holder {
 @Suite struct LeaseTests {
     @Test(arguments: [(LogRules.v3, UInt64(55)), (LogRules.v4, UInt64(29))])
     func `a lease ends before its term without a renewal`(rules: LogRules, seconds: UInt64) throws {
-        var holder: Holder = Holder(rules)
+        var holder = Holder(rules)
         try holder.acquire()
         holder.pass(seconds - 1)
         #expect(holder.isValid)
@@ -78,7 +78,7 @@ private struct Holder {
     }
 
     @Test func `a late grant counts from its request`() throws {
-        var holder: Holder = Holder(.v4)
+        var holder = Holder(.v4)
         holder.log(Holder.own)
         let request: LeaseRequest? = holder.request()
         holder.pass(28)
@@ -90,7 +90,7 @@ private struct Holder {
 
     @Test(arguments: [LogRules.v3, LogRules.v4])
     func `a lost claim does not shorten a later lease`(rules: LogRules) throws {
-        var holder: Holder = Holder(rules)
+        var holder = Holder(rules)
         let lost: LeaseRequest? = holder.request()
         holder.log(Holder.other)
         let during: LeaseRequest? = holder.request()
@@ -103,7 +103,7 @@ private struct Holder {
 
     @Test(arguments: [LogRules.v3, LogRules.v4])
     func `a lease is void once the directory ends it`(rules: LogRules) throws {
-        var released: Holder = Holder(rules)
+        var released = Holder(rules)
         try released.acquire()
         var replaced: Holder = released
         released.logRelease()
@@ -112,7 +112,7 @@ private struct Holder {
     }
 
     @Test func `a grant for a deleted row does not count for the new one`() throws {
-        var holder: Holder = Holder(.v4)
+        var holder = Holder(.v4)
         try holder.acquire()
         holder.pass(1)
         let request: LeaseRequest? = holder.request(position: 40)
@@ -123,7 +123,7 @@ private struct Holder {
     }
 
     @Test func `the holder keeps its lease in a new round`() throws {
-        var holder: Holder = Holder(.v4)
+        var holder = Holder(.v4)
         try holder.acquire()
         holder.record = Holder.record(createdAt: 5, round: 1)
         let transition: Lease.Transition = holder.log(Holder.own)
@@ -134,7 +134,7 @@ private struct Holder {
     }
 
     @Test func `a claim waits for its delay, has no position, and is repeated each second`() {
-        var holder: Holder = Holder(.v4)
+        var holder = Holder(.v4)
         var positions: [UInt64?] = []
         for seconds: UInt64 in [0, 1, 1, 0, 1] {
             holder.pass(seconds)
@@ -144,7 +144,7 @@ private struct Holder {
     }
 
     @Test func `rules 3 renew for a position, or after half of the term`() throws {
-        var holder: Holder = Holder(.v3)
+        var holder = Holder(.v3)
         try holder.acquire()
         holder.pass(30)
         let idle: LeaseRequest? = holder.request()
@@ -155,7 +155,7 @@ private struct Holder {
     }
 
     @Test func `after an upgrade the holder relies on the shorter term`() throws {
-        var holder: Holder = Holder(.v3)
+        var holder = Holder(.v3)
         try holder.acquire()
         holder.rules = .v4
         // The leader logs this request, and its grant is lost.
@@ -165,7 +165,7 @@ private struct Holder {
     }
 
     @Test func `only the holder releases, with its position`() throws {
-        var holder: Holder = Holder(.v4)
+        var holder = Holder(.v4)
         let early: LeaseRequest? = holder.lease.release(rules: .v4)
         try holder.acquire()
         let release: LeaseRequest? = holder.lease.release(position: Sequence(8), rules: .v4)

@@ -64,7 +64,7 @@ import Testing
     }
 
     private func letter(from sender: String, to recipient: String) throws -> MailLetter {
-        let order: MailOrder = MailOrder(recipient: recipient, subject: .welcome(UserID(1)))
+        let order = MailOrder(recipient: recipient, subject: .welcome(UserID(1)))
         return try MailLetter(
             name: "m-1", recipient: recipient, text: MailText(order, user: nil),
             rules: try MailRules("from = \(sender)"))

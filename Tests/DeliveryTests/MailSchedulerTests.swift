@@ -114,7 +114,7 @@ private struct Post {
     }
 
     @Test func `a turn in which nothing changed reads no owed mail`() throws {
-        var post: Post = try Post()
+        var post = try Post()
         for user in 1...200 as ClosedRange<UInt64> { try post.owe(user) }
         try post.make(.reports((1...200).map { .failed($0, attempt: 1, reason: "down") }))
         for _ in 0..<40 {

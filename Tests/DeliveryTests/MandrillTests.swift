@@ -29,7 +29,7 @@ import Testing
     @Test func `a mail has Mandrill's form, and one name in all its attempts`() throws {
         let rules = try MailRules("from = The Daybook <audit@b.c>")
         let name = Mandrill.name(of: 7, cluster: Identifier(high: 1, low: 2))
-        let letter: MailLetter = try MailLetter(
+        let letter = try MailLetter(
             name: name, recipient: "a@b.c", text: MailText(try Self.event(), user: nil),
             rules: rules)
         let body: [UInt8] = Mandrill.body(key: Array("secret".utf8), letter)

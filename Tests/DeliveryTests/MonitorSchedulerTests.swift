@@ -3,12 +3,13 @@ import Monitoring
 import PeerWire
 import Records
 import Testing
+import Times
 
 @testable import Delivery
 @testable import Ledger
 
 struct MonitorSchedulerTests {
-    private static let gateway: Identifier = Identifier(high: 1, low: 1)
+    private static let gateway: Identifier = .init(high: 1, low: 1)
 
     private static func moment(_ seconds: Int) -> Moment {
         Moment(
@@ -24,8 +25,8 @@ struct MonitorSchedulerTests {
     }
 
     @Test func `it claims only for monitors, and reports only with a grant`() throws {
-        var scheduler: MonitorScheduler = MonitorScheduler(gateway: Self.gateway)
-        var book: MonitorBook = MonitorBook()
+        var scheduler = MonitorScheduler(gateway: Self.gateway)
+        var book = MonitorBook()
         advance(&scheduler, book, at: 1)
         #expect(scheduler.leaseRequests.isEmpty && scheduler.deadline == nil)
         _ = book.apply(
@@ -47,7 +48,7 @@ struct MonitorSchedulerTests {
     }
 
     @Test func `an election and a takeover are no outage, but a long time without a leader is`() {
-        var watch: OutageWatch = OutageWatch()
+        var watch = OutageWatch()
         func observe(_ seconds: ClosedRange<Int>, hasLeader: Bool = true, isHeld: Bool) {
             for second in seconds {
                 watch.observe(

@@ -7,14 +7,14 @@ import Testing
 @testable import Ledger
 
 @Suite struct NoticeReaderTests {
-    private var reader: NoticeReader = NoticeReader()
+    private var reader: NoticeReader = .init()
     /// Of the newest query.
-    private var exchange: ExchangeID = ExchangeID(0)
+    private var exchange: ExchangeID = .init(0)
     private var queryCount: Int = 0
 
     init() {
         let now: Instant = NoticeSamples.moment(seconds: 0).now
-        let attempt: MailScheduler.Attempt = MailScheduler.Attempt(
+        let attempt = MailScheduler.Attempt(
             mail: NoticeSamples.mail(1, [NoticeSamples.item()]), startedAt: now)
         reader.begin(.mail(attempt), erasedThrough: .zero, now: now)
     }
@@ -34,7 +34,7 @@ import Testing
     }
 
     private mutating func respond(to exchange: ExchangeID, hasRun: Bool) {
-        var slice: Slice = Slice(head: RowsHead(id: 0, outcome: .found))
+        var slice = Slice(head: RowsHead(id: 0, outcome: .found))
         (slice.head.next, slice.head.end) = (Sequence(2), Sequence(9))
         if hasRun {
             slice.places = [EventPlace(sequence: Sequence(1), startedAt: NoticeSamples.start)]
@@ -81,7 +81,7 @@ import Testing
 
     /// A failure whose first attempt has failed, its recovery, and the failure of another script.
     private static func book(to recipient: String) -> MailBook {
-        var book: MailBook = MailBook()
+        var book = MailBook()
         for item in [opened, closed, other] {
             book.owe(Samples.order([item], to: recipient), at: Samples.start)
         }
@@ -92,7 +92,7 @@ import Testing
     @Test func `a mail waits for earlier mail about its problem, and for no other`() {
         var book: MailBook = Self.book(to: "a@b.c")
         book.owe(Samples.order([Self.closed], to: "d@e.f"), at: Samples.start)
-        var due: DueMail = DueMail()
+        var due = DueMail()
         due.update(book, busy: [], at: Samples.moment(seconds: 1))
         #expect(due.first.map(\.id) == [3, 4])
         _ = book.apply(.reports([.delivered(1)]), at: Samples.start)
@@ -102,7 +102,7 @@ import Testing
 
     @Test func `a chat target gets a recovery after its failure`() {
         var book: MailBook = Self.book(to: "slack:ops")
-        var scheduler: ChatScheduler = ChatScheduler(gateway: Identifier(high: 1, low: 1))
+        var scheduler = ChatScheduler(gateway: Identifier(high: 1, low: 1))
         scheduler.names = ["ops"]
         var record: LeaseRecord = book.leaseRecord(ofTarget: "ops")
         (record.holder, record.until) = (Identifier(high: 1, low: 1), .untilReleased)
@@ -131,11 +131,11 @@ import Testing
     }
 
     @Test func `mail that no gateway claims is reported after ten seconds`() {
-        var book: MailBook = MailBook()
+        var book = MailBook()
         for item in [Self.opened, Self.closed] {
             book.owe(Samples.order([item]), at: Samples.start)
         }
-        var scheduler: MailScheduler = MailScheduler(
+        var scheduler = MailScheduler(
             gateway: Identifier(high: 1, low: 1), delivers: false)
         var reports: [[MailReport]] = []
         for second in [0, 9, 10] {
@@ -148,17 +148,17 @@ import Testing
 }
 
 @Suite struct HeartbeatTests {
-    private static let gateway: Identifier = Identifier(high: 1, low: 1)
+    private static let gateway: Identifier = .init(high: 1, low: 1)
 
-    private var heartbeat: Heartbeat = Heartbeat(
+    private var heartbeat: Heartbeat = .init(
         gateway: HeartbeatTests.gateway, periodNanoseconds: 60_000_000_000)
-    private var book: MonitorBook = MonitorBook()
+    private var book: MonitorBook = .init()
 
     private mutating func step(
         at second: Int, change: (inout Heartbeat.Health) -> Void = { _ in }
     ) -> Heartbeat.Step {
         let now: Instant = NoticeSamples.moment(seconds: second).now
-        var health: Heartbeat.Health = Heartbeat.Health()
+        var health = Heartbeat.Health()
         (health.hasLeader, health.heardAt) = (true, now)
         change(&health)
         let step: Heartbeat.Step = heartbeat.advance(health, monitors: book, now: now)

@@ -9,7 +9,7 @@ import Records
 /// Runs, incidents and notices for tests.
 enum NoticeSamples {
     /// 2026-11-24 03:11:25 UTC.
-    static let start: Timestamp = Timestamp(microseconds: 1_795_489_885_000_000)
+    static let start: Timestamp = .init(microseconds: 1_795_489_885_000_000)
     static let console: String = "https://daybook.example.com/console/"
 
     /// The stored record of a run that took 200 s.
@@ -22,7 +22,7 @@ enum NoticeSamples {
             values += text.utf8
             return (values.count - text.utf8.count)..<values.count
         }
-        var parameters: EventParameters = EventParameters()
+        var parameters = EventParameters()
         parameters.uniqueID = add("run/1")
         parameters.scriptName = add(script)
         parameters.hostName = add(host)
@@ -40,11 +40,11 @@ enum NoticeSamples {
 
     /// After a successful read of these records, which have the sequences 1, 2, ….
     static func context(_ records: [[UInt8]]) throws -> NoticeContext {
-        var context: NoticeContext = NoticeContext()
+        var context = NoticeContext()
         context.isComplete = true
         for (offset, bytes) in records.enumerated() {
-            let sequence: Sequence = Sequence(UInt64(offset + 1))
-            let view: RecordView = try RecordView(decoding: bytes.span, at: 0, end: bytes.count)
+            let sequence = Sequence(UInt64(offset + 1))
+            let view = try RecordView(decoding: bytes.span, at: 0, end: bytes.count)
             context.runs[sequence] = RunRecord(view, in: bytes.span, sequence: sequence)
         }
         return context
@@ -56,9 +56,9 @@ enum NoticeSamples {
         ending: IncidentEnding? = nil, subject: UInt64 = 1, includesNotes: Bool = false,
         change: (inout IncidentCause) -> Void = { _ in }
     ) -> IncidentNotice.Item {
-        var cause: IncidentCause = IncidentCause(run: Sequence(1))
+        var cause = IncidentCause(run: Sequence(1))
         change(&cause)
-        var incident: Incident = Incident(
+        var incident = Incident(
             id: subject, key: IncidentKey(monitor: 1, problem: problem, subject: subject),
             monitorName: "nightly", cause: cause,
             openedAt: start.advanced(byMicroseconds: 300_000_000))

@@ -89,7 +89,7 @@ import Testing
 
     @Test func `a removed run is told from one that could not be read`() throws {
         let removed: MailText = try Self.text([Samples.item()], records: [])
-        let unread: MailText = MailText(Samples.order([Samples.item()]), user: nil)
+        let unread = MailText(Samples.order([Samples.item()]), user: nil)
         #expect(removed.subject == "Monitor nightly: a script failed")
         #expect(removed.body.contains("was erased") && !removed.body.contains("#/event"))
         #expect(unread.body.contains("could not be read") && !unread.body.contains("erased"))
@@ -124,7 +124,7 @@ import Testing
 
     @Test(arguments: ["\"", "&", "\u{0}\n", "ü@"])
     func `the largest messages stay within the services' limits`(piece: String) throws {
-        let name: String = String(repeating: piece, count: 60)
+        let name = String(repeating: piece, count: 60)
         var notes: [UInt8] = Array(#"[{"outcome":"failed","message":"#.utf8)
         JSONWriter.append(String(repeating: piece, count: 2_000), to: &notes)
         let record: [UInt8] = Samples.record(
@@ -140,11 +140,11 @@ import Testing
             let fieldCount: Int = IncidentText(item, context).fields.count
             let teams: [UInt8] = try Self.body([item], kind: .teams, context, copies: 10)
             let json: [UInt8] = try Self.body([item], kind: .json, context)
-            var document: JSONDocument = JSONDocument()
+            var document = JSONDocument()
             try document.parse(teams.span)
             try document.parse(json.span)
             #expect(fieldCount <= 9 && teams.count <= TeamsEncoder.messageBytes)
-            let mail: MailText = MailText(Samples.order([item]), user: nil, context: context)
+            let mail = MailText(Samples.order([item]), user: nil, context: context)
             #expect(mail.body.utf8.count { $0 < 0x20 } == fieldCount + 1)
         }
     }
@@ -160,7 +160,7 @@ import Testing
         func letter(_ rules: MailRules, from: String) throws -> MailLetter {
             try MailLetter(name: "m", recipient: "a@b.c", text: text, rules: rules, from: from)
         }
-        let rules: MailRules = try MailRules("from = Rules <rules@b.c>")
+        let rules = try MailRules("from = Rules <rules@b.c>")
         #expect(try letter(rules, from: "").sender == "rules@b.c")
         let own: MailLetter = try letter(rules, from: "own@b.c")
         #expect(own.sender == "own@b.c" && own.senderName.isEmpty)

@@ -14,7 +14,7 @@ import Testing
         _ lines: [String], _ encryption: SMTPEncryption = .implicit, login: [String] = [],
         needsUTF8: Bool = false
     ) -> MailFailure? {
-        var dialogue: SMTPDialogue = SMTPDialogue(
+        var dialogue = SMTPDialogue(
             encryption: encryption, mechanisms: login, needsUTF8: needsUTF8)
         for line in lines {
             guard dialogue.receive(Array("\(line)\r\n".utf8)) else { break }
@@ -85,7 +85,7 @@ import Testing
 
     @Test func `plain text follows a refused STARTTLS only if allowed and without a login`() {
         let refused: [String] = ["220 mail", "250-AUTH PLAIN", "250 STARTTLS", "454 4.7.0 no"]
-        let failure: MailFailure = MailFailure(.passing, "SMTP 454 4.7.0 to STARTTLS")
+        let failure = MailFailure(.passing, "SMTP 454 4.7.0 to STARTTLS")
         #expect(outcome(refused + Self.ending, .opportunistic) == nil)
         #expect(outcome(refused + Self.ending, .required) == failure)
         #expect(outcome(refused + ["235 ok"], .opportunistic, login: Self.password) == failure)
@@ -98,7 +98,7 @@ import Testing
         let lines: [[UInt8]] =
             (["220 mail", "250 STARTTLS", "220 go", "250 AUTH LOGIN", "334 x", "235 ok"]
             + Self.ending).map { Array("\($0) a@b.c\r\n".utf8) }
-        var random: RandomSource = RandomSource(seed: 25)
+        var random = RandomSource(seed: 25)
         var deliveries: Int = 0
         for _ in 0..<3_000 {
             var damaged: [[UInt8]] = lines
@@ -110,7 +110,7 @@ import Testing
             case 2: damaged[index].removeSubrange(offset...)
             default: damaged[index][offset] = UInt8(truncatingIfNeeded: random.next())
             }
-            var dialogue: SMTPDialogue = SMTPDialogue(
+            var dialogue = SMTPDialogue(
                 encryption: .required, mechanisms: Self.password, needsUTF8: false)
             for line in damaged { _ = dialogue.receive(line) }
             if let failure = dialogue.outcome(transferError: nil) {
@@ -133,7 +133,7 @@ import Testing
     }
 
     @Test func `the secret cannot add a field to the request`() {
-        let client: OAuthClient = OAuthClient(id: "i-1", secret: "a&b=c+ ü", scope: "x:/.d")
+        let client = OAuthClient(id: "i-1", secret: "a&b=c+ ü", scope: "x:/.d")
         #expect(
             String(decoding: client.requestBody, as: UTF8.self)
                 == "grant_type=client_credentials&client_id=i-1&client_secret=a%26b%3Dc%2B%20%C3%BC"
@@ -167,7 +167,7 @@ import Testing
 
     @Test func `a damaged response gives a printable token or a failure`() {
         let response: [UInt8] = Array(#"{"access_token":"abc.def","expires_in":3599}"#.utf8)
-        var random: RandomSource = RandomSource(seed: 6_749)
+        var random = RandomSource(seed: 6_749)
         var tokens: Int = 0
         for _ in 0..<2_000 {
             var body: [UInt8] = response

@@ -17,9 +17,9 @@ struct SinkBench {
             sink: Sink(kind, address: "https://example.com", options: options))
     }
 
-    var directory: Directory = Directory()
+    var directory: Directory = .init()
     var desks: [SinkScheduler]
-    var now: Instant = Instant(nanoseconds: 100_000_000_000)
+    var now: Instant = .init(nanoseconds: 100_000_000_000)
     var hearsCluster: Bool = true
     /// While set, reports about the sink never reach the leader.
     var losesReports: Bool = false
@@ -35,7 +35,7 @@ struct SinkBench {
     init(desks count: UInt64 = 2, _ row: SubscriptionRow = SinkBench.row, rules: LogRules = .v4) {
         self.rules = rules
         desks = (1...count).map { number in
-            var desk: SinkScheduler = SinkScheduler(gateway: Identifier(high: number, low: number))
+            var desk = SinkScheduler(gateway: Identifier(high: number, low: number))
             desk.names = ["siem"]
             desk.rules = rules
             return desk
@@ -87,7 +87,7 @@ struct SinkBench {
     mutating func receive(_ request: LeaseRequest, from number: Int) {
         let change: LeaseChange = request.change
         guard rules >= .v4 else {
-            let use: SubscriptionUse = SubscriptionUse(
+            let use = SubscriptionUse(
                 subscription: Self.row.id, reader: change.holder, position: change.position)
             if directory.isNews(use, at: wall) { make(.useSubscriptions([use])) }
             return
@@ -113,7 +113,7 @@ struct SinkBench {
 
     private mutating func answer(_ sequences: [UInt64], next: UInt64, end: UInt64) {
         guard let (number, question) = questions.popLast() else { return }
-        var slice: Slice = Slice(head: RowsHead(id: 1, outcome: .found))
+        var slice = Slice(head: RowsHead(id: 1, outcome: .found))
         slice.head.next = Sequence(next)
         slice.head.end = Sequence(end)
         slice.rows = sequences.flatMap { Array("{\"unique_id\":\"u\",\"sequence\":\($0)}\n".utf8) }

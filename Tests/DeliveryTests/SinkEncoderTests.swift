@@ -161,24 +161,24 @@ import Testing
 
     @Test(arguments: 0..<20 as Range<UInt64>)
     func `a date in Retry-After counts from the response's date`(seed: UInt64) {
-        var random: RandomSource = RandomSource(seed: seed)
+        var random = RandomSource(seed: seed)
         let start: Int64 = random.below(4_000_000_000)
         let seconds: Int64 = 1 + random.below(100_000)
-        var date: HTTPDate = HTTPDate()
-        var head: HTTPResponseHead = HTTPResponseHead(status: 503)
+        var date = HTTPDate()
+        var head = HTTPResponseHead(status: 503)
         for (name, time) in [("date", start), ("retry-after", start + seconds)] {
             date.advance(to: Timestamp(microseconds: time * 1_000_000))
             head.headers.append((name, date.text))
         }
-        let form: SinkEncoder = SinkEncoder(
+        let form = SinkEncoder(
             Sink(.webhook, address: ""), cluster: Self.cluster, version: "")
         #expect(form.outcome(head, []) == .later("HTTP 503", seconds: UInt64(seconds)))
         for _ in 0..<200 {
             var damaged: [UInt8] = Array(date.text.utf8)
             damaged[random.below(damaged.count)] = UInt8(32 + random.below(95 as Int))
-            let text: String = String(decoding: damaged, as: UTF8.self)
+            let text = String(decoding: damaged, as: UTF8.self)
             guard let time = HTTPDate.timestamp(text), time.microseconds >= 0 else { continue }
-            var again: HTTPDate = HTTPDate()
+            var again = HTTPDate()
             again.advance(to: time)
             #expect(again.text.dropFirst(5) == text.suffix(24))
         }

@@ -16,7 +16,7 @@ import Testing
 
     /// Events 10 to 19, of which the receiver has refused `bad`.
     private func bench(skipping bad: Set<UInt64>) -> SinkBench {
-        var bench: SinkBench = SinkBench()
+        var bench = SinkBench()
         bench.events = Array(10...19)
         bench.serve(seconds: 20, Self.refusing(bad))
         return bench
@@ -24,7 +24,7 @@ import Testing
 
     @Test(arguments: [LogRules.v3, LogRules.v4])
     func `a receiver that refuses everything pauses the sink after five events`(rules: LogRules) {
-        var bench: SinkBench = SinkBench(rules: rules)
+        var bench = SinkBench(rules: rules)
         bench.events = Array(10...29)
         bench.serve(seconds: 30) { _ in .refused("HTTP 400") }
         #expect(bench.sink?.sink?.pause == "6 refusals in a row: HTTP 400")
@@ -37,14 +37,14 @@ import Testing
     }
 
     @Test func `refusals between successes never pause it`() {
-        var bench: SinkBench = SinkBench()
+        var bench = SinkBench()
         bench.events = Array(10...29)
         bench.serve(seconds: 60, Self.refusing(Set(stride(from: 11, to: 30, by: 2))))
         #expect(bench.sink?.sink?.pause == nil && bench.history.skippedCount == 10)
     }
 
     @Test func `a refused event is not passed before the log lists it`() {
-        var bench: SinkBench = SinkBench()
+        var bench = SinkBench()
         bench.events = Array(10...13)
         bench.losesReports = true
         bench.serve(seconds: 20, Self.refusing([11]))
@@ -55,8 +55,8 @@ import Testing
     }
 
     @Test func `a full list pauses the sink instead of forgetting`() {
-        var bench: SinkBench = SinkBench(desks: 1, SinkBench.row(.webhook))
-        let limit: UInt64 = UInt64(SinkHistory.skippedLimit)
+        var bench = SinkBench(desks: 1, SinkBench.row(.webhook))
+        let limit = UInt64(SinkHistory.skippedLimit)
         for step in 1...limit { bench.change(.resume(from: Sequence(10 + step))) }
         bench.events = [2_000, 2_001]
         bench.serve(seconds: 5, Self.refusing([2_000]))
@@ -85,7 +85,7 @@ import Testing
     }
 
     @Test func `a resend leaves the notification of unlisted skips unread`() {
-        var bench: SinkBench = SinkBench()
+        var bench = SinkBench()
         let old = SinkReport(
             sink: SinkBench.row.id, reader: Identifier(high: 9, low: 9), round: 0,
             .refused(Sequence(10), "HTTP 413"))
@@ -99,7 +99,7 @@ import Testing
     }
 
     @Test func `a partial success lists its whole batch`() {
-        var bench: SinkBench = SinkBench()
+        var bench = SinkBench()
         bench.events = Array(10...19)
         bench.serve(seconds: 5) { _ in .takenInPart("2 were rejected", rejected: 2) }
         #expect(bench.skipped == [10..<20] && bench.history.skippedCount == 2)
@@ -107,7 +107,7 @@ import Testing
     }
 
     @Test func `resuming further on lists the gap, and a resend finds its refused events`() {
-        var bench: SinkBench = SinkBench()
+        var bench = SinkBench()
         bench.events = Array(10...29)
         bench.change(.resume(from: Sequence(25)))
         bench.serve(seconds: 5)
@@ -119,7 +119,7 @@ import Testing
     }
 
     @Test func `a resend that is refused throughout ends with everything still listed`() {
-        var bench: SinkBench = SinkBench()
+        var bench = SinkBench()
         bench.events = Array(10...99)
         bench.change(.resume(from: Sequence(100)))
         bench.change(.resend(Self.everything))
@@ -144,10 +144,10 @@ import Testing
     }
 
     @Test func `an update drops what was read, and ends the wait for a retry`() {
-        var bench: SinkBench = SinkBench()
+        var bench = SinkBench()
         bench.events = [10, 11]
         bench.serve(seconds: 3) { _ in .later("HTTP 429", seconds: 3_000) }
-        var update: SinkUpdate = SinkUpdate()
+        var update = SinkUpdate()
         update.address = "https://example.org"
         bench.change(.update(update))
         #expect(!bench.history.health.isFailing)
@@ -159,9 +159,9 @@ import Testing
     }
 
     @Test func `a report about a deleted sink does not touch its successor`() {
-        var bench: SinkBench = SinkBench()
+        var bench = SinkBench()
         bench.pass(seconds: 2)
-        let range: SkippedRange = SkippedRange(
+        let range = SkippedRange(
             Sequence(12)..<Sequence(13), cause: .refused, reason: "")
         let report: MailReport = .sink(
             SinkReport(
@@ -176,7 +176,7 @@ import Testing
     }
 
     @Test func `the first error and success are logged at once, and then nothing grows`() {
-        var bench: SinkBench = SinkBench()
+        var bench = SinkBench()
         bench.events = [10]
         bench.serve(seconds: 2) { _ in .later("HTTP 503") }
         #expect(bench.history.health.isFailing && bench.history.health.lastError == "HTTP 503")
@@ -195,7 +195,7 @@ import Testing
     func `conditions hide administrative events only from older nodes`(
         rules: LogRules, resources: EventFilter.Resources
     ) {
-        var bench: SinkBench = SinkBench(
+        var bench = SinkBench(
             SinkBench.row(.splunk, options: .administration), rules: rules)
         bench.pass()
         let request: SliceRequest? = bench.questions.last?.question.slice(filter: EventFilter())
@@ -205,7 +205,7 @@ import Testing
     @Test func `a compaction notifies of the readers that it overtakes, and of no others`() {
         var bench: SinkBench = bench(skipping: [12])
         for number in 0..<25 {
-            let row: SubscriptionRow = SubscriptionRow(
+            let row = SubscriptionRow(
                 name: "s\(number)", application: "planox2", reach: .all, filters: [], term: "",
                 maker: "1", position: Sequence(number < 23 ? 15 : 20))
             bench.make(.createSubscription(row))
@@ -221,8 +221,8 @@ import Testing
 
     @Test(arguments: 0..<40 as Range<UInt64>)
     func `whatever receiver and administrator do, no event goes unaccounted`(seed: UInt64) throws {
-        var random: RandomSource = RandomSource(seed: seed)
-        var bench: SinkBench = SinkBench(SinkBench.row(seed % 2 == 0 ? .otlp : .webhook))
+        var random = RandomSource(seed: seed)
+        var bench = SinkBench(SinkBench.row(seed % 2 == 0 ? .otlp : .webhook))
         bench.events = (10..<70 as Range<UInt64>).filter { $0 == 69 || random.below(4) > 0 }
         for _ in 0..<40 {
             bench.losesReports = random.below(5) == 0
@@ -247,7 +247,7 @@ import Testing
             }
             try #require(lost.isEmpty)
             let whole: [UInt8] = bench.directory.whole
-            let copy: Directory = try Directory(whole: whole.span)
+            let copy = try Directory(whole: whole.span)
             try #require(copy == bench.directory)
         }
         bench.losesReports = false
@@ -260,14 +260,14 @@ import Testing
 
     @Test(arguments: 0..<20 as Range<UInt64>)
     func `changes and reports survive encoding, and damaged ones never trap`(seed: UInt64) throws {
-        var random: RandomSource = RandomSource(seed: seed)
+        var random = RandomSource(seed: seed)
         let sequences: Range<Sequence> = Sequence(random.below(9))..<Sequence(10 + random.below(9))
-        let range: SkippedRange = SkippedRange(sequences, count: 3, cause: .rejected, reason: "why")
-        var health: SinkHealth = SinkHealth()
+        let range = SkippedRange(sequences, count: 3, cause: .rejected, reason: "why")
+        var health = SinkHealth()
         health.noteError("no", isRetried: true, at: Timestamp(microseconds: 7))
-        var update: SinkUpdate = SinkUpdate()
+        var update = SinkUpdate()
         (update.filters, update.term, update.enabled) = (["host_name:h"], "", .batches)
-        var bench: SinkBench = SinkBench()
+        var bench = SinkBench()
         bench.pass()
         let id: SubscriptionID = SinkBench.row.id
         let news: [SinkReport.News] = [
@@ -301,7 +301,7 @@ import Testing
     }
 
     private static func decoded(_ bytes: [UInt8]) -> DirectoryCommand.Change? {
-        var cursor: ByteCursor = ByteCursor(0..<bytes.count)
+        var cursor = ByteCursor(0..<bytes.count)
         return try? DirectoryCommand.Change(&cursor, bytes.span)
     }
 }

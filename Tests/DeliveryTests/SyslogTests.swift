@@ -7,7 +7,7 @@ struct SyslogTests {
 
     private func encode(_ row: String, endWithNewline: Bool = true) -> String {
         let bytes: [UInt8] = Array(row.utf8)
-        var facts: EventFacts = EventFacts()
+        var facts = EventFacts()
         let messages: [UInt8] = SyslogEncoder.messages(
             bytes.span, [0..<bytes.count], &facts, endWithNewline: endWithNewline)
         return String(decoding: messages, as: UTF8.self)
@@ -43,7 +43,7 @@ struct SyslogTests {
     @Test func `a connection stays open long until a batch succeeds, and not at all in a backlog`()
     {
         let second: UInt64 = 1_000_000_000
-        var linger: SyslogLinger = SyslogLinger()
+        var linger = SyslogLinger()
         var waits: [UInt64] = [linger.begin(now: 0), linger.begin(now: second)]
         linger.succeed(byteCount: 100, now: second)
         waits.append(linger.begin(now: second))

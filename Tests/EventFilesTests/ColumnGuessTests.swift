@@ -128,7 +128,7 @@ struct ColumnGuessTests {
 
     @Test(arguments: [false, true])
     func `every suggestion reads every row`(hasHeader: Bool) throws {
-        var random: RandomSource = RandomSource(seed: 6)
+        var random = RandomSource(seed: 6)
         var suggestionCount: Int = 0
         for round in 0..<150 {
             let width: Int = 1 + round % 30
@@ -150,7 +150,7 @@ struct ColumnGuessTests {
                 $0.prefix { $0 != "=" }
             }
             #expect(!targets.contains("token") && !targets.contains("session_view"), comment)
-            let file: ImportedFile = try ImportedFile(text, flags)
+            let file = try ImportedFile(text, flags)
             #expect(file.faults == [] && file.events.count == rows.count, comment)
             // A column of this name may repeat an id on purpose.
             if !(hasHeader && header.contains("unique_id")) {

@@ -23,12 +23,12 @@ struct ExportFileTests {
         let text: String =
             Self.header + rows
             + closing("4 rows; texts changed for spreadsheets: 2, of these cut: 0")
-        let file: ImportedFile = try ImportedFile(text)
+        let file = try ImportedFile(text)
         #expect(file.ids == ["-007", "'tis", "1.23457E+11"])
         #expect(file.events[0]["notes"] == #"["a; =1","it's -2"]"#)
         #expect(file.faults == [] && file.unknown == [] && file.altered == nil)
         #expect(file.warnings.map { $0.prefix(15) } == ["1 row of erased"])
-        let joined: ImportedFile = try ImportedFile(text + text)
+        let joined = try ImportedFile(text + text)
         #expect(joined.ids == file.ids + file.ids && joined.warnings.count == 1)
     }
 
@@ -39,7 +39,7 @@ struct ExportFileTests {
             ;;;End of the export: 1 row, sequences 7 to 7
 
             """
-        let file: ImportedFile = try ImportedFile(text)
+        let file = try ImportedFile(text)
         #expect(file.ids == ["-007"] && file.faults == [])
     }
 
@@ -51,16 +51,16 @@ struct ExportFileTests {
     @Test func `an export that is cut anywhere says so, and gives no changed event`() throws {
         let rows: String = row("a", notes: #"["x","y"]"#) + row("b", notes: "[1]")
         let rest: [UInt8] = Array((rows + closing("2 rows")).utf8)
-        let whole: ImportedFile = try ImportedFile(Self.header + rows + closing("2 rows"))
+        let whole = try ImportedFile(Self.header + rows + closing("2 rows"))
         #expect(whole.warnings == [])
         // After the closing text only empty cells are missing.
         for count in 0..<(rest.count - 5) {
-            let file: ImportedFile = try ImportedFile(
+            let file = try ImportedFile(
                 Self.header + String(decoding: rest[..<count], as: UTF8.self))
             #expect(file.warnings.contains { $0.contains("truncated") }, "\(count)")
             #expect(whole.events.starts(with: file.events), "\(count)")
         }
-        let shorter: ImportedFile = try ImportedFile(Self.header + rows + closing("3 rows"))
+        let shorter = try ImportedFile(Self.header + rows + closing("3 rows"))
         #expect(shorter.warnings == ["the export had 3 rows, but the file has 2"])
     }
 
@@ -70,7 +70,7 @@ struct ExportFileTests {
             row("'-007") + closing("1 row"), row("a b") + closing(changed + "0"),
             row("a", notes: "[\"x", cut: "1") + closing(changed + "1"),
         ] {
-            let file: ImportedFile = try ImportedFile(Self.header + text)
+            let file = try ImportedFile(Self.header + text)
             #expect(file.altered == AlteredExport(sequence: 7, leafHash: "ab"))
             #expect(file.faults.count == (text.contains("cut: 1") ? 1 : 0))
         }
@@ -78,7 +78,7 @@ struct ExportFileTests {
 
     @Test func `a resumed export is not compared with its count`() throws {
         let text: String = Self.header + row("a") + row("b") + closing("2 rows")
-        let file: ImportedFile = try ImportedFile(text, from: ReadFile(text).events[0].next)
+        let file = try ImportedFile(text, from: ReadFile(text).events[0].next)
         #expect(file.ids == ["b"] && file.warnings == [])
     }
 

@@ -16,7 +16,7 @@ struct ImportedFile {
     var ids: [String] { events.map { $0["unique_id"] ?? "" } }
 
     init(_ text: String, _ flags: [String] = [], from start: FilePlace? = nil) throws {
-        var options: EventFile.Options = EventFile.Options(
+        var options = EventFile.Options(
             parameters: parameters + [
                 EventParameter("application"), EventParameter("session_view"),
             ])
@@ -33,7 +33,7 @@ struct ImportedFile {
             default: Issue.record("unknown flag \(flag)")
             }
         }
-        var file: EventFile = EventFile(options, from: start)
+        var file = EventFile(options, from: start)
         file.append(Array(text.utf8))
         file.end()
         while let event: FileEvent = try file.next() {
@@ -48,7 +48,7 @@ struct ImportedFile {
     }
 
     private static func members(_ bytes: [UInt8]) throws -> [String: String] {
-        var document: JSONDocument = JSONDocument()
+        var document = JSONDocument()
         try document.parse(bytes.span)
         var members: [String: String] = [:]
         var next: Int? = document.firstChild(of: document.root)

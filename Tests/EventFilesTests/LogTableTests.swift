@@ -57,7 +57,7 @@ struct LogTableTests {
             #expect(try notes(names, cells, flags) == expected, "\(flags)")
         }
         let flags: [String] = ["--columns", "start_time,notes.error,", "--other-to-notes"]
-        let file: ImportedFile = try ImportedFile("t,5,x\n", Self.constants + flags)
+        let file = try ImportedFile("t,5,x\n", Self.constants + flags)
         #expect(file.events[0]["notes"] == #"[{"error":"5","column_3":"x"}]"#)
     }
 
@@ -84,7 +84,7 @@ struct LogTableTests {
             {"unique_id":"b","error":0,"notes":[ ],"rows":0}
             {"unique_id":"c","error":"","notes":5,"rows":0}
             """
-        let file: ImportedFile = try ImportedFile(text, ["--other-to-notes"])
+        let file = try ImportedFile(text, ["--other-to-notes"])
         #expect(
             file.events.map { $0["notes"] } == [
                 #"["x",{"error":301,"to":{"b":[1]}}]"#, #"[ {"rows":0}]"#, "5",
@@ -161,7 +161,7 @@ struct LogTableTests {
     }
 
     @Test func `rows have the same id exactly if they are the same`() throws {
-        var random: RandomSource = RandomSource(seed: 3)
+        var random = RandomSource(seed: 3)
         // Texts whose concatenations collide.
         let texts: [String] = ["", "1", "11", "1:1", "a", "b", "1:a1:1", ",", "\""]
         let names: [String] = ["start_time", "a", "b", "Error"]
@@ -199,7 +199,7 @@ struct LogTableTests {
 
     @Test func `a row that may gain its stop gets a warning`() throws {
         let text: String = "start_time,stop_time\nt,u\nt,\n"
-        let file: ImportedFile = try ImportedFile(text, Self.constants)
+        let file = try ImportedFile(text, Self.constants)
         #expect(file.ids[0] != file.ids[1])
         #expect(file.warnings.map { $0.prefix(23) } == ["line 3 has no stop_time"])
         let warnings: [String] = try ImportedFile("start_time\nt\n", Self.constants).warnings

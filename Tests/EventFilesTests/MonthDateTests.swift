@@ -56,7 +56,7 @@ struct MonthDateTests {
     }
 
     @Test func `every month of every language is read in any form`() throws {
-        var random: RandomSource = RandomSource(seed: 4)
+        var random = RandomSource(seed: 4)
         func padded(_ number: Int) -> String { number < 10 ? "0\(number)" : "\(number)" }
         var (texts, expected): ([String], [String?]) = ([], [])
         for language in Self.languages {
@@ -83,7 +83,7 @@ struct MonthDateTests {
     }
 
     @Test func `any text gives nothing, or a date with a month`() {
-        var random: RandomSource = RandomSource(seed: 5)
+        var random = RandomSource(seed: 5)
         let pieces: [String] = [
             "Nov", "mar", "Di", "de", "a", "Uhr", "ü\u{308}hr", "24", "2026", "0",
             "99999999999999999999",

@@ -135,8 +135,8 @@ struct TableFileTests {
     }
 
     @Test func `a header that does not end in the first bytes is refused with the limit`() {
-        let columns: String = String(repeating: "column,", count: 100_000)
-        var file: EventFile = EventFile(EventFile.Options(parameters: []))
+        let columns = String(repeating: "column,", count: 100_000)
+        var file = EventFile(EventFile.Options(parameters: []))
         file.append(Array(columns.utf8.prefix(EventFile.headBytes)))
         let error: UnreadableFile? = #expect(throws: UnreadableFile.self) { try file.next() }
         #expect(error?.description.hasSuffix("first 64 KiB, where the header must end") == true)

@@ -46,7 +46,7 @@ enum TableTrial {
 
     /// nil if a flag's value is refused.
     private static func options(_ words: [String]) -> EventFile.Options? {
-        var options: EventFile.Options = EventFile.Options(parameters: parameters)
+        var options = EventFile.Options(parameters: parameters)
         options.derivesID = words.contains("--derive-id")
         options.keepsOtherColumns = words.contains("--other-to-notes")
         options.isYearFirst = words.contains("ymd")
@@ -65,8 +65,8 @@ enum TableTrial {
         _ bytes: [UInt8], _ options: EventFile.Options, step: Int = .max,
         from start: FilePlace? = nil
     ) -> Reading {
-        var file: EventFile = EventFile(options, from: start)
-        var reading: Reading = Reading()
+        var file = EventFile(options, from: start)
+        var reading = Reading()
         var rest: ArraySlice<UInt8> = bytes[...]
         do {
             repeat {
@@ -92,7 +92,7 @@ enum TableTrial {
         var count: Int = 0
         for event in whole.events {
             guard case .event(let json) = event.content else { continue }
-            var document: JSONDocument = JSONDocument()
+            var document = JSONDocument()
             precondition(
                 (try? document.parse(json.span)) != nil && document.kind(document.root) == .object
                     && !json.contains(0x0A),

@@ -16,7 +16,7 @@ struct TableTrialTests {
     private static let marks: [UInt8] = Array("\",;\t\r\n =+:/.09é\0".utf8)
 
     @Test func `damaged flags and tables keep the invariants`() {
-        var random: RandomSource = RandomSource(seed: 1)
+        var random = RandomSource(seed: 1)
         for text in Self.inputs {
             #expect(TableTrial.run(Array(text.utf8), &random) == 2, "\(text)")
             var eventCount: Int = 0

@@ -1,6 +1,5 @@
 import Bytes
 import ExportVerification
-import Gateway
 import Records
 import Tar
 import Transparency
@@ -73,7 +72,7 @@ struct ProofTrial {
     static func line(_ input: [UInt8]) -> Bool {
         let written: [UInt8] = SampleLog.line(of: SampleLog.stored(input), sequence: 1)
         return [input, Array(written.dropLast())].allSatisfy { (text: [UInt8]) -> Bool in
-            var reader: EvidenceReader = EvidenceReader()
+            var reader = EvidenceReader()
             guard let line = try? reader.read(text.span), line.record != nil,
                 !line.hasUnsignedTimes, !line.hasWriterName, line.sequence == Sequence(1),
                 line.recordedAt == SampleLog.time(1)
@@ -93,7 +92,7 @@ struct ProofTrial {
             let text: [UInt8] = Array(line.dropLast())
             var (reader, hash): (EvidenceReader, TreeHash) = (EvidenceReader(), TreeHash())
             guard let leaf = try? reader.read(text.span).leafHash else { return true }
-            var removals: ProvenRemovals = ProvenRemovals(
+            var removals = ProvenRemovals(
                 run: 0..<128, root: TreeRoot(size: 65, hash: hash.parent(.zero, leaf)))
             let rest: [UInt8] = Array(input.dropFirst(details.count + 1))
             try? removals.add(line + SampleLog.inclusionLine([.zero]) + rest, named: "removals")
@@ -108,7 +107,7 @@ struct ProofTrial {
     /// Honest inputs of each function, by the name of its fuzz target.
     var seeds: [String: [[UInt8]]] {
         let lines: [[UInt8]] = (0..<8).map { Array(log.line($0).dropLast()) }
-        var reader: EvidenceReader = EvidenceReader()
+        var reader = EvidenceReader()
         let records: [[UInt8]] = lines.compactMap { line in
             (try? reader.read(line.span)).map { Array($0.bytes[72...]) }
         }

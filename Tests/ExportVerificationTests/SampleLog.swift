@@ -5,7 +5,7 @@ import Records
 import Tar
 import Transparency
 
-@testable import Gateway
+@testable import ExportFormat
 
 /// A signed log of eight events and the files that prove them, for tests and the fuzzer.
 ///
@@ -17,7 +17,7 @@ struct SampleLog: TreeHashes {
     let signer: LogSigner
     private var records: [[UInt8]] = []
     private var leaves: [Digest] = []
-    private var bitmaps: RemovalBitmaps = RemovalBitmaps(Sequence(0)..<Sequence(5))
+    private var bitmaps: RemovalBitmaps = .init(Sequence(0)..<Sequence(5))
 
     init() {
         signer = LogSigner(name: "daybook/sample", secret: [UInt8](repeating: 7, count: 32))
@@ -32,7 +32,7 @@ struct SampleLog: TreeHashes {
             Self.administration(RemovalRecord.erasureAction, #"{"reason":"r","sequences":[3]}"#),
             Self.event("after", exact), removal,
         ]
-        var leaf: Leaf = Leaf(hash: SHA256())
+        var leaf = Leaf(hash: SHA256())
         leaves = records.indices.map { leaf.hash(entry: entry($0)) }
     }
 
@@ -41,8 +41,8 @@ struct SampleLog: TreeHashes {
     var keys: TrustedKeys { TrustedKeys(log: signer.key) }
 
     func note(origin: String? = nil) -> String {
-        var hash: TreeHash = TreeHash()
-        let root: TreeRoot = TreeRoot(size: 8, hash: root(size: 8, &hash))
+        var hash = TreeHash()
+        let root = TreeRoot(size: 8, hash: root(size: 8, &hash))
         return Checkpoint(origin: origin ?? signer.key.name, root: root).signed(by: signer)
     }
 
@@ -50,7 +50,7 @@ struct SampleLog: TreeHashes {
 
     /// The stored form of a canonical record, with a salt of zeros.
     static func stored(_ canonical: [UInt8]) -> [UInt8] {
-        var record: [UInt8] = [UInt8](repeating: 0, count: 72)
+        var record = [UInt8](repeating: 0, count: 72)
         record.put(littleEndian: UInt32(72 + canonical.count), at: 0)
         record[4] = canonical.count > 1 ? canonical[1] : 0
         return record + canonical
@@ -119,8 +119,8 @@ struct SampleLog: TreeHashes {
     ) -> [Member] {
         let lines: [[UInt8]] = labels.indices.map { line(first + $0, as: labels[$0]) }
         let run: Range<UInt64> = UInt64(first)..<UInt64(first + labels.count)
-        var hash: TreeHash = TreeHash()
-        let proof: RunProof = RunProof(
+        var hash = TreeHash()
+        let proof = RunProof(
             first: run.lowerBound, count: UInt64(run.count),
             outside: outside(of: run, size: 8, &hash), note: note())
         let counts: [String] = EvidenceRow.Reason.listed(
@@ -161,7 +161,7 @@ struct SampleLog: TreeHashes {
 
     /// A record with its inclusion path, as `removals-*.ndjson` has it.
     func included(_ sequence: Int) -> [UInt8] {
-        var hash: TreeHash = TreeHash()
+        var hash = TreeHash()
         return line(sequence) + Self.inclusionLine(inclusion(of: UInt64(sequence), size: 8, &hash))
     }
 
@@ -174,8 +174,8 @@ struct SampleLog: TreeHashes {
 
     /// The `.tlog-proof` of event 1.
     func eventProof(note: String? = nil) -> [UInt8] {
-        var hash: TreeHash = TreeHash()
-        let proof: InclusionProof = InclusionProof(
+        var hash = TreeHash()
+        let proof = InclusionProof(
             leafEntry: entry(1), leaf: 1, path: inclusion(of: 1, size: 8, &hash),
             note: note ?? self.note())
         return Array(proof.text.utf8)
@@ -195,7 +195,7 @@ struct SampleLog: TreeHashes {
     static func fixChecksum(of tar: inout [UInt8], at offset: Int) {
         tar.replaceSubrange((offset + 148)..<(offset + 156), with: "        ".utf8)
         let sum: Int = tar[offset..<(offset + 512)].reduce(0) { $0 + Int($1) }
-        let digits: String = String(String(sum + 0o1_000_000, radix: 8).dropFirst())
+        let digits = String(String(sum + 0o1_000_000, radix: 8).dropFirst())
         tar.replaceSubrange((offset + 148)..<(offset + 155), with: "\(digits)\0".utf8)
     }
 

@@ -1,6 +1,7 @@
 import FileMakerLogs
 import Records
 import Testing
+import Times
 
 @Suite struct DueTimeTests {
     private static let day: Double = 86_400
@@ -11,7 +12,7 @@ import Testing
         _ text: String, at time: Double = 0, hoursAhead: Int = 0,
         _ options: CollectOptions = CollectOptions()
     ) throws -> String? {
-        var logs: Logs = Logs(hoursAhead: hoursAhead)
+        var logs = Logs(hoursAhead: hoursAhead)
         logs.start(time, "A")
         logs.complete(time, "A", due: text)
         return try logs.read(options).runs.first?["next_due"]
@@ -35,17 +36,17 @@ import Testing
         "02/30/2027 01:00 AM", "11/24/2026", "11/24/2026 24:00", "12/31/9999 11:59 PM", "soon",
     ])
     func `a due time that cannot be read is counted`(text: String) throws {
-        var logs: Logs = Logs()
+        var logs = Logs()
         logs.complete(0, "A", due: text)
         #expect(try logs.read().report.lines.notUnderstood == 1)
     }
 
     @Test func `an ambiguous date needs the flag, another date, or its run`() throws {
-        var options: CollectOptions = CollectOptions()
+        var options = CollectOptions()
         #expect(try due("01/02/2027 10:00") == nil)
         options.dateOrder = .dayFirst
         #expect(try due("01/02/2027 10:00", options) == "2027-02-01T10:00:00.000Z")
-        var logs: Logs = Logs()
+        var logs = Logs()
         logs.start(0, "A")
         logs.complete(1, "A", due: "01/02/2027 10:00")
         var withRun: Logs = logs
@@ -59,7 +60,7 @@ import Testing
         let vienna: ZoneRules = try .of("CET-1CEST,M3.5.0,M10.5.0/3", secondsAhead: 3_600)
         let york: ZoneRules = try .of("EST5EDT,M3.2.0,M11.1.0", secondsAhead: -18_000)
         let before: Double = Self.clockChange - 7_200
-        var options: CollectOptions = CollectOptions()
+        var options = CollectOptions()
         options.likelyZones = [york]
         let text: String = "10/25/2026 02:30 AM"
         #expect(try due(text, at: before, hoursAhead: 2, options) == "2026-10-25T00:30:00.000Z")
@@ -70,13 +71,13 @@ import Testing
     }
 
     @Test func `without a zone, a later line of any kind shows the clock change`() throws {
-        var logs: Logs = Logs(hoursAhead: 2)
+        var logs = Logs(hoursAhead: 2)
         logs.start(Self.clockChange - 7_200, "A")
         logs.complete(Self.clockChange - 7_000, "A", due: "10/25/2026 04:05 AM")
         let before: Logs = logs
         logs.hoursAhead = 1
         logs.line(Self.clockChange + 60, 518, "Administrator connected.")
-        var recording: Recording = Recording()
+        var recording = Recording()
         for folder in [before, logs, before] {
             recording.saved = nil
             try recording.read(folder)
@@ -86,7 +87,7 @@ import Testing
     }
 
     @Test func `without a zone, a due time in the repeated hour is after its line`() throws {
-        var logs: Logs = Logs(hoursAhead: 2)
+        var logs = Logs(hoursAhead: 2)
         logs.start(Self.clockChange - 300, "A")
         logs.complete(Self.clockChange - 299, "A", due: "10/25/2026 02:05 AM")
         logs.hoursAhead = 1
@@ -97,7 +98,7 @@ import Testing
     }
 
     @Test func `a run by hand keeps the due time, and the run that was due does not`() throws {
-        var logs: Logs = Logs()
+        var logs = Logs()
         logs.schedule(0, 126, "A", "scheduled for \(Logs.due(3_600))")
         logs.schedule(0, 126, "Never", "scheduled for \(Logs.due(3_600))")
         logs.schedule(100, 146, "A", "run now by \"ops\"")
@@ -133,7 +134,7 @@ import Testing
     }
 
     @Test func `a due time that was missed stays until a run, or until it is disabled`() throws {
-        var logs: Logs = Logs()
+        var logs = Logs()
         logs.start(0, "A")
         logs.complete(1, "A", due: Logs.due(3_600))
         logs.line(3_660, 486, "Database Server started.")
@@ -147,7 +148,7 @@ import Testing
     }
 
     @Test func `a missed due time goes only with the schedule that missed it`() throws {
-        var logs: Logs = Logs()
+        var logs = Logs()
         for (time, name, due) in [(0.0, "Hourly", 3_600), (100, "Daily", 86_400)] {
             logs.start(time, name, script: "Sync", file: "F")
             logs.complete(time + 1, name, due: Logs.due(due))
@@ -164,7 +165,7 @@ import Testing
     }
 
     @Test func `a time that had passed when it was announced was not missed`() throws {
-        var logs: Logs = Logs()
+        var logs = Logs()
         logs.start(0, "A")
         logs.complete(1, "A", due: Logs.due(86_400))
         logs.schedule(3_700, 126, "A", "scheduled for \(Logs.due(3_600))")
@@ -173,7 +174,7 @@ import Testing
     }
 
     @Test func `a due time that passes during the run is replaced`() throws {
-        var logs: Logs = Logs()
+        var logs = Logs()
         logs.start(0, "A")
         logs.schedule(0, 126, "A", "scheduled for \(Logs.due(60))")
         logs.complete(90, "A", due: Logs.due(120))
@@ -181,7 +182,7 @@ import Testing
     }
 
     @Test func `the last run of a script has the earliest due time of its schedules`() throws {
-        var logs: Logs = Logs()
+        var logs = Logs()
         logs.start(0, "Morning", script: "Sync", file: "F")
         logs.complete(1, "Morning", due: Logs.due(86_400))
         logs.start(50, "Other file", script: "Sync", file: "G")

@@ -3,7 +3,7 @@ import Testing
 
 @Suite struct LineTests {
     private static var oneRun: Logs {
-        var logs: Logs = Logs()
+        var logs = Logs()
         logs.start(0, "Mahnläufe", script: "Prüfen")
         logs.complete(5, "Mahnläufe", due: "11/24/2026 01:00 AM")
         return logs
@@ -33,10 +33,10 @@ import Testing
     @Test(arguments: encodings.indices)
     func `every encoding and line end gives the same run, also byte by byte`(index: Int) throws {
         let bytes: [UInt8] = Self.encodings[index]
-        var recording: Recording = Recording()
+        var recording = Recording()
         var lines: Int = 0
         for count in 0...bytes.count {
-            let logs: Logs = Logs(contents: ["EVENT.LOG": Array(bytes[..<count])])
+            let logs = Logs(contents: ["EVENT.LOG": Array(bytes[..<count])])
             let report: ReadReport = try recording.read(logs)
             #expect(report.lines.notUnderstood == 0)
             lines += report.lines.lines
@@ -46,7 +46,7 @@ import Testing
     }
 
     @Test func `a line beyond the limit is refused, and the rest is read`() throws {
-        var logs: Logs = Logs()
+        var logs = Logs()
         logs.start(0, "A")
         let prefix: Int = "\(logs.stamp(1))\tInformation\t518\tfms1\t".utf8.count
         logs.line(1, 518, String(repeating: "x", count: CollectLimits.lineBytes - prefix))
@@ -61,7 +61,7 @@ import Testing
     }
 
     @Test func `free text may go on in the next line, but a schedule's line may not`() throws {
-        var logs: Logs = Logs()
+        var logs = Logs()
         logs.append("Timestamp\tLevel\tError\tHost\tMessage\n")
         logs.line(
             0, 496, "Client \"Desk\" has been asked to disconnect. Message sent: Restart.\nSave.")
@@ -79,7 +79,7 @@ import Testing
     }
 
     @Test func `a message has a limited number of further lines`() throws {
-        var logs: Logs = Logs()
+        var logs = Logs()
         logs.line(0, 496, "Message sent:")
         logs.append(String(repeating: "more\n", count: CollectLimits.continuationLines + 3))
         #expect(try logs.read().report.lines.notUnderstood == 3)
@@ -89,7 +89,7 @@ import Testing
     func `other languages are read by their ids`(marks: String) throws {
         let pair: [Substring] = marks.split(separator: "|")
         func quoted(_ name: String) -> String { pair[0] + name + pair[1] }
-        var logs: Logs = Logs()
+        var logs = Logs()
         logs.line(0, 148, "L'horaire \(quoted("Nuit")) démarre.")
         logs.line(1, 689, "L'horaire \(quoted("Nuit")) a lancé \(quoted("Été")).")
         logs.line(2, 645, "\(quoted("Nuit")) erreur (5) à \(quoted("F : Été : 3 : Pas")).")
@@ -102,7 +102,7 @@ import Testing
     }
 
     @Test func `names may have quotation marks and colons`() throws {
-        var logs: Logs = Logs()
+        var logs = Logs()
         let name: String = "Send \"urgent\" (5)"
         logs.start(0, name, script: "A \"b\" : 7", file: "F")
         logs.stepError(1, name, "301 [3x]", at: "F :  A \"b\" : 7 : 18 : Set Field")
@@ -119,7 +119,7 @@ import Testing
     }
 
     @Test func `a file that is overwritten during a read changes nothing`() throws {
-        var logs: Logs = Logs()
+        var logs = Logs()
         for index in 0..<200 { logs.start(Double(index), "A") }
         let bytes: [UInt8] = logs.contents["Event.log"] ?? []
         var isOverwritten: Bool = false
@@ -127,7 +127,7 @@ import Testing
             isOverwritten = isOverwritten || range.upperBound == bytes.count
             return isOverwritten ? Array(bytes.reversed()[range]) : Array(bytes[range])
         }
-        var collector: LogCollector = LogCollector()
+        var collector = LogCollector()
         #expect(throws: LogOverwritten.self) {
             try collector.read([file].compactMap { $0 }, options: CollectOptions()) { _ in }
         }

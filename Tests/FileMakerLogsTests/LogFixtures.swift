@@ -2,6 +2,7 @@ import FileMakerLogs
 import JSON
 import Records
 import Testing
+import Times
 
 /// The files of a log folder, by name.
 struct Logs {
@@ -18,14 +19,14 @@ struct Logs {
     }
 
     static func utc(_ seconds: Double) -> String {
-        let time: Timestamp = Timestamp(
+        let time = Timestamp(
             microseconds: Int64(origin) * 1_000_000 + Int64((seconds * 1_000).rounded()) * 1_000)
         return RFC3339.text(time).dropLast(4) + "Z"
     }
 
     /// As 126 lines have it.
     static func due(_ seconds: Int) -> String {
-        let time: CivilTime = CivilTime(
+        let time = CivilTime(
             Timestamp(microseconds: Int64(origin + seconds) * 1_000_000))
         let minute: String = (time.minute < 10 ? "0" : "") + "\(time.minute)"
         return "\(time.month)/\(time.day)/\(time.year) \((time.hour + 11) % 12 + 1):\(minute) "
@@ -88,7 +89,7 @@ struct Logs {
     func read(_ options: CollectOptions = CollectOptions()) throws -> (
         runs: [Row], report: ReadReport
     ) {
-        var collector: LogCollector = LogCollector()
+        var collector = LogCollector()
         var runs: [Row] = []
         let report: ReadReport = try collector.read(files, options: options) {
             runs.append(Row($0.json(options)))
@@ -107,7 +108,7 @@ struct Row: Hashable, CustomStringConvertible {
 
     /// A parameter or a member of the note: a string's text, or another value as JSON.
     subscript(name: StaticString) -> String? {
-        var document: JSONDocument = JSONDocument()
+        var document = JSONDocument()
         guard (try? document.parse(bytes.span)) != nil,
             let notes = document.member("notes", of: 0, in: bytes.span),
             let note = document.firstChild(of: notes),
@@ -121,7 +122,7 @@ struct Row: Hashable, CustomStringConvertible {
 
 /// A collector and a cluster that follows the rules for repeated posts.
 struct Recording {
-    var options: CollectOptions = CollectOptions()
+    var options: CollectOptions = .init()
     var recentLimit: Int = CollectLimits.recentEntries
     /// The state file; nil for none.
     var saved: [UInt8]?
@@ -138,11 +139,11 @@ struct Recording {
 
     @discardableResult
     mutating func read(_ logs: Logs) throws -> ReadReport {
-        let new: LogCollector = LogCollector(recentLimit: recentLimit)
-        var state: CollectorState = CollectorState(collector: new)
+        let new = LogCollector(recentLimit: recentLimit)
+        var state = CollectorState(collector: new)
         if let saved { state = try #require(CollectorState(decoding: saved, into: new)) }
         let (previous, options): (SentRuns, CollectOptions) = (state.sent, options)
-        var sent: SentRuns = SentRuns()
+        var sent = SentRuns()
         let report: ReadReport = try state.collector.read(logs.files, options: options) { event in
             guard let post = sent.post(for: event, after: previous, options) else { return }
             try record(post, in: &sent)
@@ -155,7 +156,7 @@ struct Recording {
     private mutating func record(_ post: RunPost, in sent: inout SentRuns) throws {
         postCount += 1
         let suffix: Int = ",\"expected_revision\":\(post.expectedRevision)}".utf8.count
-        let row: Row = Row(post.line.dropLast(suffix) + "}".utf8)
+        let row = Row(post.line.dropLast(suffix) + "}".utf8)
         let known: [Row] = revisions[post.id] ?? []
         if post.expectedRevision == known.count, known.last != row {
             revisions[post.id] = known + [row]

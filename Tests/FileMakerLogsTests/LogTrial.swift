@@ -50,7 +50,7 @@ enum LogTrial {
     ]
     /// In milliseconds, for the digits 0 to 7.
     private static let delays: [Int64] = [0, 1, 50, 1_500, 5_000, 60_000, 3_600_000, 86_400_000]
-    private static let options: CollectOptions = CollectOptions()
+    private static let options: CollectOptions = .init()
     /// So few that short inputs settle entries.
     private static let recentLimit: Int = 4
 
@@ -58,8 +58,8 @@ enum LogTrial {
     /// number.
     @discardableResult
     static func logs(_ input: [UInt8], _ random: inout RandomSource) -> Int {
-        var folder: Folder = Folder()
-        var collector: LogCollector = LogCollector(recentLimit: recentLimit)
+        var folder = Folder()
+        var collector = LogCollector(recentLimit: recentLimit)
         var resumed: [String: RunEvent] = [:]
         let lines: [ArraySlice<UInt8>] = input.split(separator: 0x0A)
         for (index, line) in lines.enumerated() {
@@ -72,7 +72,7 @@ enum LogTrial {
                 "the state gives other runs than the collector that saved it")
             for event in events { resumed[event.uniqueID] = event }
         }
-        var fresh: LogCollector = LogCollector()
+        var fresh = LogCollector()
         let whole: [RunEvent] = read(folder, with: &fresh)
         guard folder.isOrdered else { return whole.count }
         for event in whole {
@@ -84,9 +84,9 @@ enum LogTrial {
 
     /// The state after `input`, without its checksum.
     static func state(after input: [UInt8]) -> [UInt8] {
-        var folder: Folder = Folder()
+        var folder = Folder()
         for line in input.split(separator: 0x0A) { folder.apply(line) }
-        var collector: LogCollector = LogCollector(recentLimit: recentLimit)
+        var collector = LogCollector(recentLimit: recentLimit)
         _ = read(folder, with: &collector)
         return CollectorState(collector: collector).encoded().dropLast(4)
     }
@@ -99,7 +99,7 @@ enum LogTrial {
         guard var collector: LogCollector = CollectorState(decoding: bytes)?.collector else {
             return false
         }
-        var folder: Folder = Folder()
+        var folder = Folder()
         for line in [
             "E7150\th\tSchedule \"a\" completed.", "E1148\th\tSchedule \"a\" running.",
             "E1126\th\tSchedule \"a\" scheduled for 10/27/2026 01:00 AM.", "E3486\th\t",
@@ -139,7 +139,7 @@ enum LogTrial {
             precondition((1...Limits.shortStringBytes).contains(name.utf8.count), text(event))
         }
         precondition(json.count <= Limits.notesBytes && !json.contains(0x0A), text(event))
-        guard let stored: RunEvent = RunEvent(stored: json) else {
+        guard let stored = RunEvent(stored: json) else {
             preconditionFailure("\(text(event)) is not read back")
         }
         let merged: String = text(event.merged(with: stored, options))

@@ -20,7 +20,7 @@ struct LogTrialTests {
     private static let input: [UInt8] = Array(lines.joined(separator: "\n").utf8)
 
     @Test func `damaged logs keep the invariants`() {
-        var random: RandomSource = RandomSource(seed: 1)
+        var random = RandomSource(seed: 1)
         var runCount: Int = 0
         for _ in 0..<100 {
             var input: [UInt8] = Self.input
@@ -33,7 +33,7 @@ struct LogTrialTests {
     }
 
     @Test func `a forged state is refused or can be used`() {
-        var random: RandomSource = RandomSource(seed: 1)
+        var random = RandomSource(seed: 1)
         let state: [UInt8] = LogTrial.state(after: Self.input)
         #expect(LogTrial.state(state))
         var readCount: Int = 0

@@ -5,7 +5,7 @@ import Testing
 extension Logs {
     /// Interleaved runs of a few schedules and sessions, with every kind of end.
     static func random(_ random: inout RandomSource, steps: Int) -> Logs {
-        var logs: Logs = Logs()
+        var logs = Logs()
         var (time, open, sessions): (Double, Set<Int>, [String]) = (0, [], [])
         for step in 0..<steps {
             time += [0.001, 3, 100, 1_000][random.below(4)]
@@ -45,7 +45,7 @@ extension Logs {
 
     /// Each log up to a random byte. Some of them have been rotated at the start of a line.
     func cut(_ random: inout RandomSource, rotations: [String: Int]) -> Logs {
-        var part: Logs = Logs()
+        var part = Logs()
         for (name, bytes) in contents.sorted(by: { $0.key < $1.key }) {
             part.contents[name] = Array(bytes[..<random.below(bytes.count + 1)])
         }
@@ -76,17 +76,17 @@ extension Logs {
     private static let seeds: Range<UInt64> = 0..<24
 
     private func wholeRead(_ logs: Logs) throws -> [Row] {
-        var recording: Recording = Recording()
+        var recording = Recording()
         try recording.read(logs)
         return recording.newest
     }
 
     @Test(arguments: seeds)
     func `cuts, rotations and lost states end in the runs of one whole read`(seed: UInt64) throws {
-        var random: RandomSource = RandomSource(seed: seed)
+        var random = RandomSource(seed: seed)
         let logs: Logs = Logs.random(&random, steps: 120)
         let rotations: [String: Int] = logs.randomRotations(&random)
-        var recording: Recording = Recording(recentLimit: [1, 10, 2_000][random.below(3)])
+        var recording = Recording(recentLimit: [1, 10, 2_000][random.below(3)])
         for _ in 0..<6 {
             let before: [UInt8]? = recording.saved
             try recording.read(logs.cut(&random, rotations: rotations))
@@ -102,9 +102,9 @@ extension Logs {
 
     @Test(arguments: seeds)
     func `fewer lines never replace a whole read`(seed: UInt64) throws {
-        var random: RandomSource = RandomSource(seed: seed)
+        var random = RandomSource(seed: seed)
         let logs: Logs = Logs.random(&random, steps: 120)
-        var recording: Recording = Recording()
+        var recording = Recording()
         try recording.read(logs)
         let whole: [String: [Row]] = recording.revisions
         for _ in 0..<4 {
@@ -121,9 +121,9 @@ extension Logs {
 
     @Test(arguments: seeds)
     func `a damaged state is refused, or at least harmless`(seed: UInt64) throws {
-        var random: RandomSource = RandomSource(seed: seed)
+        var random = RandomSource(seed: seed)
         let logs: Logs = Logs.random(&random, steps: 40)
-        var recording: Recording = Recording(recentLimit: 10)
+        var recording = Recording(recentLimit: 10)
         try recording.read(logs.cut(&random, rotations: [:]))
         let saved: [UInt8] = try #require(recording.saved)
         #expect(CollectorState(decoding: saved)?.encoded() == saved)
@@ -197,11 +197,11 @@ extension Logs {
     }
 
     @Test func `a copy in progress, and late lines, send no earlier run again`() throws {
-        var random: RandomSource = RandomSource(seed: 1)
+        var random = RandomSource(seed: 1)
         var logs: Logs = Logs.random(&random, steps: 200)
         logs.start(1e6, "Late", script: "S")
         for time in 1...20 { logs.schedule(1e6 + Double(time), 690, "Late", "is over its limit") }
-        var recording: Recording = Recording(recentLimit: 5)
+        var recording = Recording(recentLimit: 5)
         try recording.read(logs)
         let posts: Int = recording.postCount
         let bytes: [UInt8] = logs.contents["Event.log"] ?? []

@@ -1,10 +1,11 @@
 import FileMakerLogs
 import Records
 import Testing
+import Times
 
 @Suite struct RunTests {
     @Test func `an event keeps its bytes, because a later release must find it recorded`() throws {
-        var logs: Logs = Logs(hoursAhead: 1)
+        var logs = Logs(hoursAhead: 1)
         logs.start(0.02, "Nightly", script: "Import", file: "Orders")
         logs.schedule(60, 644, "Nightly", "completed; last scripting error (401)")
         logs.schedule(60, 126, "Nightly", "scheduled for 11/24/2026 01:00 AM")
@@ -16,13 +17,13 @@ import Testing
             "next_due":"2026-11-24T00:00:00.000Z"}],"updated_in":"daybook collect"}
             """
         #expect(try logs.read().runs.map(\.description) == [expected])
-        var options: CollectOptions = CollectOptions()
+        var options = CollectOptions()
         options.ignoredCodes = []
         #expect(try logs.read(options).runs.map { $0["error"] } == ["401"])
     }
 
     @Test func `a run without an end is lost, and takes no other run's end`() throws {
-        var logs: Logs = Logs()
+        var logs = Logs()
         logs.start(0, "A", script: "S")
         logs.start(10, "A", script: "S")
         logs.start(11, "Backup")
@@ -39,7 +40,7 @@ import Testing
     }
 
     @Test func `all runs of a schedule have its names, also those before their lines`() throws {
-        var logs: Logs = Logs()
+        var logs = Logs()
         for time in [0.0, 200] {
             logs.start(time, "Payroll")
             logs.schedule(time + 1, 732, "Payroll", "aborted; invalid account name or password")
@@ -53,7 +54,7 @@ import Testing
     }
 
     @Test func `a session is a run only if its name is that of Perform Script on Server`() throws {
-        var logs: Logs = Logs()
+        var logs = Logs()
         logs.start(0, "Sync - robot 12", script: "Sync", file: "F")
         for name in ["Make - PDF - clerk 17", "Unknown", "Other - somebody 3"] {
             logs.open(1, name, file: "F", account: "Clerk")
@@ -69,14 +70,14 @@ import Testing
     }
 
     @Test func `a session that no longer responds is lost`() throws {
-        var logs: Logs = Logs()
+        var logs = Logs()
         logs.open(0, "P - robot 1", file: "F")
         logs.line(9, 30, "Client \"P - robot 1 (FileMaker Script)\" no longer responding. (51)")
         #expect(try logs.read().runs.map { $0["ending"] } == ["lost"])
     }
 
     @Test func `lines of other logs may be stamped just outside their run`() throws {
-        var logs: Logs = Logs()
+        var logs = Logs()
         logs.open(9.999, "A", file: "F")
         logs.start(10, "A", script: "S")
         logs.complete(11, "A")
@@ -89,7 +90,7 @@ import Testing
     }
 
     @Test func `a clock that is set back keeps the logs together, and invents no stop`() throws {
-        var logs: Logs = Logs()
+        var logs = Logs()
         logs.start(1_000, "Long", script: "L", file: "F")
         logs.open(1_001, "P - a 1", file: "F", account: "a")
         logs.close(1_002, "P - a 1")
@@ -112,7 +113,7 @@ import Testing
             }
             return found
         }
-        var logs: Logs = Logs()
+        var logs = Logs()
         logs.close(0, "Earlier")
         logs.start(1, "A")
         var later: Logs = logs
@@ -125,7 +126,7 @@ import Testing
     }
 
     @Test func `the largest notes stay within the limit of an event`() throws {
-        var logs: Logs = Logs()
+        var logs = Logs()
         let (name, text): (String, String) = (
             String(repeating: "\\", count: 1_024), String(repeating: "\\\u{1}\\", count: 500)
         )
@@ -143,7 +144,7 @@ import Testing
     }
 
     @Test func `runs beyond the limits are still emitted, once`() throws {
-        var logs: Logs = Logs()
+        var logs = Logs()
         for index in 0...CollectLimits.schedules {
             logs.start(Double(index), "S\(index)")
             logs.open(Double(index), "P - robot \(index)", file: "F")

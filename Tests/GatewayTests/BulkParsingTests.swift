@@ -169,14 +169,14 @@ import Testing
     }
 
     @Test func `an application that is deleted during a bulk post takes no further event`() throws {
-        var gateway: TestGateway = TestGateway()
+        var gateway = TestGateway()
         gateway.make(.createApplication(slug: "brief", name: "Brief"), at: gateway.wall)
         let authority: Authority = try #require(
             gateway.core.state.directory?.authority(
                 of: TestGateway.administrator.row.id, application: ""))
         let line: String = event("a", ",\"application\":\"brief\"") + "\n"
         let body: [UInt8] = Array((line + line).utf8)
-        var bulk: BulkParsing = try BulkParsing(
+        var bulk = try BulkParsing(
             body, in: 0..<body.count, isArray: false, credential: Credential(authority))
         guard case .event = bulk.nextEvent(in: &gateway.core) else {
             Issue.record("the first event was refused")

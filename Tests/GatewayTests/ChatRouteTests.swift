@@ -6,7 +6,7 @@ import Testing
 
 @Suite struct ChatRouteTests {
     @Test func `rules with a chat target need rules 4, and the refusal says so`() throws {
-        var gateway: TestGateway = TestGateway()
+        var gateway = TestGateway()
         let rules: String = "\"alert = longer than 1 s -> slack:ops\""
         gateway.core.state.logRules = .v3
         let refused = try TestAnswer(gateway.answer(.post("alerts/update", ["rules": rules])))

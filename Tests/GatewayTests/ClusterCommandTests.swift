@@ -13,7 +13,7 @@ struct ClusterCommandTests {
         client.opened(NodeID(2), speaking: 3...3)
         client.lost(NodeID(3))
         func lead(rules: LogRules) {
-            var status: NodeStatus = NodeStatus(node: NodeID(1))
+            var status = NodeStatus(node: NodeID(1))
             (status.role, status.term, status.serves) = (.leader, Term(1), true)
             status.rules = RulesInForce(rules)
             client.heard(status)
@@ -29,15 +29,15 @@ struct ClusterCommandTests {
         }
         lead(rules: .v1)
         #expect(
-            upgrade() == #"{"rules":1,"since":1,"newest_rules":4,"waits_for":["#
+            upgrade() == #"{"rules":1,"since":1,"newest_rules":5,"waits_for":["#
                 + #""Node 2 runs an older release: upgrade it.","#
                 + #""Node 3 is not heard: start it, or remove it from the cluster."]"#)
         lead(rules: .newest)
         #expect(
-            upgrade() == #"{"rules":4,"since":1,"newest_rules":4,"waits_for":["#
+            upgrade() == #"{"rules":5,"since":1,"newest_rules":5,"waits_for":["#
                 + #""Node 2 runs an older release: upgrade it."]"#, "it is refused")
         client.opened(NodeID(2))
-        #expect(upgrade() == #"{"rules":4,"since":1,"newest_rules":4,"waits_for":[]"#)
+        #expect(upgrade() == #"{"rules":5,"since":1,"newest_rules":5,"waits_for":[]"#)
     }
 
     /// Node 1 leads; nodes that are no voters learn.

@@ -1,8 +1,10 @@
 import HTTPWire
 import Ledger
 import PeerWire
+import Queries
 import Records
 import Testing
+import Times
 
 @testable import Gateway
 
@@ -34,7 +36,7 @@ import Testing
     func `terms share a part only where one revision decides them`(
         query: String, expected: String
     ) throws {
-        let plan: ErasurePlan = ErasurePlan(try Self.expression(query))
+        let plan = ErasurePlan(try Self.expression(query))
         #expect(Self.outline(plan.root, plan.parts) == expected)
     }
 
@@ -48,7 +50,7 @@ import Testing
     func `a record is erased if it quotes the texts as the query combines them`(
         query: String, quotation: String, isErased: Bool
     ) throws {
-        let text: QuotedText = QuotedText(query: query, try Self.expression(query))
+        let text = QuotedText(query: query, try Self.expression(query))
         #expect(text.selects([quotation]) == isErased)
     }
 
@@ -67,12 +69,12 @@ import Testing
     func `a record is named for the telling texts of a query`(
         query: String, value: String, isNamed: Bool
     ) throws {
-        let text: QuotedText = QuotedText(query: query, try Self.expression(query))
+        let text = QuotedText(query: query, try Self.expression(query))
         #expect(text.isFound(in: Array(value.utf8)) == isNamed)
     }
 
     @Test func `a listing has its part and the plan's moment`() throws {
-        var gateway: TestGateway = TestGateway()
+        var gateway = TestGateway()
         gateway.make(.knowOwners, at: gateway.wall)
         let moment: String = RFC3339.text(TestGateway.start)
         gateway.wall = gateway.wall.advanced(byMicroseconds: 5_000_000)
@@ -93,7 +95,7 @@ import Testing
 
     @Test(arguments: ["", "q=+", "q=(a", "q=a&part=1"])
     func `a listing without a valid query or part is refused`(parameters: String) {
-        var gateway: TestGateway = TestGateway()
+        var gateway = TestGateway()
         let request: TestRequest = TestRequest.get(
             "/v1/erasures/matches?\(parameters)", bearer: TestGateway.administrator.text)
         #expect(gateway.answer(request).status == 400)

@@ -4,6 +4,7 @@ import PeerWire
 import Records
 import Testing
 
+@testable import ExportFormat
 @testable import Gateway
 
 /// Files of events, as spreadsheets and programs read them.

@@ -4,6 +4,7 @@ import PeerWire
 import Records
 import Testing
 
+@testable import ExportFormat
 @testable import Gateway
 
 /// A stream that an expiry overtakes.
@@ -15,7 +16,7 @@ struct ExpiredReplayTests {
             ExpiryHorizon(before: Sequence($0), recordedThrough: TestGateway.start)
         }
         if isExport {
-            var export: ExportSlice = ExportSlice()
+            var export = ExportSlice()
             export.rows = slice.rows
             slice.rows = export.encoded
         }
@@ -24,7 +25,7 @@ struct ExpiredReplayTests {
 
     @Test(arguments: [nil, 20] as [UInt64?])
     func `a stream is broken off when more has expired than its header said`(told: UInt64?) throws {
-        var driver: ReplayDriver = try ReplayDriver("/v1/events")
+        var driver = try ReplayDriver("/v1/events")
         driver.start()
         #expect(driver.step(.slice(slice(3, expiredBefore: told))) == ["begin", "write"])
         #expect(driver.headers.contains("Daybook-Expired-Before: 20") == (told != nil))
@@ -38,7 +39,7 @@ struct ExpiredReplayTests {
     }
 
     @Test func `a stream with rows for removed events continues`() throws {
-        var driver: ReplayDriver = try ReplayDriver(
+        var driver = try ReplayDriver(
             "/v1/events?include_removed=true", bearer: TestGateway.administrator.text)
         driver.start()
         driver.step(.slice(slice(3, expiredBefore: nil, isExport: true)))
@@ -47,13 +48,13 @@ struct ExpiredReplayTests {
     }
 
     @Test func `a tar is broken off at a subtree that overlaps its lines or its ends`() {
-        let origin: ProofArchive.Origin = ProofArchive.Origin(
+        let origin = ProofArchive.Origin(
             version: "", madeAt: TestGateway.start, madeBy: "", request: [])
         let cases: [(run: Range<UInt64>, first: UInt64, height: Int, isTaken: Bool)] = [
             (7..<20, 8, 3, true), (7..<15, 8, 3, false), (9..<20, 8, 3, false),
         ]
         for (run, first, height, isTaken) in cases {
-            var archive: ProofArchive = ProofArchive(
+            var archive = ProofArchive(
                 origin, ofAdministration: false, proof: [], run: run)
             var (lines, output): ([UInt8], [UInt8]) = ([], [])
             EvidenceRow.append([1], of: Sequence(run.lowerBound), .outside, to: &lines)

@@ -3,6 +3,7 @@ import PeerWire
 import Records
 import Testing
 
+@testable import ExportFormat
 @testable import Gateway
 
 /// The passes of an export, against a node that is a list. `QueryTrial` checks the real node.
@@ -15,9 +16,9 @@ struct ExportRunTests {
         func isSelected(_ sequence: Int) -> Bool { ids[sequence] % 2 == 0 }
 
         mutating func respond(to request: SliceRequest) -> Slice {
-            var slice: Slice = Slice(head: RowsHead(id: 1, outcome: .found))
-            var export: ExportSlice = ExportSlice()
-            let from: Int = Int(request.from.value)
+            var slice = Slice(head: RowsHead(id: 1, outcome: .found))
+            var export = ExportSlice()
+            let from = Int(request.from.value)
             let until: Int = max(from, min(Int(request.until?.value ?? 1 << 40), ids.count))
             let next: Int = min(until, from + 1 + random.below(9))
             for sequence in from..<next {
@@ -53,10 +54,10 @@ struct ExportRunTests {
     @Test(arguments: [1, 7, 64, 1_000])
     func `a history is the same however few sequences are selected at once`(window: Int) throws {
         for seed in UInt64(0)..<10 {
-            var random: RandomSource = RandomSource(seed: seed)
+            var random = RandomSource(seed: seed)
             let ids: [Int] = (0..<80).map { _ in random.below(25) }
             let from: Int = random.below(40)
-            var node: Node = Node(ids: ids, random: random)
+            var node = Node(ids: ids, random: random)
             var run: ExportRun = makeRun(.history, from: from, window: window)
             var rows: [UInt8] = []
             while !run.isOver {
@@ -75,7 +76,7 @@ struct ExportRunTests {
         #expect(outcomes == [false, true, false])
         let request: SliceRequest = newest.request(reach: .all)
         #expect(request.form == .rows && request.from == Sequence(5) && newest.leftOut == nil)
-        var file: EventExport = EventExport(.csv, ofAdministration: false)
+        var file = EventExport(.csv, ofAdministration: false)
         file.report(newest.leftOut)
         #expect(file.summary.hasSuffix("did not count removed revisions"))
     }
@@ -87,10 +88,10 @@ struct ExportRunTests {
     }
 
     @Test func `the members of a set are found from any sequence on`() {
-        var random: RandomSource = RandomSource(seed: 3)
+        var random = RandomSource(seed: 3)
         let all: [Sequence] = Set((0..<300).map { _ in Sequence(UInt64(random.below(100_000))) })
             .sorted()
-        var set: SequenceSet = SequenceSet()
+        var set = SequenceSet()
         for member in all { set.insert(member) }
         for start in all.prefix(20) + all.suffix(20).map({ $0.advanced(by: 1) }) + [all[150]] {
             let expected: [Sequence] = Array(all.filter { $0 >= start }.prefix(120))

@@ -6,6 +6,7 @@ import Records
 import Testing
 
 @testable import Delivery
+@testable import ExportFormat
 @testable import Gateway
 
 /// Values from files and frames at the ends of their types.

@@ -36,10 +36,10 @@ import Testing
     func `an older notification says that runs may be unwatched`(
         condition: String, mayBeLimit: Bool
     ) throws {
-        var gateway: TestGateway = TestGateway()
+        var gateway = TestGateway()
         let rule: String = "\(condition) -> a@b.c"
         gateway.make(.mail(.heldBack(rule: rule, until: gateway.wall)), at: gateway.wall)
-        let read: TestAnswer = try TestAnswer(
+        let read = try TestAnswer(
             gateway.answer(.post("notifications/read", ["id": "\"1\""])))
         for words in ["runs are not watched", "\"reason\":\"the limit of 10000 watches"] {
             #expect(read.text.contains(words) == mayBeLimit, "\(read.text)")

@@ -7,7 +7,7 @@ import Testing
 
 /// The routes of monitors, incidents and dismissals, with the leader's judgement of their commands.
 struct MonitorRouteTests {
-    private var gateway: TestGateway = TestGateway()
+    private var gateway: TestGateway = .init()
     private let root: String = TestGateway.administrator.text
     /// A session of planox2 with the role that `grant` makes.
     private let employee: String = TestGateway.employee.text
@@ -188,9 +188,9 @@ struct MonitorRouteTests {
             application: Array("planox2".utf8), fileName: Array("Payroll".utf8),
             scriptName: Array("Erika".utf8)
         ).mark()
-        let dismissal: Dismissal = Dismissal(script: mark, problem: .hung, through: Sequence(9))
+        let dismissal = Dismissal(script: mark, problem: .hung, through: Sequence(9))
         #expect(plan.command.change == .directory(.monitor(.dismiss(dismissal))))
-        let record: String = String(decoding: plan.record, as: UTF8.self)
+        let record = String(decoding: plan.record, as: UTF8.self)
         #expect(record.contains(String(mark, radix: 16)) && record.contains(#""sequence":9"#))
         #expect(!record.contains("Erika") && !record.contains("Payroll"))
     }
@@ -200,7 +200,7 @@ struct MonitorRouteTests {
         let keys: [IncidentKey] = (1...3).map {
             IncidentKey(monitor: 1, problem: .overdue, subject: $0)
         }
-        let report: MonitorReport = MonitorReport(
+        let report = MonitorReport(
             revision: book.revision, position: .zero,
             transitions: keys.map { .open($0, IncidentCause(run: nil)) }
                 + [.close(keys[1], .recovered, run: nil)])
@@ -226,11 +226,11 @@ struct MonitorRouteTests {
         gateway.core.state.logRules = .v3
         for route in MonitorRoutes.all + IncidentRoutes.all + DismissalRoutes.all {
             let name: [UInt8] = route.path.hasParameter ? Array("a".utf8) : []
-            let target: String = String(
+            let target = String(
                 decoding: route.path.prefix + name + route.path.suffix, as: UTF8.self)
             var request: TestRequest = request(target, #""name":"a""#, as: nil)
             request.method = route.methods[0].name
-            let response: TestAnswer = try TestAnswer(gateway.answer(request))
+            let response = try TestAnswer(gateway.answer(request))
             #expect(response.code == 503 && response.text.contains("daybook upgrade finish"))
         }
     }

@@ -6,6 +6,7 @@ import Tar
 import Testing
 import Transparency
 
+@testable import ExportFormat
 @testable import Gateway
 
 /// Exports that prove their period.

@@ -38,10 +38,10 @@ import Transparency
         }
     }
 
-    private static let proof: Fetched = Fetched(id: 0, outcome: .found, bytes: Array("PROOF".utf8))
+    private static let proof: Fetched = .init(id: 0, outcome: .found, bytes: Array("PROOF".utf8))
 
     @Test func `the proof is fetched once its event is signed`() {
-        var driver: Driver = Driver(.proof)
+        var driver = Driver(.proof)
         #expect(driver.tick(signed: 7) == [])
         #expect(driver.tick(signed: 8) == ["fetch"])
         #expect(driver.tick(signed: 8) == [])
@@ -52,14 +52,14 @@ import Transparency
 
     @Test(arguments: [nil, .absent, .damaged] as [Fetched.Outcome?])
     func `a fetch that fails is repeated at the next tick`(outcome: Fetched.Outcome?) {
-        var driver: Driver = Driver(.proof)
+        var driver = Driver(.proof)
         driver.tick(signed: 8)
         #expect(driver.step(.fetched(outcome.map { Fetched(id: 0, outcome: $0) })) == [])
         #expect(driver.tick(signed: 8) == ["fetch"])
     }
 
     @Test func `at the deadline or a stop the cluster says why there is no proof`() {
-        var driver: Driver = Driver(.proof)
+        var driver = Driver(.proof)
         var stopped: Driver = driver
         driver.seconds = 9
         #expect(driver.tick(signed: 0) == [])
@@ -70,7 +70,7 @@ import Transparency
     }
 
     @Test func `a proof that waits for cosignatures is sent at the deadline`() {
-        var driver: Driver = Driver(.proof)
+        var driver = Driver(.proof)
         driver.tick(signed: 8)
         driver.step(.proofHeld)
         #expect(driver.tick(signed: 9) == [])
@@ -80,12 +80,12 @@ import Transparency
     }
 
     @Test func `a post gets its receipt with or without the proof`() throws {
-        var gateway: TestGateway = TestGateway()
+        var gateway = TestGateway()
         let plan: RequestPlan = gateway.admit(.create()).admission
         guard case .append(let event) = plan else { throw Unexpected(plan: plan) }
         let receipt: Receipt = gateway.decide(event)
         let plain: Response = gateway.answer(receipt, event)
-        var driver: Driver = Driver(.post(receipt, event, isMailLate: false))
+        var driver = Driver(.post(receipt, event, isMailLate: false))
         var late: Driver = driver
         driver.tick(signed: 8)
         #expect(driver.step(.fetched(Self.proof)) == ["respond \(plain.status)"])
@@ -96,10 +96,10 @@ import Transparency
     }
 
     @Test func `an export continues in any case, and does not wait twice`() throws {
-        var gateway: TestGateway = TestGateway()
+        var gateway = TestGateway()
         let plan: RequestPlan = gateway.admit(.get("/v1/export?format=tar")).admission
         guard case .period(let period) = plan else { throw Unexpected(plan: plan) }
-        var driver: Driver = Driver(.export(period))
+        var driver = Driver(.export(period))
         var late: Driver = driver
         driver.tick(signed: 8)
         #expect(driver.step(.fetched(Self.proof)) == ["resume"])
@@ -111,8 +111,8 @@ import Transparency
 /// Proofs that wait for one witness.
 @Suite struct CosignatureWaitTests {
     private struct Driver {
-        var wait: CosignatureWait = CosignatureWait(for: .tree(.checkpoint), now: .zero)
-        var cosignatures: Cosignatures = Cosignatures()
+        var wait: CosignatureWait = .init(for: .tree(.checkpoint), now: .zero)
+        var cosignatures: Cosignatures = .init()
         var now: Instant = .zero
         var isStopping: Bool = false
 
@@ -140,7 +140,7 @@ import Transparency
     }
 
     @Test func `a proof is delivered once, when the witness has signed`() throws {
-        var driver: Driver = Driver()
+        var driver = Driver()
         #expect(driver.fetched(5) == [])
         #expect(driver.step(.tick) == [])
         try driver.cosign(5)
@@ -149,7 +149,7 @@ import Transparency
     }
 
     @Test func `a checkpoint that the witness skipped is fetched again, once`() throws {
-        var driver: Driver = Driver()
+        var driver = Driver()
         driver.fetched(5)
         try driver.cosign(6)
         #expect(driver.step(.tick) == ["fetch"])
@@ -160,7 +160,7 @@ import Transparency
     }
 
     @Test func `the deadline, a stop and the client's own deadline end the wait`() {
-        var driver: Driver = Driver()
+        var driver = Driver()
         driver.fetched(5)
         var (stopped, released): (Driver, Driver) = (driver, driver)
         let unsigned: [String] = ["deliver \(Self.note(5))"]

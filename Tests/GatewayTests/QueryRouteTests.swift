@@ -1,8 +1,10 @@
 import Bytes
 import PeerWire
+import Queries
 import Records
 import Testing
 
+@testable import ExportFormat
 @testable import Gateway
 
 /// `q` in searches, replays and exports: cursors, relative times, and what is stated and recorded.
@@ -13,7 +15,7 @@ struct QueryRouteTests {
 
     /// A gateway whose wall clock has advanced by a day.
     private static var later: TestGateway {
-        var gateway: TestGateway = TestGateway()
+        var gateway = TestGateway()
         gateway.wall = TestGateway.start.advanced(byMicroseconds: 86_400_000_000)
         return gateway
     }
@@ -36,7 +38,7 @@ struct QueryRouteTests {
 
     /// A cursor of the search, as JSON.
     private func cursor(of search: SearchRun) -> String {
-        let position: SearchPosition = SearchPosition(
+        let position = SearchPosition(
             end: Sequence(9), place: Sequence(4), counted: Sequence(4))
         return "\"\(search.binding.cursor(position))\""
     }
@@ -57,14 +59,14 @@ struct QueryRouteTests {
             cursor(of: try search(["filters": #"["outcome:ok"]"#])),
             cursor(of: try search(["count": "false"])),
         ]
-        var gateway: TestGateway = TestGateway()
+        var gateway = TestGateway()
         for cursor in cursors {
             let others: [TestRequest] = [
                 request(["q": #""b""#, "page.after": cursor]),
                 request(["filters": #"["outcome:failed"]"#, "page.after": cursor]),
             ]
             for other in others {
-                let response: TestAnswer = try TestAnswer(gateway.answer(other))
+                let response = try TestAnswer(gateway.answer(other))
                 #expect(response.errors == ["page.after unrecognized"])
             }
         }
@@ -78,8 +80,8 @@ struct QueryRouteTests {
 
     @Test(arguments: ["soon", "2026-11-24", "1969-12-31T23:59:59Z", "9999-12-31T23:59:59-23:59"])
     func `query_time is an exact time since 1970`(text: String) throws {
-        var gateway: TestGateway = TestGateway()
-        let response: TestAnswer = try TestAnswer(
+        var gateway = TestGateway()
+        let response = try TestAnswer(
             gateway.answer(request(["q": #""a""#, "query_time": "\"\(text)\""])))
         #expect(response.errors == ["query_time not a time"])
     }
@@ -89,12 +91,12 @@ struct QueryRouteTests {
     @Test func `an EventSource that reconnects keeps the moment of its relative times`() throws {
         let target: String = "/v1/events?q=started:%3E-1h"
         let accept: (String, String) = ("Accept", "text/event-stream")
-        var first: ReplayDriver = try ReplayDriver(target, headers: [accept])
+        var first = try ReplayDriver(target, headers: [accept])
         first.start()
         first.reply([3], next: 4, end: 9)
         #expect(first.body.hasPrefix("id: 3@\(Self.startText)\n"))
         #expect(first.headers.contains("Daybook-Query-Time: \(Self.startText)"))
-        var next: ReplayDriver = try ReplayDriver(
+        var next = try ReplayDriver(
             target, headers: [accept, ("Last-Event-ID", "3@\(Self.startText)")], gateway: Self.later
         )
         next.start()
@@ -106,7 +108,7 @@ struct QueryRouteTests {
     func `without a relative time an id is a sequence, and the query is confirmed`(
         parameter: String
     ) throws {
-        var driver: ReplayDriver = try ReplayDriver(
+        var driver = try ReplayDriver(
             "/v1/events?\(parameter)", headers: [("Accept", "text/event-stream")])
         driver.start()
         driver.reply([3], next: 4, end: 9)
@@ -117,13 +119,13 @@ struct QueryRouteTests {
     @Test func `a stream of new events learns before it begins that a node knows no queries`()
         throws
     {
-        var driver: ReplayDriver = try ReplayDriver("/v1/events?follow=true&newest=0&q=a")
+        var driver = try ReplayDriver("/v1/events?follow=true&newest=0&q=a")
         driver.start()
         #expect(driver.query?.slice.filter.spoken == .v6)
     }
 
     @Test func `streams that share a read get the events of their own queries`() throws {
-        var driver: TailDriver = TailDriver()
+        var driver = TailDriver()
         for query in ["host:a", "host:b", "-host:a", "host:a"] { try driver.follow("&q=\(query)") }
         for host in ["x", "a", "b", "a"] {
             driver.post(host: host)
@@ -136,7 +138,7 @@ struct QueryRouteTests {
     // MARK: Exports and records
 
     @Test func `a time of recording in a query does not choose the newest revisions`() throws {
-        var driver: ReplayDriver = try ReplayDriver(
+        var driver = try ReplayDriver(
             "/v1/export?revisions=newest&q=recorded:%3C2026-01-01")
         driver.start()
         #expect(driver.query?.slice.form == .export)
@@ -148,11 +150,11 @@ struct QueryRouteTests {
         format: EventExport.Format
     ) {
         let token: String = TestGateway.application.text
-        var export: EventExport = EventExport(format, ofAdministration: false)
+        var export = EventExport(format, ofAdministration: false)
         export.query = RequestedQuery("a\nb \(token)", time: TestGateway.start)
         var output: [UInt8] = []
         export.finish(&output)
-        let text: String = String(decoding: output, as: UTF8.self)
+        let text = String(decoding: output, as: UTF8.self)
         #expect(text.contains(#"a\u000ab dbk_"#) && text.contains(Self.startText))
         #expect(!text.contains(token))
     }

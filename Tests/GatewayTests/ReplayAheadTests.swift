@@ -8,7 +8,7 @@ import Testing
 extension ReplayDriver {
     /// A replay that has written row 0 of 1,000, and has asked for the next slice.
     static func streaming(_ target: String) throws -> ReplayDriver {
-        var driver: ReplayDriver = try ReplayDriver(target)
+        var driver = try ReplayDriver(target)
         driver.start()
         driver.step(.slice(driver.slice(of: 0, end: 1_000)))
         driver.step(.outputDrained)
@@ -19,7 +19,7 @@ extension ReplayDriver {
     func slice(of sequence: UInt64, end: UInt64) -> Slice {
         var slice: Slice = ReplayDriver.slice([sequence], next: sequence + 1, end: end)
         if query?.slice.form == .export {
-            var export: ExportSlice = ExportSlice()
+            var export = ExportSlice()
             export.rows = slice.rows
             slice.rows = export.encoded
         }

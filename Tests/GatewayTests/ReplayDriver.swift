@@ -41,7 +41,7 @@ struct ReplayDriver {
 
     @discardableResult
     mutating func step(_ input: Replay.Input) -> [String] {
-        let context: Replay.Context = Replay.Context(
+        let context = Replay.Context(
             time: Moment(now: gateway.now, wall: gateway.wall), wasPaused: wasPaused,
             leaderEnd: leaderEnd)
         var actions: [ExchangeAction] = []
@@ -60,7 +60,7 @@ struct ReplayDriver {
     }
 
     mutating func replyWithDamage() -> [String] {
-        var slice: Slice = Slice(head: RowsHead(id: 0, outcome: .damaged))
+        var slice = Slice(head: RowsHead(id: 0, outcome: .damaged))
         slice.rows = Array("segment 3".utf8)
         return step(.slice(slice))
     }
@@ -74,7 +74,7 @@ struct ReplayDriver {
     static func row(_ sequence: UInt64) -> String { "{\"a\":1,\"sequence\":\(sequence)}\n" }
 
     static func slice(_ sequences: [UInt64], next: UInt64, end: UInt64) -> Slice {
-        var slice: Slice = Slice(head: RowsHead(id: 0, outcome: .found))
+        var slice = Slice(head: RowsHead(id: 0, outcome: .found))
         (slice.head.next, slice.head.end) = (Sequence(next), Sequence(end))
         slice.matchCount = UInt32(sequences.count)
         slice.places = sequences.map {

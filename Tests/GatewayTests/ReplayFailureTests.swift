@@ -14,7 +14,7 @@ import Testing
         in phase: Replay.Phase, _ parameters: String = "",
         bearer: String = TestGateway.application.text, gateway: TestGateway = TestGateway()
     ) throws -> ReplayDriver {
-        var driver: ReplayDriver = try ReplayDriver(
+        var driver = try ReplayDriver(
             "/v1/events?newest=2" + parameters, bearer: bearer, gateway: gateway)
         driver.start()
         if phase != .seekingStart {
@@ -87,8 +87,8 @@ import Testing
 
     @Test(arguments: phases)
     func `a narrower reach drops the slice under way, and asks again`(phase: Replay.Phase) throws {
-        let role: RoleAssignment = RoleAssignment(application: "planox2", role: "employee")
-        var gateway: TestGateway = TestGateway()
+        let role = RoleAssignment(application: "planox2", role: "employee")
+        var gateway = TestGateway()
         gateway.make(.knowOwners, at: gateway.wall)
         gateway.make(.updateRole(role, name: nil, permissions: nil, reach: .all), at: gateway.wall)
         var driver: ReplayDriver = try replay(
@@ -98,7 +98,7 @@ import Testing
             .updateRole(role, name: nil, permissions: nil, reach: .own), at: gateway.wall)
         #expect(driver.reply([9], next: 10, end: 10) == ["cancel"])
         #expect(driver.step(.outputDrained) == ["query"])
-        let own: EventReach = EventReach(
+        let own = EventReach(
             auditEvents: .own, administration: .own, application: Array("planox2".utf8), number: 3)
         #expect(expected.filter.reach != own)
         expected.filter.reach = own

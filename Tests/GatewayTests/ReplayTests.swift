@@ -10,7 +10,7 @@ import Testing
     private static let eventStream: [(String, String)] = [("Accept", "text/event-stream")]
 
     @Test func `a replay ends where the log ended at its first slice`() throws {
-        var driver: ReplayDriver = try ReplayDriver("/v1/events")
+        var driver = try ReplayDriver("/v1/events")
         #expect(driver.start() == ["query"])
         #expect(driver.query?.consistency == .linearizable)
         #expect(driver.reply([0, 1], next: 2, end: 4) == ["begin", "write"])
@@ -23,7 +23,7 @@ import Testing
     }
 
     @Test func `only room for output asks for the next slice, and only once`() throws {
-        var driver: ReplayDriver = try ReplayDriver("/v1/events")
+        var driver = try ReplayDriver("/v1/events")
         driver.start()
         #expect(driver.step(.outputDrained) == [])
         driver.reply([0], next: 1, end: 4)
@@ -33,13 +33,13 @@ import Testing
     }
 
     @Test func `a HEAD reads nothing`() throws {
-        var driver: ReplayDriver = try ReplayDriver("/v1/events?follow=true")
+        var driver = try ReplayDriver("/v1/events?follow=true")
         #expect(driver.step(.start(isHead: true)) == ["begin", "end"])
         #expect(driver.headers == ["Cache-Control: no-store"])
     }
 
     @Test func `slices without rows hold the response back for a second`() throws {
-        var driver: ReplayDriver = try ReplayDriver("/v1/events")
+        var driver = try ReplayDriver("/v1/events")
         driver.start()
         driver.wait(Replay.holdBackNanoseconds - 1)
         #expect(driver.reply([], next: 10, end: 90) == [])
@@ -49,7 +49,7 @@ import Testing
     }
 
     @Test func `newest reads backwards until it has enough`() throws {
-        var driver: ReplayDriver = try ReplayDriver("/v1/events?newest=3")
+        var driver = try ReplayDriver("/v1/events?newest=3")
         driver.start()
         #expect(driver.query?.slice.isFalling == true && driver.query?.slice.matchLimit == 3)
         #expect(driver.reply([8], next: 6, end: 10) == [])
@@ -63,8 +63,8 @@ import Testing
     }
 
     @Test func `a replay from the end searches for no match, and then applies its filter`() throws {
-        var plain: ReplayDriver = try ReplayDriver("/v1/events?newest=0&follow=true")
-        var driver: ReplayDriver = try ReplayDriver("/v1/events?newest=0&follow=true&host_name=a")
+        var plain = try ReplayDriver("/v1/events?newest=0&follow=true")
+        var driver = try ReplayDriver("/v1/events?newest=0&follow=true&host_name=a")
         plain.start()
         driver.start()
         let unfiltered: EventFilter = try #require(plain.query?.slice.filter)
@@ -76,7 +76,7 @@ import Testing
     }
 
     @Test func `an event stream from the end says where it is`() throws {
-        var driver: ReplayDriver = try ReplayDriver(
+        var driver = try ReplayDriver(
             "/v1/events?newest=0&follow=true", headers: Self.eventStream)
         driver.start()
         #expect(driver.reply([], next: 0, end: 7) == ["begin", "write"])
@@ -88,7 +88,7 @@ import Testing
     @Test func `an EventSource that has everything gets 204, and an unknown id is refused`() throws
     {
         let headers: [(String, String)] = Self.eventStream + [("Last-Event-ID", "4")]
-        var driver: ReplayDriver = try ReplayDriver("/v1/events", headers: headers)
+        var driver = try ReplayDriver("/v1/events", headers: headers)
         driver.start()
         var restored: ReplayDriver = driver
         #expect(driver.reply([], next: 5, end: 5) == ["respond 204"])
@@ -96,7 +96,7 @@ import Testing
     }
 
     @Test func `after may be answered by any node, which must have that event`() throws {
-        var driver: ReplayDriver = try ReplayDriver("/v1/events?after=4")
+        var driver = try ReplayDriver("/v1/events?after=4")
         driver.start()
         #expect(driver.query?.consistency == .after(Sequence(5)) && driver.query?.anywhere == true)
         var early: ReplayDriver = driver
@@ -108,7 +108,7 @@ import Testing
 
     @Test(arguments: [false, true])
     func `only a current read says that it starts beyond the end`(isStale: Bool) throws {
-        var driver: ReplayDriver = try ReplayDriver("/v1/events?from=9&stale=\(isStale)")
+        var driver = try ReplayDriver("/v1/events?from=9&stale=\(isStale)")
         driver.start()
         #expect(driver.reply([], next: 9, end: 5) == ["begin", "end"])
         #expect(driver.headers.contains("Daybook-End: 5") == !isStale)
@@ -116,7 +116,7 @@ import Testing
     }
 
     @Test func `a silent event stream sends its position and a comment`() throws {
-        var driver: ReplayDriver = try ReplayDriver(
+        var driver = try ReplayDriver(
             "/v1/events?follow=true", headers: Self.eventStream)
         driver.start()
         driver.reply([], next: 3, end: 3)
@@ -132,7 +132,7 @@ import Testing
 
     @Test(arguments: [false, true])
     func `lines get keep-alives only on request`(keepsAlive: Bool) throws {
-        var driver: ReplayDriver = try ReplayDriver(
+        var driver = try ReplayDriver(
             "/v1/events?follow=true&keep_alive=\(keepsAlive)")
         driver.start()
         driver.reply([], next: 3, end: 3)
@@ -142,13 +142,13 @@ import Testing
     }
 
     @Test func `a page ends with its first events, or when its time to wait is over`() throws {
-        var gateway: TestGateway = TestGateway()
+        var gateway = TestGateway()
         let planned: RequestPlan = gateway.admit(.get("/v1/events")).admission
         guard case .replay(let plan) = planned else { throw ReplayDriver.NoReplay(plan: planned) }
-        let page: EventPage = EventPage(
+        let page = EventPage(
             reader: Identifier(high: 0, low: 0), size: 5, waiting: 3 * ReplayDriver.second,
             now: .zero)
-        var driver: ReplayDriver = ReplayDriver(
+        var driver = ReplayDriver(
             ReplayPlan(
                 access: plan.access, slice: plan.slice, newest: nil, form: StreamForm(page),
                 follow: true, stale: false, after: nil), gateway)
@@ -167,20 +167,20 @@ import Testing
 
     @Test func `an export falls back once for an older leader, and a replay is refused`() throws {
         let older: Replay.Input = .sliceUnsupported(Refusal(.notReady))
-        var export: ReplayDriver = try ReplayDriver("/v1/export?format=ndjson")
+        var export = try ReplayDriver("/v1/export?format=ndjson")
         export.start()
         #expect(export.query?.slice.form == .export)
         #expect(export.step(older) == ["query"])
         #expect(export.query?.slice.form == .rows)
         #expect(export.step(older) == ["cancel", "refuse notReady"])
-        var replay: ReplayDriver = try ReplayDriver("/v1/events")
+        var replay = try ReplayDriver("/v1/events")
         replay.start()
         #expect(replay.step(older) == ["cancel", "refuse notReady"])
     }
 
     @Test(arguments: ["/v1/export?format=ndjson", "/v1/events?include_removed=true"])
     func `a malformed slice is an error, not an empty result`(target: String) throws {
-        var driver: ReplayDriver = try ReplayDriver(target)
+        var driver = try ReplayDriver(target)
         driver.start()
         let actions: [String] = driver.reply([], next: 4, end: 4)
         #expect(actions == ["log malformed", "cancel", "refuse applicationCrash"])

@@ -120,7 +120,7 @@ struct RetentionCommandTests {
 
     @Test func `a batch needs rules 4, and names each unique_id once, by its bytes`() throws {
         let body: String = #"{"unique_ids":["\u00fc","u\u0308","\u00fc"],"reason":"r"}"#
-        var gateway: TestGateway = TestGateway()
+        var gateway = TestGateway()
         gateway.core.state.logRules = .v3
         guard
             case .respond(let refusal) = gateway.admit(request("/v1/erasures/batch", body))

@@ -1,6 +1,7 @@
 import Records
 import Testing
 
+@testable import ExportFormat
 @testable import Gateway
 
 struct SequenceSetTests {
@@ -34,10 +35,10 @@ struct SequenceSetTests {
             for end in Self.edges where first < end {
                 let range: Range<Sequence> = Sequence(first)..<Sequence(end)
                 let around: Range<Sequence> = Sequence(first / 2)..<Sequence(end + 3)
-                var set: SequenceSet = SequenceSet()
+                var set = SequenceSet()
                 set.insert(Sequence(first))
                 set.insert(range)
-                var expected: RemovalBitmaps = RemovalBitmaps(around)
+                var expected = RemovalBitmaps(around)
                 expected.insert(expired: range)
                 #expect(set.bitmap(of: around) == expected.expired)
                 #expect(set.containsAll(range) && !set.containsAll(around))

@@ -11,7 +11,7 @@ import Testing
     private static let sink: String = "\"kind\":\"webhook\",\"address\":\"https://example.com/\""
 
     private static func gateway(rules: LogRules = .v4) -> TestGateway {
-        var gateway: TestGateway = TestGateway()
+        var gateway = TestGateway()
         gateway.make(.knowOwners, at: gateway.wall)
         gateway.core.state.logRules = rules
         return gateway
@@ -22,7 +22,7 @@ import Testing
     ) -> RequestPlan {
         let token: TestGateway.Token =
             target.hasPrefix("/v1/sinks") ? TestGateway.administrator : TestGateway.application
-        let request: TestRequest = TestRequest(
+        let request = TestRequest(
             target: target, headers: [("Authorization", "Bearer \(token.text)")],
             body: Array("{\(members)}".utf8))
         return gateway.admit(request).admission
@@ -36,8 +36,8 @@ import Testing
         }
         var bytes: [UInt8] = []
         planned.command.append(to: &bytes)
-        var cursor: ByteCursor = ByteCursor(0..<bytes.count)
-        let command: DirectoryCommand = try DirectoryCommand(&cursor, bytes.span)
+        var cursor = ByteCursor(0..<bytes.count)
+        let command = try DirectoryCommand(&cursor, bytes.span)
         #expect(command == planned.command)
         let fits: Bool? = gateway.core.state.directory?.apply(command.change, at: gateway.wall)
         #expect(fits == true)
@@ -99,7 +99,7 @@ import Testing
         filters: [String], query: String
     ) throws {
         var gateway: TestGateway = Self.gateway()
-        let row: SubscriptionRow = SubscriptionRow(
+        let row = SubscriptionRow(
             name: "a", application: "planox2", reach: .own, filters: filters, term: "",
             query: query, maker: "1", position: .zero)
         gateway.make(.createSubscription(row), at: gateway.wall)
@@ -113,10 +113,10 @@ import Testing
 
     @Test func `a stored query follows the application's time zone as a filter does`() throws {
         var gateway: TestGateway = Self.gateway()
-        var change: ApplicationChange = ApplicationChange(slug: "planox2")
+        var change = ApplicationChange(slug: "planox2")
         change.timeZone = "Europe/Vienna"
         gateway.make(.updateApplication(change), at: gateway.wall)
-        var row: SubscriptionRow = SubscriptionRow(
+        var row = SubscriptionRow(
             name: "a", application: "planox2", reach: .own, filters: [], term: "",
             query: "started:>=2026-11-01", maker: "1", position: .zero)
         let byQuery: Timestamp? = try SubscriptionFilter.filter(of: row, gateway.core.state).since

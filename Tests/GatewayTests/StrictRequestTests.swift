@@ -8,13 +8,13 @@ struct StrictRequestTests {
     private static let prefer: (String, String) = ("Prefer", "handling=strict")
 
     private func handling(_ request: TestRequest) -> RequestHandling {
-        var gateway: TestGateway = TestGateway()
+        var gateway = TestGateway()
         _ = gateway.admit(request)
         return gateway.core.handling
     }
 
     private func errors(_ request: TestRequest) throws -> [String] {
-        var gateway: TestGateway = TestGateway()
+        var gateway = TestGateway()
         var request: TestRequest = request
         request.headers.append(Self.prefer)
         return try TestAnswer(gateway.answer(request)).errors
@@ -52,7 +52,7 @@ struct StrictRequestTests {
 
     @Test func `a body that the route never reads is malformed only in a strict request`() {
         for (query, status) in [("", 200), ("?strict=true", 400)] {
-            var gateway: TestGateway = TestGateway()
+            var gateway = TestGateway()
             var request: TestRequest = .get("/v1/self" + query)
             request.body = Array("{".utf8)
             #expect(gateway.answer(request).status == status)
@@ -60,7 +60,7 @@ struct StrictRequestTests {
     }
 
     @Test func `a request inherits nothing from the one before`() {
-        var gateway: TestGateway = TestGateway()
+        var gateway = TestGateway()
         var first: TestRequest = .create(["x": "1"])
         first.target += "?strict=true&y=1"
         for next in [TestRequest.create(), .get("/v1/self"), .get("/none")] {
@@ -91,8 +91,8 @@ struct StrictRequestTests {
 
     @Test(arguments: 0..<4 as Range<UInt64>)
     func `the preference is found among random others, and noise does no harm`(_ seed: UInt64) {
-        var random: RandomSource = RandomSource(seed: seed)
-        var gateway: TestGateway = TestGateway()
+        var random = RandomSource(seed: seed)
+        var gateway = TestGateway()
         let pieces: [String] = [",", ";", "=", " ", "\\\\", "\\\"", "handling", "strict"]
         func text(_ pieces: [String]) -> String {
             (0..<random.next() % 8).map { _ in pieces[Int(random.next() % UInt64(pieces.count))] }
@@ -119,14 +119,14 @@ struct StrictRequestTests {
             ([.applicationCrash], 503), ([.rateLimitExceeded], 503),
         ] as [([Status], Int)])
     func `a bulk post's status is that of its worst line`(_ lines: [Status], _ status: Int) {
-        var response: StrictBulkResponse = StrictBulkResponse()
+        var response = StrictBulkResponse()
         for line in lines { response.add([0x0A], line, isMemoryShort: false) }
         let answer: Response = response.answer(headers: [], retryAfterSeconds: 1)
         #expect(answer.status == status && answer.body.count == lines.count)
     }
 
     @Test func `after a line that did not fit no line is listed, and all still count`() {
-        var response: StrictBulkResponse = StrictBulkResponse()
+        var response = StrictBulkResponse()
         let line: [UInt8] = Array(repeating: 0x20, count: StrictBulkResponse.bodyBytesWhenShort)
         response.add(line, .actionSuccessful, isMemoryShort: true)
         response.add([0x0A], .actionSuccessful, isMemoryShort: true)

@@ -93,7 +93,7 @@ import Testing
         for _ in 0..<3 {
             gateway.now = gateway.now.advanced(byNanoseconds: 2_000_000_000)
             gateway.core.state.heardAt = gateway.now
-            let moment: Moment = Moment(now: gateway.now, wall: gateway.wall)
+            let moment = Moment(now: gateway.now, wall: gateway.wall)
             let idle: [LeaseRequest] = gateway.core.features.subscriptionUses.take(
                 at: moment, gateway.core.state)
             _ = try read(&gateway, own)

@@ -22,10 +22,10 @@ struct TailDriver {
         var text: String { String(decoding: body, as: UTF8.self) }
     }
 
-    static let tailID: ExchangeID = ExchangeID(.max)
+    static let tailID: ExchangeID = .init(.max)
 
-    var gateway: TestGateway = TestGateway()
-    var tail: TailReader = TailReader(exchange: TailDriver.tailID, isStale: false)
+    var gateway: TestGateway = .init()
+    var tail: TailReader = .init(exchange: TailDriver.tailID, isStale: false)
     var readers: [Reader] = []
     /// The stored records; nil for an erased event.
     var log: [[UInt8]?] = []
@@ -50,7 +50,7 @@ struct TailDriver {
 
     mutating func post(host: String = "a", notes: String = "1", application: String = "planox2") {
         let values: [UInt8] = Array((host + notes).utf8)
-        var parameters: EventParameters = EventParameters()
+        var parameters = EventParameters()
         parameters.hostName = 0..<host.utf8.count
         parameters.notes = host.utf8.count..<values.count
         parameters.canonicalNotes = parameters.notes
@@ -84,14 +84,14 @@ struct TailDriver {
 
     /// A filter over a list.
     private func read(_ request: SliceRequest) throws -> Slice {
-        var slice: Slice = Slice(head: RowsHead(id: 0, outcome: .found))
-        var leaf: Leaf = Leaf(hash: SHA256())
-        let filter: CompiledFilter = CompiledFilter(request.filter)
+        var slice = Slice(head: RowsHead(id: 0, outcome: .found))
+        var leaf = Leaf(hash: SHA256())
+        let filter = CompiledFilter(request.filter)
         let range: Range<UInt64> =
             request.from.value..<max(request.from, min(request.until ?? end, end)).value
         (slice.head.next, slice.head.end) = (request.from, end)
         for number in range.prefix(sliceEvents) {
-            let sequence: Sequence = Sequence(number)
+            let sequence = Sequence(number)
             let time: Timestamp = TestGateway.start.advanced(byMicroseconds: Int(number))
             slice.head.next = sequence.advanced(by: 1)
             if let stored = log[Int(number)] {
@@ -115,7 +115,7 @@ struct TailDriver {
             slice.places.append(EventPlace(sequence: sequence, startedAt: time))
         }
         if request.form == .export {
-            var export: ExportSlice = ExportSlice()
+            var export = ExportSlice()
             export.rows = slice.rows
             slice.rows = export.encoded
         }
@@ -136,7 +136,7 @@ struct TailDriver {
         _ parameters: String = "", isEventStream: Bool = false, isShared: Bool = true,
         bearer: String = TestGateway.application.text
     ) throws -> Int {
-        let driver: ReplayDriver = try ReplayDriver(
+        let driver = try ReplayDriver(
             "/v1/events?follow=true" + parameters,
             headers: isEventStream ? [("Accept", "text/event-stream")] : [], bearer: bearer,
             gateway: gateway)
@@ -150,7 +150,7 @@ struct TailDriver {
     }
 
     mutating func step(_ index: Int, _ input: Replay.Input) {
-        let exchange: ExchangeID = ExchangeID(UInt64(index))
+        let exchange = ExchangeID(UInt64(index))
         let (context, state): (Replay.Context, GatewayState) = (context, gateway.core.state)
         var actions: [ExchangeAction] = []
         readers[index].replay.step(input, context, state, into: &actions)
@@ -209,7 +209,7 @@ struct TailDriver {
         gateway.now = gateway.now.advanced(byNanoseconds: seconds * 1_000_000_000)
         if hasLeader { gateway.core.state.heardAt = gateway.now }
         for index in readers.indices {
-            let exchange: ExchangeID = ExchangeID(UInt64(index))
+            let exchange = ExchangeID(UInt64(index))
             let isDue: Bool = readers[index].replay.nextTick.map { $0 <= gateway.now } ?? false
             guard isDue || !tail.has(exchange) else { continue }
             if let progress = tail.progress(of: exchange) { step(index, progress) }

@@ -9,7 +9,7 @@ import Testing
 
 /// Following readers that share one read of the log's end.
 @Suite struct TailReaderTests {
-    private static let role: RoleAssignment = RoleAssignment(
+    private static let role: RoleAssignment = .init(
         application: "planox2", role: "employee")
 
     private static func setReach(_ reach: Reach) -> DirectoryCommand.Change {
@@ -18,7 +18,7 @@ import Testing
 
     @Test(arguments: [16, 17])
     func `a query that scans notes too often is left to a node`(wordCount: Int) throws {
-        var driver: TailDriver = TailDriver()
+        var driver = TailDriver()
         let words: String = (0..<wordCount).map { "w\($0)" }.joined(separator: "%20OR%20")
         try driver.follow("&q=" + words)
         try driver.settle()
@@ -79,8 +79,8 @@ import Testing
 
     @Test(arguments: 0..<12 as Range<UInt64>)
     func `shared readers get the bytes that they would get alone`(seed: UInt64) throws {
-        var random: RandomSource = RandomSource(seed: seed)
-        var driver: TailDriver = TailDriver()
+        var random = RandomSource(seed: seed)
+        var driver = TailDriver()
         driver.change(.directory(.knowOwners))
         driver.sliceEvents = 1 + random.below(6)
         for _ in 0..<8 {
@@ -111,7 +111,7 @@ import Testing
     private func waiting(_ count: Int, _ parameters: (Int) -> String = { _ in "" }) throws
         -> TailDriver
     {
-        var driver: TailDriver = TailDriver()
+        var driver = TailDriver()
         for number in 0..<count { try driver.follow(parameters(number)) }
         try driver.settle()
         try #require(driver.questions.keys.sorted() == [TailDriver.tailID.value])
@@ -187,7 +187,7 @@ import Testing
     }
 
     @Test func `a wider reach holds from the next event on`() throws {
-        var driver: TailDriver = TailDriver()
+        var driver = TailDriver()
         driver.change(.directory(.knowOwners))
         driver.change(Self.setReach(.own))
         try driver.follow(bearer: TestGateway.employee.text)
@@ -230,7 +230,7 @@ import Testing
     @Test(arguments: [RowsHead.Outcome.damaged, .found])
     func `after a bad slice the readers read alone for a while`(outcome: RowsHead.Outcome) throws {
         var driver: TailDriver = try waiting(2)
-        var slice: Slice = Slice(head: RowsHead(id: 0, outcome: outcome))
+        var slice = Slice(head: RowsHead(id: 0, outcome: outcome))
         slice.rows = [1, 2, 3]
         driver.questions = [:]
         driver.tail.take(slice, now: driver.gateway.now, driver.gateway.core.state)
@@ -245,17 +245,17 @@ import Testing
     }
 
     @Test func `a waiting page ends with its first event, or names how far it has looked`() throws {
-        var driver: TailDriver = TailDriver()
+        var driver = TailDriver()
         let stream: Int = try driver.follow()
         try driver.settle()
         let follower: Follower = try #require(driver.readers[stream].replay.follower)
         for host in ["a", "b"] {
             var request: SliceRequest = follower.request
             (request.filter.hostName, request.waits) = (Array(host.utf8), false)
-            let page: EventPage = EventPage(
+            let page = EventPage(
                 reader: Identifier(high: 0, low: 1), size: 10, waiting: 5_000_000_000,
                 now: driver.gateway.now)
-            let plan: ReplayPlan = ReplayPlan(
+            let plan = ReplayPlan(
                 access: follower.access, slice: request, newest: nil, form: StreamForm(page),
                 follow: true, stale: false, after: nil)
             _ = driver.open(

@@ -6,6 +6,7 @@ import Ledger
 import PeerWire
 import Records
 import Testing
+import Times
 
 @testable import Gateway
 

@@ -1,6 +1,7 @@
 import Bytes
 
 @testable import Records
+@testable import Times
 
 extension TimeZones {
     /// UTC and Vienna, as it is since 1996.

@@ -42,7 +42,7 @@ import Transparency
     }
 
     @Test func `a proof that has expired is a failure, and never a conflict`() throws {
-        var tracker: WitnessTracker = WitnessTracker(name: "w")
+        var tracker = WitnessTracker(name: "w")
         tracker.take(.signed("line", try Self.body(10)), now: Self.at(1))
         tracker.noteExpired(now: Self.at(2))
         #expect(tracker.oldSize == 0 && tracker.status.error == nil)
@@ -53,7 +53,7 @@ import Transparency
     }
 
     @Test func `a cosignature is reported until the log has its anchor`() throws {
-        var tracker: WitnessTracker = WitnessTracker(name: "w")
+        var tracker = WitnessTracker(name: "w")
         tracker.take(.signed("line", try Self.body(10)), now: Self.at(1))
         var sizes: [UInt64?] = [tracker.beginAnchor(), tracker.beginAnchor()]
         for kept: UInt64? in [nil, 10] {

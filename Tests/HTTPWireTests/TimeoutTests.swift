@@ -64,7 +64,7 @@ import Testing
 
     /// Sends `piece` bytes of a body each second. Returns the second of its timeout, if it has one.
     private func timeout(piece: Int, burst: Int = 0, seconds: Int, isChunked: Bool) -> Int? {
-        var exchange: Exchange = Exchange()
+        var exchange = Exchange()
         exchange.bodyLimit = burst + piece * seconds
         let framing: String =
             isChunked ? "Transfer-Encoding: chunked" : "Content-Length: \(exchange.bodyLimit)"
@@ -73,7 +73,7 @@ import Testing
             exchange.now = Nanoseconds(elapsed) * second
             if exchange.connection.expire(now: exchange.now) == .requestTimeout { return elapsed }
             let count: Int = piece + (elapsed == 0 ? burst : 0)
-            let content: [UInt8] = [UInt8](repeating: 0x78, count: count)
+            let content = [UInt8](repeating: 0x78, count: count)
             exchange.receive(
                 isChunked ? wire("\(String(count, radix: 16))⏎") + content + wire("⏎") : content)
         }

@@ -56,7 +56,7 @@ import Testing
             var body: [UInt8] = []
             for id in ids {
                 let values: [UInt8] = Array("hf\(id)\(script)".utf8)
-                var parameters: EventParameters = EventParameters()
+                var parameters = EventParameters()
                 (parameters.hostName, parameters.fileName) = (0..<1, 1..<2)
                 parameters.uniqueID = 2..<(2 + id.utf8.count)
                 parameters.scriptName = (2 + id.utf8.count)..<values.count
@@ -84,19 +84,19 @@ import Testing
             for change in ledger.takeChanges() {
                 var bytes: [UInt8] = []
                 change.change.append(to: &bytes)
-                var cursor: ByteCursor = ByteCursor(0..<bytes.count)
-                let sent: DirectoryCommand.Change = try DirectoryCommand.Change(&cursor, bytes.span)
+                var cursor = ByteCursor(0..<bytes.count)
+                let sent = try DirectoryCommand.Change(&cursor, bytes.span)
                 let fits: Bool = follower.apply(sent, at: change.time)
                 #expect(fits)
             }
             #expect(follower == ledger.directory)
             let whole: [UInt8] = ledger.directory.whole
-            let told: Directory = try Directory(whole: whole.span)
+            let told = try Directory(whole: whole.span)
             #expect(told == ledger.directory)
             var bytes: [UInt8] = []
             ledger.appendState(to: &bytes)
-            var cursor: ByteCursor = ByteCursor(0..<bytes.count)
-            let read: Ledger = try Ledger(
+            var cursor = ByteCursor(0..<bytes.count)
+            let read = try Ledger(
                 state: &cursor, bytes.span, seed: RevisionKey.Seed(1), archive: TestArchive())
             #expect(cursor.remaining == 0)
             #expect(read.alerts == ledger.alerts && read.directory == ledger.directory)
@@ -114,7 +114,7 @@ import Testing
     }
 
     @Test func `a state has no section of alerts before the upgrade`() throws {
-        var store: Store = try Store(Self.hung + Self.errors, isUpgraded: false)
+        var store = try Store(Self.hung + Self.errors, isUpgraded: false)
         try store.post(["a"], stops: true)
         var bytes: [UInt8] = []
         store.ledger.appendAlertSection(to: &bytes)
@@ -126,7 +126,7 @@ import Testing
 
     @Test(arguments: [false, true])
     func `a noisy script leaves the others their alerts`(isUpgraded: Bool) throws {
-        var store: Store = try Store(Self.errors, isUpgraded: isUpgraded)
+        var store = try Store(Self.errors, isUpgraded: isUpgraded)
         try store.post(ids("poll", 150), script: "Poll")
         try store.post(ids("pay", 20), script: "Payroll")
         #expect(store.alerted.count { $0.scriptName == "Poll" } == 100)
@@ -139,7 +139,7 @@ import Testing
     }
 
     @Test func `a rule's quota is bounded, and keeps room for first alerts`() {
-        var quota: AlertQuota = AlertQuota(rule: "r", at: Timestamp(microseconds: 1))
+        var quota = AlertQuota(rule: "r", at: Timestamp(microseconds: 1))
         var verdicts: [AlertQuota.Verdict] = []
         for number in 0..<1_000 as Range<UInt64> {
             verdicts.append(quota.take(script: number % 10))
@@ -152,7 +152,7 @@ import Testing
 
     @Test(arguments: [false, true])
     func `a start that follows its stop is not watched`(isUpgraded: Bool) throws {
-        var store: Store = try Store(Self.hung, isUpgraded: isUpgraded)
+        var store = try Store(Self.hung, isUpgraded: isUpgraded)
         try store.post(["late", "reused"], stops: true)
         try store.post(["late"])
         try store.post(["reused"], start: 5)
@@ -164,7 +164,7 @@ import Testing
     @Test(arguments: [false, true])
     func `a run counts once for all its rules only after the report`(countsRuns: Bool) throws {
         let rules: [String] = (1...10).map { Self.hung.replacing("1 h", with: "\($0) h") }
-        var store: Store = try Store(rules.joined())
+        var store = try Store(rules.joined())
         if countsRuns { try store.report([.countRuns]) }
         try store.post(ids("run", 1_001))
         let expected: WatchUsage =
@@ -177,12 +177,12 @@ import Testing
     }
 
     @Test func `stops are bounded, and an erasure removes its own`() throws {
-        var stops: RecentStops = RecentStops()
+        var stops = RecentStops()
         let (count, time): (UInt64, Timestamp) = (UInt64(AlertLimits.stops), .absent)
         for id in 0..<(2 * count) { stops.insert(id: id, startedAt: time) }
         #expect(stops.contains(id: count, startedAt: time))
         #expect(!stops.contains(id: count - 1, startedAt: time))
-        var store: Store = try Store(Self.hung)
+        var store = try Store(Self.hung)
         let before: Alerts = store.ledger.alerts
         try store.post(["a"], stops: true)
         #expect(store.ledger.alerts != before)
@@ -194,7 +194,7 @@ import Testing
     func `an edited rule keeps its watches, with the new time and recipients`(
         isUpgraded: Bool
     ) throws {
-        var store: Store = try Store(Self.hung, isUpgraded: isUpgraded)
+        var store = try Store(Self.hung, isUpgraded: isUpgraded)
         try store.post(["a"])
         try store.wait(seconds: 1_800)
         try store.set(Self.hung.replacing("1 h -> slack:ops", with: "2 h -> b@example.com"))
@@ -217,7 +217,7 @@ import Testing
         conditions: String, kept: [String]
     ) throws {
         // Two rules watch each event, which the new one must do once.
-        var store: Store = try Store(Self.hung + Self.hung.replacing("1 h", with: "2 h"))
+        var store = try Store(Self.hung + Self.hung.replacing("1 h", with: "2 h"))
         try store.post(["a"], script: "one")
         try store.post(["b"], script: "two")
         try store.set("alert = \(conditions)no stop_time after 3 h -> slack:ops")
@@ -231,10 +231,10 @@ import Testing
     }
 
     @Test func `alerts that wait for one target crowd out neither mail nor other targets`() throws {
-        var store: Store = try Store(Self.errors)
+        var store = try Store(Self.errors)
         try store.post(["a"])
         let subject: MailSubject = try #require(store.book.owed.first).order.subject
-        var book: MailBook = MailBook()
+        var book = MailBook()
         for recipient in ["slack:dead", "a@example.com", "teams:alive"] {
             for _ in 0..<1_100 {
                 book.owe(MailOrder(recipient: recipient, subject: subject), at: .absent)
@@ -246,7 +246,7 @@ import Testing
     }
 
     @Test func `only a target with owed alerts can be leased or paused`() throws {
-        var store: Store = try Store(Self.errors)
+        var store = try Store(Self.errors)
         try store.post(["a"])
         let until: Timestamp = store.ledger.lastTimestamp.advanced(byMicroseconds: 60_000_000)
         try store.report([

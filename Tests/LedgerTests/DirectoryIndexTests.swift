@@ -10,8 +10,8 @@ import Testing
 
     private func randomChange(_ random: inout RandomSource, at time: Timestamp) -> DirectoryChange {
         let user: UInt64 = random.below(8)
-        let session: TokenID = TokenID(100 + random.below(60))
-        var update: UserChange = UserChange(id: UserID(user))
+        let session = TokenID(100 + random.below(60))
+        var update = UserChange(id: UserID(user))
         switch random.below(40) as Int {
         case 0..<6: return .createUser(DirectoryTests.user(user, "User\(user)@example.com"))
         case 6: return .deleteUser(UserID(user))
@@ -39,8 +39,8 @@ import Testing
     func `indexes follow every change, and a directory that is read has the same`(
         seed: UInt64
     ) throws {
-        var random: RandomSource = RandomSource(seed: seed)
-        var directory: Directory = Directory()
+        var random = RandomSource(seed: seed)
+        var directory = Directory()
         for step in Int64(0)..<400 {
             let time: Timestamp = DirectoryTests.time(step * 6)
             let change: DirectoryChange =
@@ -75,7 +75,7 @@ import Testing
     }
 
     @Test func `a request keeps its newest reply until the oldest tenth is forgotten`() {
-        var answers: CommandAnswers = CommandAnswers()
+        var answers = CommandAnswers()
         for number in 0...UInt64(CommandAnswers.keptEntries) {
             answers.remember(Identifier(high: 0, low: number), .changed, at: LogIndex(number))
         }

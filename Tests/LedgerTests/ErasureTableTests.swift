@@ -15,11 +15,11 @@ struct ErasureTableTests {
 
     @Test(arguments: [1, 2, 3] as [UInt64])
     func `a table says what a plain list says`(seed: UInt64) {
-        var random: RandomSource = RandomSource(seed: seed)
-        var table: ErasureTable = ErasureTable()
+        var random = RandomSource(seed: seed)
+        var table = ErasureTable()
         var list: [Erased] = []
         for number: UInt64 in 1...300 {
-            let bound: LogIndex = LogIndex(random.below(number))
+            let bound = LogIndex(random.below(number))
             if random.below(100) < 80 {
                 list.append(Self.row(number, [random.below(5_000), 5_000 + random.below(99_999)]))
                 table.append(list[list.count - 1])
@@ -40,12 +40,12 @@ struct ErasureTableTests {
             #expect(table.newestPending == pending.last?.index)
             #expect(table.rows(before: bound).count == list.count { $0.index < bound })
         }
-        var restarted: ErasureTable = ErasureTable()
+        var restarted = ErasureTable()
         for row in list { restarted.append(row) }
         #expect(restarted == table && list.allSatisfy { table[$0.mark] == $0 })
         let hidden: Set<Sequence> = Set(list.flatMap(\.sequences))
         for _ in 0..<50 {
-            let first: Sequence = Sequence(random.below(6_000))
+            let first = Sequence(random.below(6_000))
             let range: Range<Sequence> = first..<first.advanced(by: random.below(4_000))
             #expect(table.hidden.elements(in: range) == hidden.filter(range.contains).sorted())
             #expect(table.hidden.contains(first) == hidden.contains(first))

@@ -9,8 +9,8 @@ struct LedgerExpiryTests {
     private static let id: [UInt8] = Array("a".utf8)
 
     private static func order(_ policy: CompactionPolicy) -> DirectoryCommand {
-        let short: ApplicationPeriod = ApplicationPeriod(slug: "x", number: 1, microseconds: 100)
-        let order: CompactionOrder = CompactionOrder(
+        let short = ApplicationPeriod(slug: "x", number: 1, microseconds: 100)
+        let order = CompactionOrder(
             policy: policy, keptMicroseconds: 500, sealsFirst: false, applications: [short])
         return DirectoryCommand(
             request: Identifier(high: 1, low: 1), author: TokenID(1), change: .compact(order))
@@ -28,8 +28,8 @@ struct LedgerExpiryTests {
         try ledger.apply(log.events([("a", "one", 1), ("a", "two", 2)]))
         try ledger.apply(log.directory(Self.order(policy)))
         let bytes: [UInt8] = Self.state(ledger)
-        var cursor: ByteCursor = ByteCursor(0..<bytes.count)
-        let swapped: Ledger = try Ledger(
+        var cursor = ByteCursor(0..<bytes.count)
+        let swapped = try Ledger(
             state: &cursor, bytes.span, seed: RevisionKey.Seed(7), archive: TestArchive())
         #expect(cursor.remaining == 0)
         return ([ledger, swapped], log)
@@ -40,7 +40,7 @@ struct LedgerExpiryTests {
         RecordEncoder.appendAdministration(
             action: "erase", subject: "s", details: Array("{}".utf8), application: "",
             writtenBy: "w", to: &body)
-        var erasure: Erasure = Erasure(
+        var erasure = Erasure(
             request: Identifier(high: 1, low: 2), author: TokenID(1),
             closedMark: ledger.mark(of: Self.id), uniqueID: Self.id, reason: "r")
         erasure.events = events.map { Sequence($0) }

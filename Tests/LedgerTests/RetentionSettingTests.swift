@@ -25,8 +25,8 @@ import Testing
     private func reloaded(_ ledger: Ledger) throws -> Ledger {
         var bytes: [UInt8] = []
         ledger.appendState(to: &bytes)
-        var cursor: ByteCursor = ByteCursor(0..<bytes.count)
-        let read: Ledger = try Ledger(
+        var cursor = ByteCursor(0..<bytes.count)
+        let read = try Ledger(
             state: &cursor, bytes.span, seed: RevisionKey.Seed(1), archive: TestArchive())
         #expect(cursor.remaining == 0)
         return read
@@ -64,7 +64,7 @@ import Testing
         for periods in cases {
             var bytes: [UInt8] = []
             Self.setting(periods).append(to: &bytes)
-            var cursor: ByteCursor = ByteCursor(0..<bytes.count)
+            var cursor = ByteCursor(0..<bytes.count)
             #expect(throws: ByteDefect.self) { _ = try RetentionSetting(&cursor, bytes.span) }
         }
     }

@@ -319,7 +319,7 @@ import Testing
         #expect(ledger.retention.open == nil, "nothing waits before its bound")
         let index: LogIndex = try control(boundedStep(ledger.retention.lastSeal), &ledger, &log)
         let later: LogIndex = try erase(&ledger, &log)
-        let hold: NamedID = NamedID(uniqueID: Array("y".utf8))
+        let hold = NamedID(uniqueID: Array("y".utf8))
         try ledger.apply(log.directory(Self.command(2, .addHold(hold, reason: "r"))))
         let open: OpenCompaction = try #require(ledger.retention.open)
         #expect(open.index == index && ledger.retention.erased(by: open).isEmpty)

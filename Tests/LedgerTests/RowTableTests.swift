@@ -13,11 +13,11 @@ import Testing
 
     /// Random inserts, updates and removals, enough to split and empty chunks.
     private func filled(seed: UInt64) -> (table: IndexedTable<Row>, rows: [Row]) {
-        var random: RandomSource = RandomSource(seed: seed)
+        var random = RandomSource(seed: seed)
         var table: IndexedTable<Row> = IndexedTable()
         var plain: [TokenID: Row] = [:]
         for _ in 0..<1_500 {
-            let row: Row = Row(
+            let row = Row(
                 id: TokenID(random.below(900)), groups: [random.below(4), random.below(4)])
             if plain[row.id] == nil {
                 table.insert(row)

@@ -5,7 +5,7 @@ import Testing
 
 struct TreeAnchorsTests {
     @Test func `an anchor only rises, and a full table drops the smallest`() throws {
-        var anchors: TreeAnchors = TreeAnchors()
+        var anchors = TreeAnchors()
         var bytes: [UInt8] = []
         anchors.appendSection(to: &bytes)
         #expect(bytes.isEmpty)
@@ -18,8 +18,8 @@ struct TreeAnchorsTests {
         #expect(anchors.sizes.count == TreeAnchors.limit)
         bytes = []
         anchors.appendSection(to: &bytes)
-        var read: TreeAnchors = TreeAnchors()
-        var cursor: ByteCursor = ByteCursor(0..<bytes.count)
+        var read = TreeAnchors()
+        var cursor = ByteCursor(0..<bytes.count)
         try read.readSection(&cursor, bytes.span)
         #expect(read == anchors && cursor.remaining == 0)
     }

@@ -12,7 +12,7 @@ import Testing
         bytes.append(littleEndian: UInt64(1))
         bytes.append(littleEndian: UInt32(1))
         for text in ["planox2", id, "s", "h", "", ""] { bytes.append(counted: text) }
-        var cursor: ByteCursor = ByteCursor(0..<bytes.count)
+        var cursor = ByteCursor(0..<bytes.count)
         return AlertWatch(
             endsAt: Timestamp(microseconds: Int64(end)),
             event: try AlertedEvent(&cursor, bytes.span), recipients: ["a@b.c"], rule: rule)
@@ -20,8 +20,8 @@ import Testing
 
     @Test(arguments: [LogRules.v3, .v4], 1...3 as ClosedRange<UInt64>)
     func `a table behaves as a sorted list`(version: LogRules, seed: UInt64) throws {
-        var random: RandomSource = RandomSource(seed: seed)
-        var table: WatchTable = WatchTable()
+        var random = RandomSource(seed: seed)
+        var table = WatchTable()
         var list: [AlertWatch] = []
         for step in 0..<800 {
             let id: String = "\(random.below(20))" + ["\u{FC}", "u\u{308}"][random.below(2)]
@@ -31,7 +31,7 @@ import Testing
                 table.removeAll(of: id, version)
                 list.removeAll(where: same)
             case 1:
-                let now: Timestamp = Timestamp(microseconds: Int64(step / 10))
+                let now = Timestamp(microseconds: Int64(step / 10))
                 let isOver: Bool = list.first.map { $0.endsAt <= now } ?? false
                 let expected: AlertWatch? = isOver ? list.removeFirst() : nil
                 let found: AlertWatch? = table.popFirst(endedBy: now)
@@ -57,7 +57,7 @@ import Testing
             guard areSpellings else { return "\(number)" }
             return (0..<12).map { number >> $0 & 1 == 0 ? "\u{FC}" : "u\u{308}" }.joined()
         }
-        var table: WatchTable = WatchTable(try ids.map { try watch($0, end: 2) })
+        var table = WatchTable(try ids.map { try watch($0, end: 2) })
         for id in ids.suffix(20) {
             let before: Int = table.visitCount
             let rules: [String] = table.rules(watching: id, .v4)
@@ -72,20 +72,20 @@ import Testing
 
     @Test func `an edit moves no more watches than the limit, and counts the others`() throws {
         let rule: String = "alert = no stop_time after 1 h -> slack:ops\n"
-        let before: MailRules = try MailRules(rule)
-        let after: MailRules = try MailRules(
+        let before = try MailRules(rule)
+        let after = try MailRules(
             ["2", "2", "3"].map { rule.replacing("1", with: $0) }.joined())
         let old: [AlertWatch] = try ["a", "b", "c"].map {
             try watch($0, rule: before.alerts[0].text, end: 1)
         }
         var (table, reportedTable): (WatchTable, WatchTable) = (WatchTable(old), WatchTable(old))
-        let transfer: WatchTransfer = WatchTransfer(
+        let transfer = WatchTransfer(
             &table, from: before, to: after, limit: 3, reportsLimit: false)
         #expect(table.sorted().map(\.event.uniqueID) == ["a", "b", "a"])
         #expect(
             transfer.losses == [.watchesDropped(rule: "alert 1 of the previous rules", count: 1)])
 
-        let reported: WatchTransfer = WatchTransfer(
+        let reported = WatchTransfer(
             &reportedTable, from: before, to: after, limit: 3, reportsLimit: true)
         #expect(reportedTable == table && reported.losses.count == 1)
         guard case .notWatched(_, _, let reason)? = reported.losses.first else {
@@ -96,8 +96,8 @@ import Testing
     }
 
     @Test func `erased stops leave no trace, however many there were`() throws {
-        var stops: RecentStops = RecentStops()
-        var expected: RecentStops = RecentStops()
+        var stops = RecentStops()
+        var expected = RecentStops()
         for number in 0..<Int64(4 * AlertLimits.stops + 10) {
             let (id, time): (UInt64, Timestamp) = (
                 UInt64(number / 2), Timestamp(microseconds: number)

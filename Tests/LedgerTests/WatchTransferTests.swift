@@ -61,7 +61,7 @@ import Testing
                     .notWatched(rule: event.rule, sequence: event.sequence, reason: reason))
                 return false
             }
-            let shift: Int64 = Int64((rule.delay ?? 0) - (old.delay ?? 0))
+            let shift = Int64((rule.delay ?? 0) - (old.delay ?? 0))
             watches.append(
                 AlertWatch(
                     endsAt: Timestamp(microseconds: watch.endsAt.microseconds + shift),
@@ -87,7 +87,7 @@ import Testing
         for text in ["planox2", id, "s\(sequence % 3)", "h\(sequence % 2)", "", ""] {
             bytes.append(counted: text)
         }
-        var cursor: ByteCursor = ByteCursor(0..<bytes.count)
+        var cursor = ByteCursor(0..<bytes.count)
         return AlertWatch(
             endsAt: Timestamp(microseconds: Int64(second * 1_000_000 + (rule.delay ?? 0))),
             event: try AlertedEvent(&cursor, bytes.span), recipients: rule.recipients,
@@ -128,7 +128,7 @@ import Testing
     @Test(arguments: [false, true], 1...4 as ClosedRange<UInt64>)
     func `edits give the bytes and reports of a plain list`(reportsLimit: Bool, seed: UInt64) throws
     {
-        var random: RandomSource = RandomSource(seed: seed)
+        var random = RandomSource(seed: seed)
         var (table, rules): (WatchTable, MailRules) = (WatchTable(), MailRules.none)
         for round in 0..<60 {
             for number in 0..<6 {
@@ -143,9 +143,9 @@ import Testing
             }
             let edited: MailRules = try drawRules(after: rules, &random)
             let limit: Int = 5 + random.below(40)
-            let expected: ListTransfer = ListTransfer(
+            let expected = ListTransfer(
                 table.sorted(), from: rules, to: edited, limit: limit, reportsLimit: reportsLimit)
-            let transfer: WatchTransfer = WatchTransfer(
+            let transfer = WatchTransfer(
                 &table, from: rules, to: edited, limit: limit, reportsLimit: reportsLimit)
             rules = edited
             try #require(transfer.losses == expected.losses)
@@ -168,18 +168,18 @@ import Testing
             hours.map { "alert = \(condition)no stop_time after \($0) h -> slack:ops\n" }.joined()
         }
         let runCount: Int = 500
-        let before: MailRules = try MailRules(rules("", hours: 1...10))
-        let after: MailRules = try MailRules(
+        let before = try MailRules(rules("", hours: 1...10))
+        let after = try MailRules(
             rules("host_name contains \"h\" and ", hours: 11...19) + rules("", hours: 20...20)
                 + rules("host_name is \"other\" and ", hours: 1...2))
-        var table: WatchTable = WatchTable()
+        var table = WatchTable()
         for run in 0..<runCount {
             for rule in before.alerts {
                 table.insert(try watch(run: "\(run)", sequence: run, rule: rule, second: run))
             }
         }
         let visits: Int = table.visitCount
-        let transfer: WatchTransfer = WatchTransfer(
+        let transfer = WatchTransfer(
             &table, from: before, to: after, limit: 10 * runCount, reportsLimit: true)
         #expect(transfer.losses.isEmpty && table.count == 10 * runCount)
         #expect(table.visitCount - visits <= 3 * runCount)
@@ -191,7 +191,7 @@ import Testing
         let rules: [AlertRule] = try MailRules(
             ["1 s", "1 d"].map { "alert = no stop_time after \($0) -> slack:ops\n" }.joined()
         ).alerts
-        var table: WatchTable = WatchTable([
+        var table = WatchTable([
             try watch(run: "a", sequence: 0, rule: rules[1], second: 0)
         ])
         for sequence in 1...20 {

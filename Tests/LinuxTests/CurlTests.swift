@@ -3,7 +3,7 @@ import Testing
 @testable import Linux
 
 struct CurlTests {
-    private static let timeouts: CurlTimeouts = CurlTimeouts(
+    private static let timeouts: CurlTimeouts = .init(
         sendNanoseconds: 60_000_000_000, responseNanoseconds: 60_000_000_000)
 
     @Test func `each option has the number that the library gives its name`() throws {
@@ -36,10 +36,10 @@ struct CurlTests {
     func `a header that would change the request is refused before any connection`(
         header: String
     ) throws {
-        let route: CurlRoute = CurlRoute(
+        let route = CurlRoute(
             scheme: "http", host: "127.0.0.1", port: 0,
             addresses: [try SocketAddress("127.0.0.1:0")])
-        let post: CurlPost = CurlPost(target: "/", headers: [header], body: [], responseLimit: 0)
+        let post = CurlPost(target: "/", headers: [header], body: [], responseLimit: 0)
         let error: CurlError? = #expect(throws: CurlError.self) {
             try CurlSession().post(post, on: route, timeouts: Self.timeouts) { true }
         }
@@ -47,12 +47,12 @@ struct CurlTests {
     }
 
     @Test func `it connects to the route's address whatever the URL says, and then asks`() throws {
-        let listener: ListeningSocket = try ListeningSocket(SocketAddress("127.0.0.1:0"))
-        let address: SocketAddress = try SocketAddress("127.0.0.1:\(listener.localPort())")
+        let listener = try ListeningSocket(SocketAddress("127.0.0.1:0"))
+        let address = try SocketAddress("127.0.0.1:\(listener.localPort())")
         // Nothing listens at this host.
-        let route: CurlRoute = CurlRoute(
+        let route = CurlRoute(
             scheme: "http", host: "127.0.0.9", port: try listener.localPort(), addresses: [address])
-        let post: CurlPost = CurlPost(target: "/", headers: [], body: [1], responseLimit: 0)
+        let post = CurlPost(target: "/", headers: [], body: [1], responseLimit: 0)
         let error: CurlError? = #expect(throws: CurlError.self) {
             try CurlSession().post(post, on: route, timeouts: Self.timeouts) { false }
         }

@@ -3,7 +3,7 @@ import Testing
 
 @Suite struct TerminalEscaperTests {
     private func escaped(_ pieces: [ArraySlice<UInt8>]) -> [UInt8] {
-        var escaper: TerminalEscaper = TerminalEscaper()
+        var escaper = TerminalEscaper()
         return pieces.flatMap { escaper.escape($0) }
     }
 

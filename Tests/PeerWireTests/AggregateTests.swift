@@ -1,6 +1,7 @@
 import Bytes
 import Records
 import Testing
+import Times
 
 @testable import PeerWire
 
@@ -24,7 +25,7 @@ import Testing
     }
 
     private static func grouping(_ seed: UInt64) -> Grouping {
-        var grouping: Grouping = Grouping()
+        var grouping = Grouping()
         grouping.attributes = Array([.hostName, .scriptName].prefix(Int(seed % 3)))
         if seed % 4 > 0, let zone = TimeZones.utc["UTC"] {
             grouping.buckets = TimeBuckets(seed % 4 == 1 ? .hour : .month, in: zone)
@@ -45,7 +46,7 @@ import Testing
                 random.below(4) == 0
                 ? durations[random.below(durations.count)]
                 : random.next() >> (24 + random.below(UInt64(40)))
-            let run: CountedRun = CountedRun(
+            let run = CountedRun(
                 sequence: Sequence(UInt64(number)), startedAt: Timestamp(microseconds: start),
                 duration: duration, isFailed: random.below(5) == 0)
             return (run, ["h\(random.below(2))", "s\(random.below(1 + random.below(30)))"])
@@ -53,7 +54,7 @@ import Testing
     }
 
     private static func encoded(_ events: ArraySlice<Event>, _ grouping: Grouping) -> [UInt8] {
-        var aggregate: Aggregate = Aggregate(grouping)
+        var aggregate = Aggregate(grouping)
         var groups: [Int] = []
         for event in events {
             for attribute in grouping.attributes.indices {
@@ -71,7 +72,7 @@ import Testing
     private static func merged(_ parts: [ArraySlice<Event>], _ grouping: Grouping) throws
         -> Aggregate
     {
-        var aggregate: Aggregate = Aggregate(grouping)
+        var aggregate = Aggregate(grouping)
         for part in parts {
             let bytes: [UInt8] = encoded(part, grouping)
             try aggregate.merge(bytes.span)
@@ -87,7 +88,7 @@ import Testing
         }
         for values in aggregate.values {
             for index in 0..<values.count {
-                let name: String = String(decoding: values.value(at: index), as: UTF8.self)
+                let name = String(decoding: values.value(at: index), as: UTF8.self)
                 let group: Int = values.group(at: index)
                 figures[name] = Figures(aggregate.table, group)
                 for (key, cell) in aggregate.cells(of: [group])[group] ?? [:] {
@@ -137,7 +138,7 @@ import Testing
 
     @Test(arguments: UInt64(0)..<12)
     func `the figures are those of a list, wherever the log is cut`(_ seed: UInt64) throws {
-        var random: RandomSource = RandomSource(seed: seed)
+        var random = RandomSource(seed: seed)
         let grouping: Grouping = Self.grouping(seed)
         let events: [Event] = Self.events(2_500, &random)
         let cuts: [Int] = [0] + (0..<3).map { _ in random.below(2_500) }.sorted() + [2_500]
@@ -153,7 +154,7 @@ import Testing
     @Test(arguments: [0, 1, 503, 504, 505], [0, 1, 504, 505])
     func `histograms merge at the limit of a list`(_ first: Int, _ second: Int) throws {
         let events: [Event] = (0...first + second).map {
-            let run: CountedRun = CountedRun(
+            let run = CountedRun(
                 sequence: Sequence(UInt64($0)), startedAt: .absent,
                 duration: UInt64($0 * 7_919 % 1_013) * 1_000, isFailed: false)
             return (run, [])
@@ -176,12 +177,12 @@ import Testing
 
     @Test(arguments: UInt64(0)..<12)
     func `damaged bytes are a defect or other figures, never a trap`(_ seed: UInt64) throws {
-        var random: RandomSource = RandomSource(seed: seed)
+        var random = RandomSource(seed: seed)
         let grouping: Grouping = Self.grouping(seed)
         let events: [Event] = Self.events(seed % 3 == 0 ? 700 : 20, &random)
         let whole: [UInt8] = Self.encoded(events[...], grouping)
         for _ in 0..<30 {
-            var aggregate: Aggregate = Aggregate(grouping)
+            var aggregate = Aggregate(grouping)
             let cut: [UInt8] = Array(whole.prefix(random.below(whole.count)))
             #expect(throws: ByteDefect.self) { try aggregate.merge(cut.span) }
             var bytes: [UInt8] = whole
@@ -194,7 +195,7 @@ import Testing
 
     @Test func `values beyond the limit count in the total, and each takes little memory`() throws {
         let events: [Event] = (0..<EventSums.valueLimit + 2).map {
-            let run: CountedRun = CountedRun(
+            let run = CountedRun(
                 sequence: Sequence(UInt64($0)), startedAt: .absent, duration: 5, isFailed: false)
             return (run, ["h\($0 % (EventSums.valueLimit + 1))"])
         }
@@ -208,13 +209,13 @@ import Testing
 
     @Test(arguments: UInt64(0)..<12)
     func `a request carries its grouping`(_ seed: UInt64) throws {
-        var request: SliceRequest = SliceRequest(
+        var request = SliceRequest(
             from: .zero, until: nil, form: .aggregate, byteLimit: 1, filter: EventFilter())
         request.grouping = Self.grouping(seed)
         var bytes: [UInt8] = []
         request.append(to: &bytes)
-        var cursor: ByteCursor = ByteCursor(0..<bytes.count)
-        let read: SliceRequest = try SliceRequest(&cursor, bytes.span)
+        var cursor = ByteCursor(0..<bytes.count)
+        let read = try SliceRequest(&cursor, bytes.span)
         #expect(read == request)
         #expect(request.form.spoken == .v6)
     }

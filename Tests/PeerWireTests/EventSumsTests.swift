@@ -44,11 +44,11 @@ import Testing
         let whole: EventSums = try Self.sums(Self.events(200, &random))
         var bytes: [UInt8] = []
         whole.append(to: &bytes)
-        let read: EventSums = try EventSums(bytes.span)
+        let read = try EventSums(bytes.span)
         #expect(read == whole)
-        var grouping: Grouping = Grouping()
+        var grouping = Grouping()
         grouping.attributes = [.hostName]
-        var aggregate: Aggregate = Aggregate(grouping)
+        var aggregate = Aggregate(grouping)
         let isMerged: Bool = aggregate.merge(read)
         #expect(isMerged && aggregate.total()[0].microseconds == whole.total.microseconds)
         let hosts: ValueGroups = aggregate.values[0]

@@ -7,7 +7,7 @@ import Testing
 @Suite struct ExpiryStatusTests {
     @Test(arguments: [PeerVersion.v5, .v6])
     func `older gateways see an expiry as a compaction by age`(version: PeerVersion) throws {
-        var status: NodeStatus = NodeStatus(node: NodeID(1))
+        var status = NodeStatus(node: NodeID(1))
         status.storage.compaction.run = CompactionStatus.Run(
             index: LogIndex(4), policy: .expire, outcome: .completed,
             startedAt: Timestamp(microseconds: 5), segments: 2, done: 2)

@@ -5,10 +5,10 @@ import Testing
 
 @Suite struct LeaseFramesTests {
     private static func request(_ random: inout RandomSource) -> LeaseRequest {
-        let generation: RowGeneration = RowGeneration(
+        let generation = RowGeneration(
             createdAt: Timestamp(microseconds: Int64(truncatingIfNeeded: random.next())),
             round: UInt32(truncatingIfNeeded: random.next()))
-        let change: LeaseChange = LeaseChange(
+        let change = LeaseChange(
             subject: random.next() % 3 == 0 ? .mail : .subscription(SubscriptionID(random.next())),
             generation: generation, holder: Identifier(high: random.next(), low: random.next()),
             action: random.next() % 2 == 0 ? .hold : .release,
@@ -17,7 +17,7 @@ import Testing
     }
 
     @Test func `an entry of leases has its golden bytes`() throws {
-        let change: LeaseChange = LeaseChange(
+        let change = LeaseChange(
             subject: .subscription(SubscriptionID(3)),
             generation: RowGeneration(createdAt: Timestamp(microseconds: 4), round: 5),
             holder: Identifier(high: 6, low: 7), action: .release, position: Sequence(8))
@@ -31,13 +31,13 @@ import Testing
         }
         var written: [UInt8] = []
         command.append(to: &written)
-        var cursor: ByteCursor = ByteCursor(0..<golden.count)
-        let read: DirectoryCommand.Change = try DirectoryCommand.Change(&cursor, golden.span)
+        var cursor = ByteCursor(0..<golden.count)
+        let read = try DirectoryCommand.Change(&cursor, golden.span)
         #expect(written == golden && read == command)
     }
 
     @Test func `frames are read as written, and damaged ones are refused or read exactly`() throws {
-        var random: RandomSource = RandomSource(seed: 32)
+        var random = RandomSource(seed: 32)
         for _ in 0..<2_000 {
             let requests: [LeaseRequest] = (0...random.next() % 4).map { _ in Self.request(&random)
             }

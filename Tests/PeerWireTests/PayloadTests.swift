@@ -125,11 +125,11 @@ import Testing
     }
 
     @Test func `the options of an export read back, and no part of them does`() throws {
-        var request: SliceRequest = SliceRequest(
+        var request = SliceRequest(
             from: Sequence(2), until: nil, form: .export, byteLimit: 8, filter: EventFilter())
         (request.export.includesRemoved, request.export.listsRevisions) = (true, false)
         (request.export.rowsFrom, request.export.revisionsFrom) = (Sequence(3), Sequence(4))
-        let query: Query = Query(id: 1, consistency: .stale, subject: .slice(request))
+        let query = Query(id: 1, consistency: .stale, subject: .slice(request))
         let payload: [UInt8] = Sample.written { query.append(to: &$0) }
         #expect(try Query(0..<payload.count, payload.span) == query)
         for length in 0..<payload.count {

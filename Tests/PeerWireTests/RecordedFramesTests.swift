@@ -7,7 +7,7 @@ import Testing
 
 @testable import PeerWire
 
-/// What earlier releases said to each other (`Tests/cluster/record.py`): read, and said again.
+/// What earlier releases said to each other (`tools/record-release`): read, and said again.
 struct RecordedFramesTests {
     struct Recorded {
         let kind: FrameKind
@@ -45,9 +45,12 @@ struct RecordedFramesTests {
         // Version 5 added these two, but sends them only for a directory longer than a frame and
         // for a log that differs from the majority's. The recorder causes neither.
         var absent: Set<FrameKind> = [.directoryPart, .sealRequest]
-        if version < .v5 { absent.insert(.subscriptionUses) }
+        // From rules 4 on, lease requests replace the uses of subscriptions.
+        if version != .v5 { absent.insert(.subscriptionUses) }
         if version < .v6 { absent.formUnion([.probe, .fitnessReport, .gatewayPresence]) }
         if version < .v6 { absent.insert(.leaseRequests) }
+        // The recorder crashes no node.
+        absent.insert(.readCrashed)
         let last = version <= .v5 ? FrameKind.directoryPart.rawValue : .max
         let known = Set((0...last).compactMap { FrameKind(rawValue: $0) }).subtracting(absent)
         #expect(kinds == known)
@@ -75,8 +78,9 @@ struct RecordedFramesTests {
             let read = try NodeHealth(&cursor, bytes)
             // Version 3 had no clock: one is not written for it.
             let clock = read.clock ?? Timestamp(microseconds: 7)
-            let health = NodeHealth(
+            var health = NodeHealth(
                 disk: read.disk, clock: clock, tree: read.tree, agreed: read.agreed)
+            (health.archive, health.report, health.keyID) = (read.archive, read.report, read.keyID)
             return Sample.written { health.append(to: &$0, speaking: version) }
         case .status:
             let read = try NodeStatus(range, bytes)
@@ -95,7 +99,30 @@ struct RecordedFramesTests {
         case .directoryChange:
             let read = try AppliedChange(range, bytes)
             return Sample.written { read.append(to: &$0) }
-        default: return try exchanged(kind, payload)
+        default: return try addedInVersion6(kind, payload) ?? exchanged(kind, payload)
+        }
+    }
+
+    /// nil for a kind that older versions have too.
+    private static func addedInVersion6(_ kind: FrameKind, _ payload: [UInt8]) throws -> [UInt8]? {
+        let (range, bytes) = (0..<payload.count, payload.span)
+        switch kind {
+        case .probe:
+            let read = try Probe(range, bytes)
+            return Sample.written { read.append(to: &$0) }
+        case .fitnessReport:
+            let read = try FitnessReport(range, bytes)
+            return Sample.written { read.append(to: &$0) }
+        case .gatewayPresence:
+            let read = try GatewayPresence(range, bytes)
+            return Sample.written { read.append(to: &$0) }
+        case .leaseRequests:
+            let read = try LeaseFrames.requests(range, bytes)
+            return Sample.written { LeaseFrames.append(read[...], to: &$0) }
+        case .leaseGrants:
+            let read = try LeaseFrames.grants(range, bytes)
+            return Sample.written { LeaseFrames.append(read, to: &$0) }
+        default: return nil
         }
     }
 

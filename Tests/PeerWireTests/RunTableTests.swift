@@ -21,7 +21,7 @@ struct RunTableTests {
     private static func encode(_ runs: [([UInt8], CountedRun)], _ selection: RunSelection)
         -> [UInt8]
     {
-        var table: RunTable = RunTable(selection)
+        var table = RunTable(selection)
         for (name, run) in runs {
             let series: [Int32] = [table.index(ofSeries: name.span)]
             let batch: [CountedRun] = [run]
@@ -45,7 +45,7 @@ struct RunTableTests {
     }
 
     @Test func `runs since a time are listed by series, and earlier ones are counted`() throws {
-        var selection: RunSelection = RunSelection()
+        var selection = RunSelection()
         selection.since = Timestamp(microseconds: 10)
         let list: [RunSeries] = try Self.list(selection)
         #expect(list.map(\.script.scriptName) == [[0x61], [0x62], [0x61]])
@@ -56,7 +56,7 @@ struct RunTableTests {
     }
 
     @Test func `periods leave out other series and later runs`() throws {
-        var selection: RunSelection = RunSelection()
+        var selection = RunSelection()
         selection.seed = 7
         let keys: [RevisionKey] = try Self.list(selection).map(\.key)
         selection.periods = [
@@ -95,15 +95,15 @@ struct RunTableTests {
     }
 
     @Test func `a request carries its selection, and a reversed period is a defect`() throws {
-        var request: SliceRequest = SliceRequest(
+        var request = SliceRequest(
             from: .zero, until: nil, form: .runs, byteLimit: 1, filter: EventFilter())
         (request.runs.seed, request.runs.since) = (5, Timestamp(microseconds: -3))
         let starts: Range<Timestamp> = Timestamp.absent..<Timestamp(microseconds: 4)
         request.runs.periods = [.init(series: RevisionKey(high: 1, low: 2), starts: starts)]
         var bytes: [UInt8] = []
         request.append(to: &bytes)
-        var cursor: ByteCursor = ByteCursor(0..<bytes.count)
-        let read: SliceRequest = try SliceRequest(&cursor, bytes.span)
+        var cursor = ByteCursor(0..<bytes.count)
+        let read = try SliceRequest(&cursor, bytes.span)
         #expect(read == request && request.form.spoken == .v6)
 
         bytes = []

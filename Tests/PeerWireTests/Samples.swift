@@ -75,7 +75,7 @@ struct Sample: Sendable {
         status.connectivity?.isChangingMembers = true
         status.connectivity?.transferStalledMilliseconds = 19
         status.watches = WatchUsage(runs: 20, watches: 21, watchLimit: 22)
-        var space: SpaceUsage = SpaceUsage()
+        var space = SpaceUsage()
         (space.segmentBytes, space.indexBytes, space.treeBytes, space.otherBytes) = (23, 24, 25, 26)
         (space.preallocatedBytes, space.fileCount, space.growthSeconds) = (27, 28, 29)
         status.space = space
@@ -151,7 +151,7 @@ struct Sample: Sendable {
             id: TokenID(7), kind: .application, application: "planox2", name: "n",
             permissions: ["*", "events/*"], secretDigest: [UInt8](repeating: 3, count: 32),
             createdAt: .absent)
-        let batch: ErasureBatch = ErasureBatch(uniqueIDs: [[1], [2, 3]], reason: "r")
+        let batch = ErasureBatch(uniqueIDs: [[1], [2, 3]], reason: "r")
         return [.createToken(row), .revokeToken(TokenID(9)), .eraseBatch(batch)].map {
             CommandRequest(
                 id: 5, record: record,
@@ -360,7 +360,7 @@ struct Sample: Sendable {
                 since: Timestamp(microseconds: 9))
         ], hasMore: true)
 
-    static let caseHold: CaseHoldRow = CaseHoldRow(
+    static let caseHold: CaseHoldRow = .init(
         CaseHold(
             name: Array("é".utf8),
             scope: HoldScope(

@@ -15,7 +15,7 @@ import Testing
     }
 
     private func drawFilter(_ random: inout RandomSource) -> EventFilter {
-        var filter: EventFilter = EventFilter()
+        var filter = EventFilter()
         if random.below(4) == 0 { filter.hostName = text(&random, pieces: 1) }
         if random.below(4) == 0 {
             let isExcluded: Bool = random.below(2) == 0
@@ -25,14 +25,14 @@ import Testing
         }
         if random.below(3) > 0 {
             let count: Int = 1 + random.below(3)
-            let term: String = String(decoding: text(&random, pieces: count), as: UTF8.self)
+            let term = String(decoding: text(&random, pieces: count), as: UTF8.self)
             filter.search = TextCondition(term: term, in: .all)
         }
         return filter
     }
 
     private func drawRecord(_ random: inout RandomSource) -> [UInt8] {
-        var parameters: EventParameters = EventParameters()
+        var parameters = EventParameters()
         var values: [UInt8] = []
         func take(_ count: Int) -> Range<Int> {
             let start: Int = values.count
@@ -52,8 +52,8 @@ import Testing
 
     @Test(arguments: 0..<4 as Range<UInt64>)
     func `every filter that accepts a record is a candidate, once`(seed: UInt64) throws {
-        var random: RandomSource = RandomSource(seed: seed)
-        var index: FilterIndex = FilterIndex()
+        var random = RandomSource(seed: seed)
+        var index = FilterIndex()
         var filters: [Int: EventFilter] = [:]
         var acceptedCount: Int = 0
         for id in 0..<150 {
@@ -63,7 +63,7 @@ import Testing
             let removed: Int = random.below(300)
             if filters.removeValue(forKey: removed) != nil { index.remove(id: removed) }
             let stored: [UInt8] = drawRecord(&random)
-            let record: RecordView = try RecordView(decoding: stored.span, at: 0, end: stored.count)
+            let record = try RecordView(decoding: stored.span, at: 0, end: stored.count)
             let candidates: [Int] = index.candidates(for: record, in: stored.span)
             let accepting: Set<Int> = Set(
                 filters.filter {

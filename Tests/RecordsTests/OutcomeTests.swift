@@ -2,8 +2,8 @@ import Bytes
 import Records
 import Testing
 
-/// The four rules of docs/reference/outcome.md. `Tests/cluster/outcomes.py` compares drawn notes with a
-/// second implementation.
+/// The four rules of docs/reference/outcome.md. `Tests/cluster/reading/test_outcomes.py` compares
+/// drawn notes with a second implementation.
 @Suite struct OutcomeTests {
     private func decide(_ notes: String, hasStopTime: Bool = true) -> OutcomeDecision {
         let bytes: [UInt8] = Array(notes.utf8)
@@ -71,7 +71,7 @@ import Testing
     }
 
     @Test func `length and depth change nothing`() {
-        let long: String = String(repeating: "x", count: 20_000)
+        let long = String(repeating: "x", count: 20_000)
         let deep: String =
             String(repeating: "[", count: 10_000) + String(repeating: "]", count: 10_000)
         #expect(decide("[\(deep),\"\(long) error\"]") == .init(.failed, by: .text, note: 1))
@@ -80,7 +80,7 @@ import Testing
 
     @Test func `bytes that are no JSON end the scan, and name no note beyond them`() {
         let whole: [UInt8] = Array(#"[{"error":"\u0030","ok":[1]},"é\ud83d\ude00 エラー:0 \\"]"#.utf8)
-        var random: RandomSource = RandomSource(seed: 1)
+        var random = RandomSource(seed: 1)
         for _ in 0..<5_000 {
             var bytes: [UInt8] = Array(whole.prefix(1 + random.below(whole.count)))
             bytes[random.below(bytes.count)] = UInt8(truncatingIfNeeded: random.next())

@@ -42,21 +42,21 @@ import Testing
 
     @Test(arguments: [nil, 200] as [Int?])
     func `a row in which every byte is escaped has room`(noteBytes: Int?) throws {
-        let controls: String = String(repeating: "\u{1}", count: 255)
-        var event: TestEvent = TestEvent()
+        let controls = String(repeating: "\u{1}", count: 255)
+        var event = TestEvent()
         (event.uniqueID, event.scriptName, event.hostName) = (controls, controls, controls)
         (event.fileName, event.updatedIn) = (controls, controls)
         event.stopTime = "11/24/2026 03:11:26 PM"
         event.notes = "[" + String(repeating: "\n", count: 300) + "\"error\"]"
         let bytes: [UInt8] = try event.record()
-        let record: RecordView = try RecordView(decoding: bytes.span, at: 0, end: bytes.count)
-        var leaf: Leaf = Leaf(hash: SHA256())
+        let record = try RecordView(decoding: bytes.span, at: 0, end: bytes.count)
+        var leaf = Leaf(hash: SHA256())
         var row: [UInt8] = []
         EventRow.append(
             record, in: bytes.span, sequence: Sequence(1 << 62),
             recordedAt: Timestamp(microseconds: 0), leaf: &leaf, noteBytes: noteBytes,
             includesOutcome: true, to: &row)
-        var document: JSONDocument = JSONDocument()
+        var document = JSONDocument()
         let whole: [UInt8] = row
         try document.parse(whole.span)
         let name: Int? = document.member("script_name", of: document.root, in: whole.span)

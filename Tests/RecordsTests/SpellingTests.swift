@@ -8,4 +8,10 @@ import Testing
     func `distance counts edits and swaps`(left: String, right: String, count: Int) {
         #expect(Spelling.distance(Array(left), Array(right)) == count)
     }
+
+    @Test func `the nearest word may be a third longer or shorter`() {
+        #expect(Spelling.nearest(to: "export", among: ["ex", "expo"]) == "expo")
+        #expect(Spelling.nearest(to: "export", among: ["exporters", "exporter"]) == "exporter")
+        #expect(Spelling.nearest(to: String(repeating: "9", count: 70_000), among: ["9"]) == nil)
+    }
 }

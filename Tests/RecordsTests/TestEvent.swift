@@ -4,6 +4,7 @@ import JSON
 import Testing
 
 @testable import Records
+@testable import Times
 
 /// An event as a test writes it down, and its stored record.
 struct TestEvent: Equatable {

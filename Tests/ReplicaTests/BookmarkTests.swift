@@ -60,11 +60,11 @@ private final class CountingSource: EntrySource {
 private struct BookmarkedNode {
     var node: ScriptedNode
     let source: CountingSource
-    let bookmarks: Bookmarks = Bookmarks()
+    let bookmarks: Bookmarks = .init()
 
     /// Events are called `e0`, `e1` and so on.
     init(entries: Int, of count: Int, segmentBytes: Int) throws {
-        var node: ScriptedNode = try ScriptedNode(members: 1, segmentBytes: segmentBytes)
+        var node = try ScriptedNode(members: 1, segmentBytes: segmentBytes)
         try node.lead()
         for entry in 0..<entries {
             let numbers: Range<Int> = (entry * count)..<((entry + 1) * count)
@@ -83,7 +83,7 @@ private struct BookmarkedNode {
 
     @discardableResult
     mutating func read(from: Sequence, byteLimit: Int) throws -> Slice {
-        let request: SliceRequest = SliceRequest(
+        let request = SliceRequest(
             from: from, until: nil, form: .rows, byteLimit: UInt32(byteLimit),
             filter: EventFilter())
         node.query(1, .slice(request))
@@ -96,7 +96,7 @@ private struct BookmarkedNode {
         _ = job.run(plain, leaf: &node.leaf, into: &expected)
         try #require(!bytes.isEmpty && bytes == expected)
         var rows: Range<Int> = 0..<0
-        let head: RowsHead = try RowsHead(
+        let head = try RowsHead(
             Frame.headerByteCount..<bytes.count, bytes.span, rows: &rows)
         return try Slice(head: head, rows, bytes.span)
     }
@@ -104,7 +104,7 @@ private struct BookmarkedNode {
 
 @Suite struct BookmarkTests {
     @Test func `a replay in small slices reads each entry once`() throws {
-        var node: BookmarkedNode = try BookmarkedNode(entries: 20, of: 10, segmentBytes: 8_192)
+        var node = try BookmarkedNode(entries: 20, of: 10, segmentBytes: 8_192)
         try #require(node.archiveEnd >= Sequence(50))
         var next: Sequence = .zero
         var sliceCount: Int = 0
@@ -119,20 +119,20 @@ private struct BookmarkedNode {
     }
 
     @Test func `an event that is erased between two slices is hidden in the kept entry`() throws {
-        var node: BookmarkedNode = try BookmarkedNode(entries: 20, of: 10, segmentBytes: 8_192)
+        var node = try BookmarkedNode(entries: 20, of: 10, segmentBytes: 8_192)
         let next: Sequence = try node.read(from: .zero, byteLimit: 1).head.next
         try #require(node.bookmarks.heldBytes > 0)
         node.node.command(1, .erase(uniqueID: Array("e5".utf8), reason: "asked for"))
         node.node.turn()
         try node.node.write()
         let rows: [UInt8] = try node.read(from: next, byteLimit: 10_000).rows
-        let text: String = String(decoding: rows, as: UTF8.self)
+        let text = String(decoding: rows, as: UTF8.self)
         #expect(text.contains("\"erased\":true") && text.contains("\"e6\""))
         #expect(!text.contains("\"e5\""))
     }
 
     @Test func `abandoned replays leave only a few entries`() throws {
-        var node: BookmarkedNode = try BookmarkedNode(entries: 20, of: 10, segmentBytes: 8_192)
+        var node = try BookmarkedNode(entries: 20, of: 10, segmentBytes: 8_192)
         try node.read(from: .zero, byteLimit: 1)
         let entryBytes: Int = node.bookmarks.heldBytes
         try #require(entryBytes > 0)
@@ -146,7 +146,7 @@ private struct BookmarkedNode {
     func `a large slice is read ahead, and a failure there changes no response`(
         isFailing: Bool
     ) throws {
-        var node: BookmarkedNode = try BookmarkedNode(entries: 60, of: 100, segmentBytes: 512 << 10)
+        var node = try BookmarkedNode(entries: 60, of: 100, segmentBytes: 512 << 10)
         try #require(node.archiveEnd > .zero)
         let limit: Int = Bookmarks.largeSliceBytes
         let next: Sequence = try node.read(from: .zero, byteLimit: limit).head.next

@@ -15,7 +15,7 @@ struct CaseHoldTests {
         uniqueID: Array("a".utf8), reason: "r")
 
     private func leader(rules: LogRules = .newest) throws -> ScriptedNode {
-        var node: ScriptedNode = try ScriptedNode(members: 1, rules: rules)
+        var node = try ScriptedNode(members: 1, rules: rules)
         try node.lead()
         return node
     }
@@ -168,7 +168,7 @@ struct CaseHoldTests {
         var node: ScriptedNode = try leader()
         try post([.init(note: 1), .init(note: 2)], on: &node)
         try beginStep(.latest, on: &node)
-        let hold: CaseHold = CaseHold(name: Self.name, scope: HoldScope(), reason: "r")
+        let hold = CaseHold(name: Self.name, scope: HoldScope(), reason: "r")
         #expect(try outcome(of: .addCaseHold(hold), on: &node) == .done(.held))
         #expect(node.replica.ledger.retention.lastResult?.outcome == .completed)
         #expect(removedCount(node) == 0)

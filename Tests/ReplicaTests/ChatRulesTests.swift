@@ -17,10 +17,10 @@ import Testing
 
     @Test(arguments: [LogRules.v3, .v4])
     func `chat targets and upgraded alerts enter only a log with rules 4`(rules: LogRules) throws {
-        var node: ScriptedNode = try ScriptedNode(members: 1, rules: rules)
+        var node = try ScriptedNode(members: 1, rules: rules)
         try node.lead()
         try commit(&node)
-        let sink: SubscriptionRow = SubscriptionRow(
+        let sink = SubscriptionRow(
             name: "ops", application: Sink.application, reach: .all, filters: [], term: "",
             maker: "m", position: .zero, sink: Sink(.slack, address: ""))
         let changes: [DirectoryChange] = [

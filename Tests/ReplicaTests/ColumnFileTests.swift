@@ -17,12 +17,12 @@ struct ColumnFileTests {
     }
 
     @Test func `every flipped bit and every cut of a file is noticed`() throws {
-        var node: ColumnNode = try ColumnNode(seed: 1, ColumnSettings())
+        var node = try ColumnNode(seed: 1, ColumnSettings())
         while node.archive.segments.count < 2 { try node.post(entries: 1) }
         let (archive, disk): (Manifest, SimulatedDisk) = (node.archive, SimulatedDisk())
         let segment: SegmentDescriptor = archive.segments[1]
         let original: [UInt8] = try #require(node.node.disk.contents(of: segment.columns))
-        let cache: SectionCache = SectionCache(disk: disk, byteLimit: 0)
+        let cache = SectionCache(disk: disk, byteLimit: 0)
         disk.replace(segment.columns, with: original)
         let sections: [Section] = try #require(
             ColumnDirectory.load(segment, of: archive, from: disk)
@@ -51,7 +51,7 @@ struct ColumnFileTests {
     @Test func `missing, damaged, cut and misplaced files change no answer, and are rebuilt`()
         throws
     {
-        var node: ColumnNode = try ColumnNode(seed: 2)
+        var node = try ColumnNode(seed: 2)
         while node.files.count < 6 { try node.post(entries: 1) }
         let (files, disk): ([String], SimulatedDisk) = (node.files, node.node.disk)
         let originals: [[UInt8]] = files.compactMap(disk.contents(of:))
@@ -74,7 +74,7 @@ struct ColumnFileTests {
     @Test func `while many files are missing a count scans`() throws {
         var settings: ColumnSettings = .small
         settings.missingSegments = 2
-        var node: ColumnNode = try ColumnNode(seed: 3, settings, rules: .v3)
+        var node = try ColumnNode(seed: 3, settings, rules: .v3)
         try node.post(entries: 40)
         #expect(node.files == [] && Int(node.missingCount ?? 0) == node.archive.segments.count)
         var request: SliceRequest = node.count
@@ -85,7 +85,7 @@ struct ColumnFileTests {
     }
 
     @Test func `an erasure leaves neither the file nor the reader's copy of its segment`() throws {
-        var node: ColumnNode = try ColumnNode(seed: 4)
+        var node = try ColumnNode(seed: 4)
         try node.post(["secret"])
         try node.post(entries: 20)
         try node.compare(reads: 20)
@@ -98,11 +98,11 @@ struct ColumnFileTests {
     }
 
     @Test func `a takeover removes all files, and the maintainer writes no more`() throws {
-        var node: ColumnNode = try ColumnNode(seed: 5)
+        var node = try ColumnNode(seed: 5)
         try node.post(entries: 20)
         let archive: Manifest = node.archive
         let last: SegmentDescriptor = try #require(archive.segments.last)
-        let state: StateTableFile = StateTableFile(
+        let state = StateTableFile(
             seal: last.lastIndex,
             bytes: try #require(node.node.disk.contents(of: FileName.state(last.lastIndex))))
         #expect(
@@ -113,7 +113,7 @@ struct ColumnFileTests {
     }
 
     @Test func `no file is written on a low disk, and none is left by a full one`() throws {
-        var node: ColumnNode = try ColumnNode(seed: 6)
+        var node = try ColumnNode(seed: 6)
         try node.post(entries: 20)
         let lost: String = node.files[0]
         node.node.disk.lose(lost)
@@ -135,7 +135,7 @@ struct ColumnFileTests {
     }
 
     @Test func `the newest file is written first, and posts make the next one wait`() throws {
-        var node: ColumnNode = try ColumnNode(seed: 7)
+        var node = try ColumnNode(seed: 7)
         try node.post(entries: 20)
         let files: [String] = node.files
         for file in files.prefix(2) { node.node.disk.lose(file) }
@@ -151,7 +151,7 @@ struct ColumnFileTests {
     }
 
     @Test func `a damaged segment gets no file`() throws {
-        var node: ColumnNode = try ColumnNode(seed: 8)
+        var node = try ColumnNode(seed: 8)
         try node.post(entries: 20)
         let segment: SegmentDescriptor = node.archive.segments[0]
         node.node.disk.lose(segment.columns)

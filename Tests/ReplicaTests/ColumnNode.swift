@@ -9,6 +9,7 @@ import Testing
 
 @testable import Records
 @testable import Replica
+@testable import Times
 
 /// A node with columns, drawn events, and reads that are compared with the scan.
 struct ColumnNode {
@@ -90,7 +91,7 @@ struct ColumnNode {
 
     /// A count of the newest revisions.
     var count: SliceRequest {
-        var filter: EventFilter = EventFilter()
+        var filter = EventFilter()
         filter.newestBefore = .greatest
         return SliceRequest(from: .zero, until: nil, form: .count, byteLimit: .max, filter: filter)
     }
@@ -185,7 +186,7 @@ struct ColumnNode {
         guard request.form == .aggregate else {
             return lines + [String(decoding: slices.flatMap(\.rows), as: UTF8.self)]
         }
-        var aggregate: Aggregate = Aggregate(request.grouping)
+        var aggregate = Aggregate(request.grouping)
         for slice in slices { try aggregate.merge(slice.rows.span) }
         return lines + figures(of: aggregate)
     }

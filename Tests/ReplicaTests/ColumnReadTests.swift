@@ -24,7 +24,7 @@ struct ColumnReadTests {
     func `columns and the scan agree at every step of erasures, expiries and compactions`(
         number: Int
     ) throws {
-        var node: ColumnNode = try ColumnNode(seed: UInt64(number), Self.settings(number))
+        var node = try ColumnNode(seed: UInt64(number), Self.settings(number))
         for _ in 0..<8 {
             try node.post(entries: 3)
             try node.compare(reads: 4)
@@ -34,7 +34,7 @@ struct ColumnReadTests {
         try node.run(.addHold(NamedID(uniqueID: Array("id 4".utf8)), reason: "court"))
         node.node.clockAhead += 2 * Int64(ColumnNode.day)
         try node.post(entries: 8, ids: 20..<45)
-        let expiry: CompactionOrder = CompactionOrder(
+        let expiry = CompactionOrder(
             policy: .expire, keptMicroseconds: ColumnNode.day, sealsFirst: true)
         try node.run(.compact(expiry), reads: 1)
         #expect(node.archive.segments.contains { $0.sealCount > 1 })
@@ -53,9 +53,9 @@ struct ColumnReadTests {
     func `counts stay right when a file's blocks end elsewhere than those in memory did`(
         fileRows: Int, tailRows: Int
     ) throws {
-        var settings: ColumnSettings = ColumnSettings()
+        var settings = ColumnSettings()
         (settings.blockRows, settings.tailBlockRows) = (fileRows, tailRows)
-        var node: ColumnNode = try ColumnNode(seed: 1, settings)
+        var node = try ColumnNode(seed: 1, settings)
         for _ in 0..<30 {
             try node.post(entries: 1, ids: 0..<6)
             try node.compare(node.count)
@@ -72,7 +72,7 @@ struct ColumnReadTests {
     func `runs of chosen series agree with the scan, and erased ones have no row or record`(
         number: Int
     ) throws {
-        var node: ColumnNode = try ColumnNode(seed: 5, Self.settings(number))
+        var node = try ColumnNode(seed: 5, Self.settings(number))
         try node.post(entries: 30)
         var request: SliceRequest = node.count
         (request.form, request.isFalling, request.runs.seed) = (.runs, true, 9)
@@ -96,14 +96,14 @@ struct ColumnReadTests {
         let some: [CountedRun] = try series(node.compare(request)).flatMap(\.runs)
         #expect(some == all.filter { chosen.contains($0.key) }.flatMap(\.runs))
 
-        var records: SliceRequest = SliceRequest(
+        var records = SliceRequest(
             from: .zero, until: nil, form: .records, byteLimit: .max, filter: EventFilter())
         records.named = before.sorted()
         #expect(try node.compare(records).flatMap(\.places).map(\.sequence) == after.sorted())
     }
 
     @Test func `a count is one slice that reads no segment, no table and no entry twice`() throws {
-        var node: ColumnNode = try ColumnNode(seed: 1, ColumnSettings())
+        var node = try ColumnNode(seed: 1, ColumnSettings())
         try node.post(entries: 150)
         try #require(node.archive.segments.count > ReadJob.passedSegments / 2)
         #expect(try node.compare(node.count).count == 1)
@@ -122,9 +122,9 @@ struct ColumnReadTests {
     @Test func `a selective search reads only the segments with a match, and others no columns`()
         throws
     {
-        var settings: ColumnSettings = ColumnSettings()
+        var settings = ColumnSettings()
         settings.probedRecords = 16
-        var node: ColumnNode = try ColumnNode(seed: 1, settings)
+        var node = try ColumnNode(seed: 1, settings)
         try node.post(entries: 70)
         try node.post(["needle"])
         try node.post(entries: 70)
@@ -144,7 +144,7 @@ struct ColumnReadTests {
     }
 
     @Test func `entries that only the followers have on disk are counted`() throws {
-        var node: ColumnNode = try ColumnNode(seed: 1)
+        var node = try ColumnNode(seed: 1)
         node.node = try ScriptedNode(members: 3, columns: .small)
         try node.node.lead()
         node.node.acknowledge()
@@ -164,7 +164,7 @@ struct ColumnReadTests {
     @Test func `a file that links into a segment is rebuilt when an expiry changes that one`()
         throws
     {
-        var node: ColumnNode = try ColumnNode(seed: 1)
+        var node = try ColumnNode(seed: 1)
         try node.post(["old"])
         try node.post(entries: 10)
         node.node.clockAhead += 2 * Int64(ColumnNode.day)
@@ -175,7 +175,7 @@ struct ColumnReadTests {
         let segment: SegmentDescriptor = node.archive.segments[
             try #require(node.archive.place(holding: revised))]
         let before: [UInt8] = try #require(node.node.disk.contents(of: segment.columns))
-        let expiry: CompactionOrder = CompactionOrder(
+        let expiry = CompactionOrder(
             policy: .expire, keptMicroseconds: ColumnNode.day, sealsFirst: true)
         try node.run(.compact(expiry))
         let file: ColumnFile<SimulatedDisk> = try #require(

@@ -10,7 +10,7 @@ import Testing
 struct CompressionScheduleTests {
     /// The leader of three, started again on several archived segments. Nothing is compressed yet.
     private func restarted(rules: LogRules = .newest) throws -> ScriptedNode {
-        var founded: ScriptedNode = try ScriptedNode(members: 3, segmentBytes: 6_000, rules: rules)
+        var founded = try ScriptedNode(members: 3, segmentBytes: 6_000, rules: rules)
         try founded.lead()
         founded.acknowledge()
         for number in 0..<160 {
@@ -79,7 +79,7 @@ struct CompressionScheduleTests {
 
     @Test func `on a low disk a step's outputs are compressed before the next step is made`() throws
     {
-        var founded: ScriptedNode = try ScriptedNode(members: 1, segmentBytes: 8_000)
+        var founded = try ScriptedNode(members: 1, segmentBytes: 8_000)
         try founded.lead()
         for number in 0..<200 {
             try founded.submit(UInt64(number + 1), [.init(id: "e\(number / 2)", note: number)])
@@ -89,7 +89,7 @@ struct CompressionScheduleTests {
         var settings: ReplicaSettings = founded.settings
         settings.uncompressedSegments = 0
         settings.compactionSegments = 1
-        var node: ScriptedNode = try ScriptedNode(on: founded.disk, settings: settings)
+        var node = try ScriptedNode(on: founded.disk, settings: settings)
         try node.lead()
         // Below the watermark, and too little for the other segments.
         node.replica.measured(free: 12_000, total: 1_000_000, &node.current)
@@ -127,7 +127,7 @@ struct CompressionScheduleTests {
     @Test func `a damaged segment is repaired by peers before it is compressed`() throws {
         var node: ScriptedNode = try restarted()
         let file: String = FileName.segment(LogIndex(1))
-        let good: SimulatedDisk = SimulatedDisk(copying: node.disk)
+        let good = SimulatedDisk(copying: node.disk)
         node.disk.flipBit(8 * 3_000, of: file)
         node.turn()
         try node.write()

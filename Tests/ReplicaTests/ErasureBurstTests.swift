@@ -13,7 +13,7 @@ struct ErasureBurstTests {
     /// Whether it waits at each time, at which the newest erasure is the given entry. If it does
     /// not, a round is done at once.
     private func waits(_ steps: [(time: UInt64, newest: UInt64)], pause: UInt64 = 1_000) -> [Bool] {
-        var burst: ErasureBurst = ErasureBurst()
+        var burst = ErasureBurst()
         return steps.map { time, newest in
             let now: Instant = Self.instant(time)
             burst.note(LogIndex(newest), pause: pause, now: now)
@@ -35,7 +35,7 @@ struct ErasureBurstTests {
     }
 
     @Test func `the first erasure of a batch is waited for`() {
-        var burst: ErasureBurst = ErasureBurst()
+        var burst = ErasureBurst()
         burst.expectMore(pause: 1_000, now: Self.instant(0))
         burst.note(LogIndex(5), pause: 1_000, now: Self.instant(10))
         #expect(burst.mayGoOn(pause: 1_000, now: Self.instant(1_009)))

@@ -19,7 +19,7 @@ struct IndexExpiryTests {
     /// A node alone whose events are two days old, but for the second revision of "revised". The
     /// expiry is ordered.
     private func node(segmentCount: Int) throws -> ScriptedNode {
-        var node: ScriptedNode = try ScriptedNode(members: 1, segmentBytes: 1_024)
+        var node = try ScriptedNode(members: 1, segmentBytes: 1_024)
         node.replica.log.settings.compactionSegments = 2
         try node.lead()
         _ = try post("revised", note: 0, to: &node)
@@ -61,7 +61,7 @@ struct IndexExpiryTests {
     }
 
     private func restart(on disk: SimulatedDisk, like node: ScriptedNode) throws -> ScriptedNode {
-        var again: ScriptedNode = try ScriptedNode(on: disk, settings: node.settings)
+        var again = try ScriptedNode(on: disk, settings: node.settings)
         again.clockAhead = 2 * Self.day + 60_000_000
         return again
     }
@@ -93,7 +93,7 @@ struct IndexExpiryTests {
             }
         }
         #expect(swaps >= 8 && rewrites <= 3)
-        let copy: SimulatedDisk = SimulatedDisk(copying: node.disk)
+        let copy = SimulatedDisk(copying: node.disk)
         try check(&node)
         try IndexTables.removeAll(on: copy)
         var rebuilt: ScriptedNode = try restart(on: copy, like: node)
@@ -140,10 +140,10 @@ struct IndexExpiryTests {
     @Test func `the rows leave, wherever the node is cut`() throws {
         var begun: ScriptedNode = try node(segmentCount: 3)
         _ = try begun.round()
-        var random: RandomSource = RandomSource(seed: 4)
+        var random = RandomSource(seed: 4)
         var cuts: Int = 0
         for operation in stride(from: 0, to: .max, by: 5) {
-            let disk: SimulatedDisk = SimulatedDisk(copying: begun.disk)
+            let disk = SimulatedDisk(copying: begun.disk)
             var node: ScriptedNode = try restart(on: disk, like: begun)
             disk.plan(.crash, at: disk.operationCount + operation)
             do {

@@ -7,9 +7,9 @@ import Testing
 @testable import Consensus
 @testable import Replica
 
-private let first: Identifier = Identifier(high: 1, low: 1)
-private let second: Identifier = Identifier(high: 2, low: 2)
-private let hook: SubscriptionRow = SubscriptionRow(
+private let first: Identifier = .init(high: 1, low: 1)
+private let second: Identifier = .init(high: 2, low: 2)
+private let hook: SubscriptionRow = .init(
     name: "hook", application: Sink.application, reach: .all, filters: [], term: "", maker: "1",
     position: .zero, sink: Sink(.webhook, address: "https://example.com/"))
 private let sink: LeaseSubject = .subscription(hook.id)
@@ -18,7 +18,7 @@ extension ScriptedNode {
     /// A leader with a sink and a connected gateway.
     fileprivate static func withSink(members: Int = 1, rules: LogRules = .v4) throws -> ScriptedNode
     {
-        var node: ScriptedNode = try ScriptedNode(members: members, rules: rules)
+        var node = try ScriptedNode(members: members, rules: rules)
         try node.lead()
         try node.commit()
         node.replica.clientConnected(gateway, &node.current)
@@ -138,7 +138,7 @@ extension ScriptedNode {
     @Test func `a new leader gives the logged holder a full term, and renews it at once`() throws {
         var old: ScriptedNode = try .withSink()
         try old.hold(by: first)
-        var node: ScriptedNode = try ScriptedNode(on: old.disk, settings: old.settings)
+        var node = try ScriptedNode(on: old.disk, settings: old.settings)
         node.pass(3_600_000)
         try node.lead()
         try node.commit()
@@ -228,7 +228,7 @@ extension ScriptedNode {
             writtenBy: ScriptedNode.administrator.description, to: &record)
         node.ask(2, .raiseRules(record: record))
         try node.commit()
-        try #require(node.replica.rules == .v4)
+        try #require(node.replica.rules == .newest)
         let seconds: Int = try node.secondsUntilTakeover()
         #expect(seconds == 61)
     }

@@ -20,11 +20,11 @@ struct ManyErasuresTests {
     private func leader(
         events count: Int, rules: LogRules = .newest, pause: UInt64 = 0, lookups: Int = 8_192
     ) throws -> ScriptedNode {
-        let founded: ScriptedNode = try ScriptedNode(members: 1, rules: rules)
+        let founded = try ScriptedNode(members: 1, rules: rules)
         var settings: ReplicaSettings = founded.settings
         settings.erasurePauseNanoseconds = pause
         settings.lookupsPerTurn = lookups
-        var node: ScriptedNode = try ScriptedNode(on: founded.disk, settings: settings)
+        var node = try ScriptedNode(on: founded.disk, settings: settings)
         try node.lead()
         try node.submit(1, (0..<count).map { .init(id: "secret-\($0);", note: $0) })
         node.turn()
@@ -148,7 +148,7 @@ struct ManyErasuresTests {
         #expect(!isStored(0, node) && !isStored(20, node) && isStored(119, node))
         // A start applies the erasures that wait again, and needs their rows in the index.
         try node.write()
-        var again: ScriptedNode = try ScriptedNode(on: node.disk, settings: node.settings)
+        var again = try ScriptedNode(on: node.disk, settings: node.settings)
         try again.lead()
         try again.write()
         #expect(again.replica.ledger.retention.erased.map(\.sequences.count).allSatisfy { $0 == 1 })

@@ -146,7 +146,7 @@ struct QueryTrial {
     /// Expires the events so far, except for held ids and those that get a later revision.
     private mutating func expire(_ random: inout RandomSource) throws {
         let present: [Event] = events.filter { !$0.isErased }
-        let held: NamedID = NamedID(uniqueID: present[random.below(present.count)].uniqueID)
+        let held = NamedID(uniqueID: present[random.below(present.count)].uniqueID)
         try run(.addHold(held, reason: "court"))
         let bound: Sequence = end
         let day: UInt64 = 86_400_000_000
@@ -314,7 +314,7 @@ struct QueryTrial {
             slices.append(slice)
             if request.form == .sums { _ = try EventSums(slice.rows.span) }
             if request.form == .aggregate {
-                var aggregate: Aggregate = Aggregate(request.grouping)
+                var aggregate = Aggregate(request.grouping)
                 try aggregate.merge(slice.rows.span)
                 try check(aggregate.total()[0].count == slice.matchCount, "another total")
             }

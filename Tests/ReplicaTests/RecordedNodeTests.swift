@@ -11,7 +11,7 @@ import Testing
 @testable import Replica
 @testable import Simulation
 
-/// The files of a node of an earlier release (`Tests/cluster/record.py`), in a cluster of three.
+/// The files of a node of an earlier release (`tools/record-release`), in a cluster of three.
 struct RecordedNodeTests {
     private static let input = FileName.segment(LogIndex(1))
 

@@ -196,7 +196,7 @@ struct ReplayFilterTests {
         node.command(1, .erase(uniqueID: Array("id 1".utf8), reason: "asked for"))
         node.turn()
         try node.write()
-        var request: SliceRequest = SliceRequest(
+        var request = SliceRequest(
             from: .zero, until: Sequence(3), form: .records, byteLimit: .max, filter: EventFilter())
         var ids: [String] = []
         for _ in 0..<3 where request.from < Sequence(3) {
@@ -206,7 +206,7 @@ struct ReplayFilterTests {
             let slice: Slice = try #require(slices.first)
             var offset: Int = 0
             while offset < slice.rows.count {
-                let record: RecordView = try RecordView(
+                let record = try RecordView(
                     decoding: slice.rows.span, at: offset, end: slice.rows.count)
                 ids.append(String(decoding: slice.rows[record.uniqueID], as: UTF8.self))
                 offset = record.range.upperBound

@@ -2,10 +2,12 @@ import Bytes
 import Crypto
 import Ledger
 import PeerWire
+import Queries
 import Reading
 import Records
 import SegmentLog
 import Testing
+import Times
 
 @testable import Replica
 @testable import Simulation
@@ -153,7 +155,7 @@ struct SliceTests {
             case 9, 10:
                 let text: String =
                     "host:\"\(wanted.hostName)\" -updated_in:*1 OR \"ID \(wanted.id)\""
-                let query: EventQuery = try EventQuery(
+                let query = try EventQuery(
                     parsing: isExcluded ? "-(\(text))" : text, now: nil, times: TimeReading())
                 filter.require(query.expression)
                 tests.append {
@@ -261,15 +263,15 @@ struct SliceTests {
     }
 
     @Test func `a query shows erased events exactly where its filter does`() throws {
-        var random: RandomSource = RandomSource(seed: 2)
-        var log: Log = try Log()
+        var random = RandomSource(seed: 2)
+        var log = try Log()
         while log.events.count < 90 { try log.post(3, &random) }
         let victim: [UInt8] = Array("id \(log.events[50].id)".utf8)
         log.node.command(1, .erase(uniqueID: victim, reason: "asked for"))
         log.node.turn()
         try log.node.write()
         let since: Timestamp = log.events[20].recordedAt
-        var request: SliceRequest = SliceRequest(
+        var request = SliceRequest(
             from: .zero, until: nil, form: .rows, byteLimit: .max, filter: EventFilter())
         var plain: SliceRequest = request
         plain.filter.recordedSince = since
@@ -284,7 +286,7 @@ struct SliceTests {
 
     @Test(arguments: [false, true])
     func `a costly query ends its slice within an entry`(isFalling: Bool) throws {
-        var node: ScriptedNode = try ScriptedNode(members: 1, segmentBytes: 1 << 20)
+        var node = try ScriptedNode(members: 1, segmentBytes: 1 << 20)
         try node.lead()
         var payload: [UInt8] = []
         Submit.begin(batch: 1, in: &payload)
@@ -300,7 +302,7 @@ struct SliceTests {
             0..<payload.count, in: payload.span, from: ScriptedNode.gateway, &node.current)
         node.turn()
         try node.write()
-        var request: SliceRequest = SliceRequest(
+        var request = SliceRequest(
             from: .zero, until: nil, form: .count, byteLimit: .max, filter: EventFilter())
         request.isFalling = isFalling
         let term: QueryExpression = .term(.text(TextCondition(term: "{", in: .notes)))

@@ -18,7 +18,7 @@ struct TreeExpiryTests {
 
     /// A node alone with 60 old events in many segments.
     private func node() throws -> ScriptedNode {
-        var node: ScriptedNode = try ScriptedNode(members: 1, segmentBytes: 1_024)
+        var node = try ScriptedNode(members: 1, segmentBytes: 1_024)
         node.replica.log.settings.compactionSegments = 2
         try node.lead()
         for batch in 0..<12 {

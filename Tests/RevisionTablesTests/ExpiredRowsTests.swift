@@ -8,9 +8,9 @@ import Testing
 
 /// Tables over segments of 100 events, some of which have expired.
 private struct ExpiringIndex {
-    let disk: SimulatedDisk = SimulatedDisk()
+    let disk: SimulatedDisk = .init()
     var model: Model
-    var tables: IndexTables = IndexTables(seed: testSeed)
+    var tables: IndexTables = .init(seed: testSeed)
     var segments: [ExpiredRows.Segment] = []
     var segmentsRead: Int = 0
     private var fingerprint: UInt64 = 0
@@ -25,7 +25,7 @@ private struct ExpiringIndex {
         let rows: [RevisionRow] = model.append(100, from: first)
         _ = tables.adopt(try writeTable(rows, first..<(first + 100), on: disk))
         while let inputs = tables.nextMerge() {
-            var merge: TableMerge = try TableMerge(
+            var merge = try TableMerge(
                 joining: inputs, expired: tables.expired, disk: disk)
             try finish(&merge, &tables, on: disk)
         }
@@ -36,7 +36,7 @@ private struct ExpiringIndex {
         let sequences: Range<Sequence> = Sequence(range.lowerBound)..<Sequence(range.upperBound)
         model.removeRows { sequences.contains($0.sequence) && isGone($0) }
         fingerprint += 1
-        var random: RandomSource = RandomSource(seed: fingerprint)
+        var random = RandomSource(seed: fingerprint)
         segments.removeAll { $0.sequences.overlaps(sequences) }
         segments.append(ExpiredRows.Segment(sequences: sequences, fingerprint: random.next()))
         segments.sort { $0.sequences.lowerBound < $1.sequences.lowerBound }
@@ -51,7 +51,7 @@ private struct ExpiringIndex {
 
     mutating func purge() throws {
         while let inputs = tables.nextPurge() {
-            var merge: TableMerge = try TableMerge(purging: inputs, of: tables.expired, disk: disk)
+            var merge = try TableMerge(purging: inputs, of: tables.expired, disk: disk)
             try finish(&merge, &tables, on: disk)
         }
     }
@@ -62,7 +62,7 @@ private struct ExpiringIndex {
         let next: ExpiredRows = tables.expired.following(segments, tables: tables.tables) {
             (segment: ExpiredRows.Segment) -> SequenceBits in
             count += 1
-            var bits: SequenceBits = SequenceBits()
+            var bits = SequenceBits()
             for row in rows where segment.sequences.contains(row.sequence) {
                 bits.insert(row.sequence)
             }
@@ -75,7 +75,7 @@ private struct ExpiringIndex {
     func pass(
         cut: Sequence, bounds: [UInt64], covered: SequenceBits = SequenceBits()
     ) throws -> ContinuedPass.Result {
-        var pass: ContinuedPass = try ContinuedPass(
+        var pass = try ContinuedPass(
             tables, cut: cut,
             bounds: bounds.map { .init(time: time(of: $0), sequence: Sequence($0)) },
             covered: covered, disk: disk)
@@ -94,10 +94,10 @@ struct ExpiredRowsTests {
     func `look-ups agree with a dictionary through expiries, merges, purges and restarts`(
         seed: UInt64
     ) throws {
-        var random: RandomSource = RandomSource(seed: seed)
-        var index: ExpiringIndex = try ExpiringIndex(seed: seed, segmentCount: 6)
+        var random = RandomSource(seed: seed)
+        var index = try ExpiringIndex(seed: seed, segmentCount: 6)
         for _ in 0..<16 {
-            let first: UInt64 = UInt64(random.below(Int(index.tables.nextSequence.value / 100)))
+            let first = UInt64(random.below(Int(index.tables.nextSequence.value / 100)))
             let share: Int = 1 + random.below(3)
             index.expire((first * 100)..<(first * 100 + 100)) { _ in random.below(3) < share }
             switch random.below(4) {
@@ -118,7 +118,7 @@ struct ExpiredRowsTests {
     }
 
     @Test func `equal content and later revisions are not found among expired rows`() throws {
-        var index: ExpiringIndex = try ExpiringIndex(seed: 1, segmentCount: 9)
+        var index = try ExpiringIndex(seed: 1, segmentCount: 9)
         index.expire(0..<500) { _ in true }
         try index.model.check(index.tables, on: index.disk)
         index.expire(700..<800) { _ in true }
@@ -131,7 +131,7 @@ struct ExpiredRowsTests {
     }
 
     @Test func `a long run writes nothing, and one purge shrinks the file and its filter`() throws {
-        var index: ExpiringIndex = try ExpiringIndex(seed: 2, segmentCount: 64)
+        var index = try ExpiringIndex(seed: 2, segmentCount: 64)
         let files: [String] = try index.disk.list()
         let memory: Int = index.tables.memoryByteCount
         for first in stride(from: UInt64(0), to: 6_300, by: 100) {
@@ -145,7 +145,7 @@ struct ExpiredRowsTests {
     }
 
     @Test func `under a steady load the number of tables stays the same`() throws {
-        var index: ExpiringIndex = try ExpiringIndex(seed: 3, segmentCount: 3)
+        var index = try ExpiringIndex(seed: 3, segmentCount: 3)
         for end in stride(from: UInt64(100), through: 8_000, by: 100) {
             try index.appendSegment()
             index.expire(0..<end) { $0.sequence.value % 1_000 != 1 }
@@ -159,8 +159,8 @@ struct ExpiredRowsTests {
     func `continued revisions are those of a model, also in the middle of a run`(
         seed: UInt64
     ) throws {
-        var index: ExpiringIndex = try ExpiringIndex(seed: seed, segmentCount: 11)
-        let cut: Sequence = Sequence(1_000)
+        var index = try ExpiringIndex(seed: seed, segmentCount: 11)
+        let cut = Sequence(1_000)
         let bounds: [UInt64] = [950, 450, 720]
         var expected: [Sequence: Timestamp] = [:]
         for rows in index.model.byKey.values {
@@ -181,9 +181,9 @@ struct ExpiredRowsTests {
     }
 
     @Test func `a covered revision pins all of its unique_id`() throws {
-        let index: ExpiringIndex = try ExpiringIndex(seed: 5, segmentCount: 4)
+        let index = try ExpiringIndex(seed: 5, segmentCount: 4)
         let rows: [RevisionRow] = try #require(index.model.byKey[testKey("id-1")])
-        var covered: SequenceBits = SequenceBits()
+        var covered = SequenceBits()
         covered.insert(rows[20].sequence)
         let result: ContinuedPass.Result = try index.pass(
             cut: Sequence(400), bounds: [], covered: covered)
@@ -191,16 +191,16 @@ struct ExpiredRowsTests {
     }
 
     @Test func `passes take no memory for a trillion pruned events`() throws {
-        let disk: SimulatedDisk = SimulatedDisk()
+        let disk = SimulatedDisk()
         let far: UInt64 = 1 << 40
         let key: RevisionKey = testKey("a")
         let rows: [RevisionRow] = [5, far, far + 1].enumerated().map {
             RevisionRow(
                 key: key, sequence: Sequence($1), revision: Revision(UInt32($0 + 1)), digest: .zero)
         }
-        var tables: IndexTables = IndexTables(seed: testSeed)
+        var tables = IndexTables(seed: testSeed)
         _ = tables.adopt(try writeTable(rows, 0..<(far + 2), on: disk))
-        var pass: SupersededPass = try SupersededPass(tables, cut: tables.nextSequence, disk: disk)
+        var pass = try SupersededPass(tables, cut: tables.nextSequence, disk: disk)
         let found: SequenceBits? = try pass.step(byteBudget: 5_000, disk: disk)
         let bits: SequenceBits = try #require(found)
         #expect(bits.elements(in: Self.all) == [Sequence(5), Sequence(far)])

@@ -60,7 +60,7 @@ private struct Segment {
 
     mutating func query(depth: Int) -> QueryExpression {
         let first: Int64 = random.below(2_200)
-        let last: Timestamp = Timestamp(microseconds: first + random.below(2_200))
+        let last = Timestamp(microseconds: first + random.below(2_200))
         let times: ClosedRange<Timestamp> = Timestamp(microseconds: first - 100)...last
         switch random.below(depth > 0 ? 11 : 5) {
         case 0: return .term(.exact(.hostName, Array(wanted("host").utf8)))
@@ -81,7 +81,7 @@ private struct Segment {
     }
 
     func matches(_ filter: EventFilter) throws -> Bool {
-        let compiled: CompiledFilter = CompiledFilter(filter)
+        let compiled = CompiledFilter(filter)
         return try records.indices.contains { number in
             let record: [UInt8] = records[number]
             return compiled.accepts(
@@ -126,9 +126,9 @@ struct SegmentSummaryTests {
     func `a query skips segments too, and none with a match`(valueCount: Int) throws {
         var skippedCount: Int = 0
         for count in [1, 4, 120] {
-            var segment: Segment = try Segment(seed: 7, count: count, valueCount: valueCount)
+            var segment = try Segment(seed: 7, count: count, valueCount: valueCount)
             for _ in 0..<150 {
-                var filter: EventFilter = EventFilter()
+                var filter = EventFilter()
                 filter.require(segment.query(depth: 3))
                 guard !segment.summary.mayMatch(filter) else { continue }
                 #expect(try !segment.matches(filter), "\(filter)")

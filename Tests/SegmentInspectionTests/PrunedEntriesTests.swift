@@ -6,19 +6,19 @@ import Testing
 @testable import SegmentInspection
 
 struct PrunedEntriesTests {
-    private static let time: Timestamp = Timestamp(microseconds: 1_000)
+    private static let time: Timestamp = .init(microseconds: 1_000)
 
     /// A run of 256 events.
     private func run(from first: UInt64) -> [UInt8] {
         var bytes: [UInt8] = []
-        let subtree: Subtree = Subtree(first: Sequence(first), height: 8, hash: .zero)
+        let subtree = Subtree(first: Sequence(first), height: 8, hash: .zero)
         PrunedRun(subtrees: [subtree], lastRecordedAt: Self.time).append(to: &bytes)
         return bytes
     }
 
     /// Two pruned entries that stand for a million entries each, and a SEAL.
     private func segment(sealCount: UInt32?) -> [UInt8] {
-        let compaction: CompactedHeader = CompactedHeader(
+        let compaction = CompactedHeader(
             generation: 1, cut: .zero, compaction: LogIndex(3_000_000), sealChecksum: 0,
             sealCount: sealCount)
         var bytes: [UInt8] =
@@ -29,7 +29,7 @@ struct PrunedEntriesTests {
         last.checksum = 0
         for number: UInt64 in 0..<2 {
             last.index = LogIndex((number + 1) * 1_000_000)
-            let entry: Entry = Entry(
+            let entry = Entry(
                 kind: .pruned, term: Term(1), after: last, recordCount: 256, timestamp: Self.time,
                 body: run(from: number * 256))
             bytes += entry.bytes
@@ -39,11 +39,11 @@ struct PrunedEntriesTests {
     }
 
     private func read(_ bytes: [UInt8]) throws -> (usage: SegmentUsage, damageCount: Int) {
-        let file: SegmentFile = SegmentFile(
+        let file = SegmentFile(
             name: "a", firstIndex: LogIndex(1), generation: 1, descriptor: nil, previous: nil,
             isLast: false)
-        var entries: SegmentEntries = SegmentEntries(bytes.span, file: file)
-        var count: UsageCount = UsageCount(seed: RevisionKey.Seed(0))
+        var entries = SegmentEntries(bytes.span, file: file)
+        var count = UsageCount(seed: RevisionKey.Seed(0))
         var damageCount: Int = 0
         count.begin(cut: nil)
         while let step = entries.next(bytes.span) {
@@ -76,7 +76,7 @@ struct PrunedEntriesTests {
 
     @Test(arguments: [(0, 255), (0, 257), (256, 256)] as [(UInt64, Int)])
     func `a run must have the sequences of its entry`(first: UInt64, count: Int) {
-        let entry: Entry = Entry(
+        let entry = Entry(
             kind: .pruned, term: Term(1), after: nil, recordCount: count, timestamp: Self.time,
             body: run(from: first))
         let bytes: [UInt8] = entry.bytes

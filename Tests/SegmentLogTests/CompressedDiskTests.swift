@@ -48,8 +48,8 @@ struct CompressedDiskTests {
     }
 
     @Test func `a reader follows when another thread changes how the file is stored`() throws {
-        let made: CompressibleSegment = CompressibleSegment()
-        let reader: SimulatedDisk = SimulatedDisk(made.disk.files)
+        let made = CompressibleSegment()
+        let reader = SimulatedDisk(made.disk.files)
         for _ in 0..<2 {
             #expect(try made.badChunks(on: reader) == [])
             _ = try made.compress()
@@ -94,7 +94,7 @@ struct CompressedDiskTests {
     @Test(arguments: [20, 70])
     func `a file that lost both headers or both tables is repaired whole`(offset: Int) throws {
         let made: CompressibleSegment = try CompressibleSegment.compressed()
-        let reader: SimulatedDisk = SimulatedDisk(made.disk.files)
+        let reader = SimulatedDisk(made.disk.files)
         let copy: Int = made.stored.count - (offset < 64 ? 64 - offset : copyBytes + 64 - offset)
         for byte in [offset, copy] { made.disk.flipBit(8 * byte, of: made.file) }
         #expect(try made.badChunks(on: reader) == [0, 1, 2])
@@ -106,10 +106,10 @@ struct CompressedDiskTests {
 
     @Test func `a crash while a file is decompressed for a write loses no other chunk`() throws {
         let made: CompressibleSegment = try CompressibleSegment.compressed()
-        var random: RandomSource = RandomSource(seed: 2)
+        var random = RandomSource(seed: 2)
         var operation: Int = 0
         while true {
-            let disk: SimulatedDisk = SimulatedDisk(copying: made.disk)
+            let disk = SimulatedDisk(copying: made.disk)
             disk.plan(.crash, at: operation)
             if (try? disk.write([[0xff, 0xff]], to: made.file, at: chunkBytes)) != nil { break }
             disk.restartAfterPowerLoss(&random)

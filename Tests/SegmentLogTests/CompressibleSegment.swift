@@ -9,7 +9,7 @@ import Testing
 struct CompressibleSegment {
     static let chunkBytes: Int = ChunkDigests.chunkBytes
 
-    let disk: SimulatedDisk = SimulatedDisk()
+    let disk: SimulatedDisk = .init()
     let bytes: [UInt8]
     let segment: SegmentDescriptor
     var file: String { segment.file }
@@ -17,17 +17,17 @@ struct CompressibleSegment {
 
     /// One byte in `randomShare` is random.
     init(byteCount: Int = 2 * chunkBytes + 1_000, randomShare: Int = 64) {
-        let header: SegmentHeader = SegmentHeader(
+        let header = SegmentHeader(
             clusterID: Identifier(high: 1, low: 2), after: nil)
-        var random: RandomSource = RandomSource(seed: 7)
+        var random = RandomSource(seed: 7)
         var bytes: [UInt8] = header.encoded + repeatElement(0x2e, count: byteCount - 64)
         for offset in stride(from: 64, to: byteCount, by: randomShare) {
             bytes[offset] = UInt8(truncatingIfNeeded: random.next())
         }
-        var hasher: ChunkHasher = ChunkHasher()
+        var hasher = ChunkHasher()
         hasher.update(bytes.span, in: 0..<bytes.count)
         let digest: Digest = hasher.finish().root(SHA256())
-        let seal: Entry = Entry(
+        let seal = Entry(
             kind: .seal, term: Term(1), after: nil, timestamp: Timestamp(microseconds: 1))
         self.bytes = bytes
         segment = SegmentDescriptor(
@@ -37,7 +37,7 @@ struct CompressibleSegment {
     }
 
     static func compressed() throws -> CompressibleSegment {
-        let made: CompressibleSegment = CompressibleSegment()
+        let made = CompressibleSegment()
         _ = try made.compress()
         try #require(made.stored.count < made.bytes.count / 4)
         return made

@@ -7,8 +7,8 @@ struct SegmentCompressionTests {
     @Test func `a compressed segment has its documented header and tables, and the predicted size`()
         throws
     {
-        let made: CompressibleSegment = CompressibleSegment()
-        var predicted: CompressedSize = CompressedSize()
+        let made = CompressibleSegment()
+        var predicted = CompressedSize()
         predicted.append(Array(made.bytes.prefix(100)))
         predicted.append(Array(made.bytes.dropFirst(100)))
         #expect(try made.compress() == .stored(byteCount: predicted.storedByteCount))
@@ -34,14 +34,14 @@ struct SegmentCompressionTests {
 
     @Test(arguments: [(4_096, 64), (70_000, 1)])
     func `a segment that would save nothing stays as it is`(byteCount: Int, share: Int) throws {
-        let made: CompressibleSegment = CompressibleSegment(
+        let made = CompressibleSegment(
             byteCount: byteCount, randomShare: share)
         #expect(try made.compress() == .stored(byteCount: byteCount))
         #expect(made.stored == made.bytes && made.disk.names == [made.file])
     }
 
     @Test func `a damaged, unreadable or missing segment is reported and left alone`() throws {
-        let made: CompressibleSegment = CompressibleSegment()
+        let made = CompressibleSegment()
         made.disk.unreadableFile = made.file
         #expect(try made.compress() == .damaged)
         made.disk.unreadableFile = nil
@@ -55,13 +55,13 @@ struct SegmentCompressionTests {
 
     @Test(arguments: [SimulatedDisk.Fault.crash, .inputOutputError, .noSpace])
     func `a fault at any operation leaves the whole segment`(fault: SimulatedDisk.Fault) throws {
-        let made: CompressibleSegment = CompressibleSegment()
+        let made = CompressibleSegment()
         let count: Int = try CompressibleSegment.compressed().disk.operationCount
         #expect(count >= 6)
-        var random: RandomSource = RandomSource(seed: 1)
+        var random = RandomSource(seed: 1)
         for operation in 0..<count {
             for _ in 0..<4 {
-                let disk: SimulatedDisk = SimulatedDisk(copying: made.disk)
+                let disk = SimulatedDisk(copying: made.disk)
                 disk.plan(fault, at: operation)
                 let outcome: CompressionOutcome? = try? made.compress(on: disk)
                 #expect(outcome == (fault == .noSpace ? .noSpace : nil), "\(disk.interrupted)")
@@ -77,7 +77,7 @@ struct SegmentCompressionTests {
     }
 
     @Test func `on a full disk nothing is left over`() throws {
-        let made: CompressibleSegment = CompressibleSegment()
+        let made = CompressibleSegment()
         made.disk.capacity = made.bytes.count + 1_000
         #expect(try made.compress() == .noSpace)
         #expect(made.stored == made.bytes && made.disk.names == [made.file])

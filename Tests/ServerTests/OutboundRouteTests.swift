@@ -13,7 +13,7 @@ struct OutboundRouteTests {
     ]
 
     private func route(_ url: String, proxyExceptions: [String]? = nil) throws -> CurlRoute {
-        var settings: OutboundSettings = OutboundSettings()
+        var settings = OutboundSettings()
         settings.reach = SinkReach(allowed: ["allowed.test"])
         settings.names = AddressBook { name throws(AddressError) in
             guard let found = Self.known[name] else {
@@ -26,7 +26,7 @@ struct OutboundRouteTests {
                 address: try ServiceAddress("http://proxy.test:3128"), credentials: nil,
                 exceptions: proxyExceptions)
         }
-        let address: ServiceAddress = try ServiceAddress(url)
+        let address = try ServiceAddress(url)
         // Look-ups are known at once from now on, however busy the machine is.
         _ = try? settings.names.waitForAddresses(of: address.authority, nanoseconds: 60_000_000_000)
         return try settings.route(
@@ -57,13 +57,13 @@ struct OutboundRouteTests {
     @Test func `a name server that never answers does not outlast the timeout`() throws {
         let silence: Mailbox<Void> = try Mailbox(isBlocking: true)
         defer { silence.put(()) }
-        var settings: OutboundSettings = OutboundSettings()
+        var settings = OutboundSettings()
         settings.names = AddressBook { _ in
             var signals: [Void] = []
             silence.waitAndTake(into: &signals)
             return []
         }
-        let address: ServiceAddress = try ServiceAddress("https://silent.test")
+        let address = try ServiceAddress("https://silent.test")
         let error: CurlError? = #expect(throws: CurlError.self) {
             try settings.route(to: address, requiresTLS: true, timeoutNanoseconds: 1_000_000)
         }

@@ -5,7 +5,7 @@ import Testing
 
 @Suite struct SweepScheduleTests {
     @Test func `a sweep gets only the slots that are due, each once`() {
-        var schedule: SweepSchedule = SweepSchedule(periodNanoseconds: 10)
+        var schedule = SweepSchedule(periodNanoseconds: 10)
         for slot in 0..<1_000 { schedule.schedule(slot, at: Instant(nanoseconds: 505)) }
         schedule.schedule(7, at: .zero)
         schedule.schedule(3, at: Instant(nanoseconds: 25))

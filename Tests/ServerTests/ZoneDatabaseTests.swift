@@ -2,6 +2,7 @@ import Glibc
 import Linux
 import Records
 import Testing
+import Times
 
 @testable import Server
 

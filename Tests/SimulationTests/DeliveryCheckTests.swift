@@ -5,7 +5,7 @@ import Testing
 
 /// One sink from sequence 0 on, in a log of ten events.
 private struct SinkScene {
-    var check: DeliveryCheck = DeliveryCheck()
+    var check: DeliveryCheck = .init()
     var row: SubscriptionRow
     var seconds: UInt64 = 1
     private var attemptCount: Int = 0

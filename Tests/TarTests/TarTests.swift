@@ -3,13 +3,13 @@ import Testing
 @testable import Tar
 
 struct TarTests {
-    private let writer: TarWriter = TarWriter(modifiedSeconds: 8, owner: "root")
+    private let writer: TarWriter = .init(modifiedSeconds: 8, owner: "root")
 
     /// The header of a file `a` of five bytes, with `text` at `offset` and a checksum that fits.
     private func header(with text: String, at offset: Int) -> [UInt8] {
         var block: [UInt8] = writer.header("a", byteCount: 5, mode: 0o640)
         block.replaceSubrange(offset..<(offset + text.utf8.count), with: text.utf8)
-        let sum: String = String(TarBlock.sum(of: block), radix: 8)
+        let sum = String(TarBlock.sum(of: block), radix: 8)
         block.replaceSubrange((154 - sum.utf8.count)..<154, with: sum.utf8)
         return block
     }
@@ -20,7 +20,7 @@ struct TarTests {
         writer.append([], named: "b", mode: 0o640, to: &bytes)
         bytes += TarWriter.end
         #expect(bytes.count == 5 * 512)
-        var expected: [UInt8] = [UInt8](repeating: 0, count: 1_024)
+        var expected = [UInt8](repeating: 0, count: 1_024)
         let fields: [(Int, String)] = [
             (0, "a"), (100, "0000640"), (108, "0000000"), (116, "0000000"), (124, "00000000005"),
             (136, "00000000010"), (148, "007710\u{0} "), (156, "0"), (257, "ustar\u{0}00"),
@@ -39,7 +39,7 @@ struct TarTests {
     }
 
     @Test func `a header is read as it was written`() throws {
-        let name: String = String(repeating: "n", count: TarWriter.nameBytes)
+        let name = String(repeating: "n", count: TarWriter.nameBytes)
         let file: TarHeader = try #require(
             TarHeader(writer.header(name, byteCount: 1 << 33, mode: 0o600)))
         #expect(file.name == name && file.byteCount == 1 << 33)

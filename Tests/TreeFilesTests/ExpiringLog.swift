@@ -27,7 +27,7 @@ struct ExpiringLog {
                     return (next - count)..<next
                 })
         }
-        var leaf: Leaf = Leaf(hash: SHA256())
+        var leaf = Leaf(hash: SHA256())
         leaves = (0..<next).map { leaf.hash(entry: Self.leafEntry($0)) }
         held = Set((0..<random.below(4)).map { _ in random.below(next) })
         anchors = [random.below(next)]
@@ -50,7 +50,7 @@ struct ExpiringLog {
     }
 
     func root(size: Int) -> TreeRoot {
-        var hash: TreeHash = TreeHash()
+        var hash = TreeHash()
         return TreeRoot(size: UInt64(size), hash: naiveRoot(0..<size, &hash))
     }
 
@@ -67,7 +67,7 @@ struct ExpiringLog {
                 groups.append(entries)
             }
         }
-        var manifest: Manifest = Manifest(clusterID: .unknown)
+        var manifest = Manifest(clusterID: .unknown)
         for entries in groups {
             manifest.append(
                 try write(entries, after: manifest.segments.last?.seal, bound, disk), runs: [])
@@ -79,10 +79,10 @@ struct ExpiringLog {
     private func write(
         _ entries: [Range<Int>], after seal: EntryHeader?, _ bound: Int, _ disk: SimulatedDisk
     ) throws -> SegmentDescriptor {
-        let compaction: CompactedHeader = CompactedHeader(
+        let compaction = CompactedHeader(
             generation: UInt32(bound + 1), cut: .zero, compaction: .zero, sealChecksum: 0,
             sealCount: entries[0].lowerBound < bound ? 1 : nil)
-        let header: SegmentHeader = SegmentHeader(
+        let header = SegmentHeader(
             clusterID: .unknown, after: seal, compaction: compaction)
         var bytes: [UInt8] = header.encoded
         var previous: EntryHeader? = seal
@@ -90,7 +90,7 @@ struct ExpiringLog {
         {
             var before: EntryHeader? = previous
             before?.index = LogIndex((previous?.index.value ?? 0) + UInt64(entryCount - 1))
-            let entry: Entry = Entry(
+            let entry = Entry(
                 kind: kind, term: Term(1), after: before, recordCount: sequences.count,
                 timestamp: Timestamp(
                     microseconds: 10 * Int64(sequences.lowerBound) + Int64(kind == .seal ? 1 : 2)),
@@ -145,7 +145,7 @@ struct ExpiringLog {
     }
 
     private func subtrees(_ run: Range<Int>) -> [Subtree] {
-        var hash: TreeHash = TreeHash()
+        var hash = TreeHash()
         var subtrees: [Subtree] = []
         var next: Int = run.lowerBound
         while next < run.upperBound {

@@ -11,7 +11,7 @@ import Transparency
 struct PrunedTreeTests {
     /// Opens the tree of `disk`, with pieces of two tiles.
     private func open(_ disk: SimulatedDisk) throws -> EventTree {
-        var tree: EventTree = try EventTree(on: disk, SHA256())
+        var tree = try EventTree(on: disk, SHA256())
         tree.pieceHeight = 9
         return tree
     }
@@ -33,12 +33,12 @@ struct PrunedTreeTests {
 
     /// The files prove the survivors and the anchors, and say no false thing of other sizes.
     private func check(_ log: ExpiringLog, bound: Int, on disk: SimulatedDisk) throws {
-        var hash: TreeHash = TreeHash()
+        var hash = TreeHash()
         var tree: EventTree = try open(disk)
         let root: TreeRoot = log.root(size: log.leaves.count)
         try #require(tree.newestRoot == root)
         #expect(try TreeFileCheck(on: disk).damaged == [])
-        let hashes: VerifiedHashes = VerifiedHashes(StoredHashes(disk), root: root)
+        let hashes = VerifiedHashes(StoredHashes(disk), root: root)
         for leaf in log.held.sorted() + [bound, log.leaves.count - 1]
         where leaf < log.leaves.count && log.isKept(leaf, bound: bound) {
             let path: [Digest] = try hashes.inclusion(of: UInt64(leaf), size: root.size, &hash)
@@ -56,19 +56,19 @@ struct PrunedTreeTests {
 
     @Test(arguments: 0..<UInt64(12))
     func `a tree that is pruned twice has the nodes of one that is rebuilt`(seed: UInt64) throws {
-        var random: RandomSource = RandomSource(seed: seed)
-        let log: ExpiringLog = ExpiringLog(&random)
-        let disk: SimulatedDisk = SimulatedDisk()
+        var random = RandomSource(seed: seed)
+        let log = ExpiringLog(&random)
+        let disk = SimulatedDisk()
         var tree: EventTree = try grow(try log.archive(bound: 0, on: disk), on: disk)
         let count: Int = log.leaves.count
         for bound in [random.below(count), seed % 4 == 0 ? count : random.below(count)].sorted() {
             let archive: Manifest = try log.archive(bound: bound, on: disk)
-            let reader: StoredHashes = StoredHashes(disk)
+            let reader = StoredHashes(disk)
             _ = try reader.nodes(in: 0..<1)
             try tree.prune(to: archive, on: disk)
             try check(log, bound: bound, on: disk)
 
-            let other: SimulatedDisk = SimulatedDisk()
+            let other = SimulatedDisk()
             try grow(try log.archive(bound: bound, on: other), on: other)
             try check(log, bound: bound, on: other)
             let nodes: [TreeNode] = try StoredHashes(other).nodes(in: 0..<log.size)
@@ -84,9 +84,9 @@ struct PrunedTreeTests {
 
     @Test(arguments: 0..<UInt64(16))
     func `a tree that ends among expired events goes on`(seed: UInt64) throws {
-        var random: RandomSource = RandomSource(seed: 100 + seed)
-        let log: ExpiringLog = ExpiringLog(&random)
-        let disk: SimulatedDisk = SimulatedDisk()
+        var random = RandomSource(seed: 100 + seed)
+        let log = ExpiringLog(&random)
+        let disk = SimulatedDisk()
         let known: Int = 1 + random.below(3)
         let earlier: Int = seed % 2 == 0 ? 0 : log.segmentEnds[known - 1]
         var tree: EventTree = try grow(
@@ -99,15 +99,15 @@ struct PrunedTreeTests {
     }
 
     @Test func `pruning copies one piece, and the tree may grow between its steps`() throws {
-        var random: RandomSource = RandomSource(seed: 7)
-        var log: ExpiringLog = ExpiringLog(&random, segmentCount: 14)
+        var random = RandomSource(seed: 7)
+        var log = ExpiringLog(&random, segmentCount: 14)
         log.held = []
         try #require(log.segmentEnds[11] > 1_600)
-        let disk: SimulatedDisk = SimulatedDisk()
+        let disk = SimulatedDisk()
         var tree: EventTree = try grow(
             try log.archive(bound: 0, segmentCount: 12, on: disk), on: disk)
         let first: Manifest = try log.archive(bound: 300, on: disk)
-        var pruning: TreePruning = TreePruning(tree, first)
+        var pruning = TreePruning(tree, first)
         while !pruning.isDone {
             try pruning.step(&tree, first, on: disk)
             if try tree.appendNext(of: first, on: disk) { try tree.write(to: disk) }
@@ -123,26 +123,26 @@ struct PrunedTreeTests {
 
     @Test(arguments: [false, true])
     func `a crash or a full disk at any operation leaves a whole tree`(wasPruned: Bool) throws {
-        var random: RandomSource = RandomSource(seed: 9)
-        let log: ExpiringLog = ExpiringLog(&random)
+        var random = RandomSource(seed: 9)
+        let log = ExpiringLog(&random)
         let bound: Int = log.leaves.count * 2 / 3
-        let begun: SimulatedDisk = SimulatedDisk()
+        let begun = SimulatedDisk()
         try grow(try log.archive(bound: wasPruned ? bound / 2 : 0, on: begun), on: begun)
         let archive: Manifest = try log.archive(bound: bound, on: begun)
-        let whole: SimulatedDisk = SimulatedDisk(copying: begun)
+        let whole = SimulatedDisk(copying: begun)
         var pruned: EventTree = try open(whole)
         let start: Int = whole.operationCount
         try pruned.prune(to: archive, on: whole)
         let count: Int = whole.operationCount - start
         try #require(try leafFiles(whole) != leafFiles(begun))
         for operation in 0..<(2 * count) {
-            let disk: SimulatedDisk = SimulatedDisk(copying: begun)
+            let disk = SimulatedDisk(copying: begun)
             var tree: EventTree = try open(disk)
             disk.plan(
                 operation < count ? .crash : .noSpace, at: disk.operationCount + operation % count)
             try? tree.prune(to: archive, on: disk)
             disk.restartAfterPowerLoss(&random)
-            let again: SimulatedDisk = SimulatedDisk(copying: disk)
+            let again = SimulatedDisk(copying: disk)
             tree = try open(again)
             try #require(tree.newestRoot == pruned.newestRoot, "operation \(operation)")
             #expect(try TreeFileCheck(on: again).damaged == [])
@@ -154,14 +154,14 @@ struct PrunedTreeTests {
     @Test(arguments: 0..<UInt64(12))
     func `an edit is found whichever side is pruned, and never enters the tree`(seed: UInt64) throws
     {
-        var random: RandomSource = RandomSource(seed: 200 + seed)
-        var log: ExpiringLog = ExpiringLog(&random)
+        var random = RandomSource(seed: 200 + seed)
+        var log = ExpiringLog(&random)
         let count: Int = log.leaves.count
-        let disk: SimulatedDisk = SimulatedDisk()
+        let disk = SimulatedDisk()
         let treeBound: Int = seed % 2 == 0 ? 0 : random.below(count)
         var tree: EventTree = try grow(try log.archive(bound: treeBound, on: disk), on: disk)
         func changed(bound: Int) throws -> [Range<UInt64>] {
-            var comparison: TreeComparison = TreeComparison(
+            var comparison = TreeComparison(
                 size: log.size, hashes: StoredHashes(disk))
             for segment in try log.archive(bound: bound, on: disk).segments {
                 let bytes: [UInt8] = try #require(disk.contents(of: segment.file))
@@ -181,10 +181,10 @@ struct PrunedTreeTests {
     }
 
     @Test func `a damaged node is not served, and a rebuild records it`() throws {
-        var random: RandomSource = RandomSource(seed: 7)
-        var log: ExpiringLog = ExpiringLog(&random, segmentCount: 14)
+        var random = RandomSource(seed: 7)
+        var log = ExpiringLog(&random, segmentCount: 14)
         (log.held, log.anchors) = ([0], [])
-        let disk: SimulatedDisk = SimulatedDisk()
+        let disk = SimulatedDisk()
         let archive: Manifest = try log.archive(bound: 700, on: disk)
         var tree: EventTree = try grow(archive, on: disk)
         let files: [String: [UInt8]] = try leafFiles(disk)
@@ -201,9 +201,9 @@ struct PrunedTreeTests {
     }
 
     @Test func `the head of a pruned tree has these bytes`() throws {
-        var layout: LeafLayout = LeafLayout(pieceHeight: 20)
+        var layout = LeafLayout(pieceHeight: 20)
         (layout.bound, layout.nodeCount, layout.generation) = (0x0304, 5, 6)
-        let head: TreeHead = TreeHead(
+        let head = TreeHead(
             lastIndex: LogIndex(7), root: TreeRoot(size: 0x0809, hash: .zero), layout: layout)
         let bytes: [UInt8] = head.encoded
         let expected: String =

@@ -3,7 +3,7 @@ import HTTPWire
 import JSON
 import Testing
 
-@testable import daybook
+@testable import ClientCommands
 
 /// A window whose calls can stand inside an expectation.
 private final class SentWindow {

@@ -1,7 +1,7 @@
 import Records
 import Testing
 
-@testable import daybook
+@testable import ClientCommands
 
 /// Which dated backups stay, and which gateways a command tries.
 struct BackupTests {

@@ -1,5 +1,6 @@
 import Testing
 
+@testable import ClientCommands
 @testable import daybook
 
 struct CommandTableTests {
@@ -50,7 +51,7 @@ struct CommandTableTests {
     ) throws {
         let words: [String] = line.split(separator: " ").map(String.init)
         let command: Command = try #require(CommandTable.find(words))
-        let arguments: Arguments = try Arguments(
+        let arguments = try Arguments(
             Array(words.dropFirst(command.words.count)), flags: command.flags
         ) { _ in nil }
         #expect(command.isDestructive(arguments) == isDestructive)

@@ -1,6 +1,7 @@
 import Replica
 import Testing
 
+@testable import ClientCommands
 @testable import daybook
 
 struct CompactTests {

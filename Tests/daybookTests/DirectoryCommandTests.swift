@@ -1,5 +1,6 @@
 import Testing
 
+@testable import ClientCommands
 @testable import daybook
 
 /// What commands about users, tokens and applications ask for.

@@ -1,7 +1,7 @@
 import Records
 import Testing
 
-@testable import daybook
+@testable import ClientCommands
 
 /// What `daybook doctor` finds in a cluster's state.
 struct DoctorTests {

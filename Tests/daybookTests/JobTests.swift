@@ -3,12 +3,12 @@ import Linux
 import Records
 import Testing
 
-@testable import daybook
+@testable import ClientCommands
 
 struct JobTests {
-    private static let destination: SpoolDestination = SpoolDestination(
+    private static let destination: SpoolDestination = .init(
         gateways: ["http://a:1", "http://b:1"], tokenSource: "file /t", tokenHash: "old")
-    private static let record: SpoolRecord = SpoolRecord(
+    private static let record: SpoolRecord = .init(
         destination: destination,
         run: JobRun(
             id: "01", script: "a\n\"ü", file: "-", host: "h", startTime: JobRun.time(0),
@@ -47,7 +47,7 @@ struct JobTests {
         let full: StreamTail = tail([UInt8](repeating: byte, count: 100_000))
         let note: [UInt8] = JobNote.ended(.killed(signal: 40), output: full, error: full)
         #expect(note.count + 2 <= Limits.notesBytes)
-        let json: JSONAnswer = try JSONAnswer(note)
+        let json = try JSONAnswer(note)
         #expect(json.text("signal", json.document.root) == "SIG40")
         #expect(json.isTrue("output_truncated", json.document.root))
     }
@@ -93,7 +93,7 @@ struct JobTests {
     }
 
     @Test func `a process id of another boot or start time is not that job`() {
-        let own: ProcessIdentity = ProcessIdentity(of: Process.identifier)
+        let own = ProcessIdentity(of: Process.identifier)
         #expect(own.isRunning)
         for origin in ["0" + own.origin, own.origin + "0"] {
             #expect(!ProcessIdentity(identifier: own.identifier, origin: origin).isRunning)

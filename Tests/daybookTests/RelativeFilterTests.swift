@@ -1,7 +1,7 @@
 import Records
 import Testing
 
-@testable import daybook
+@testable import ClientCommands
 
 @Suite struct RelativeFilterTests {
     @Test(arguments: [

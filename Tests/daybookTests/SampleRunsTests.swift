@@ -2,8 +2,9 @@ import Monitoring
 import PeerWire
 import Records
 import Testing
+import Times
 
-@testable import daybook
+@testable import ClientCommands
 
 @Suite struct SampleRunsTests {
     /// Over a week, at changing times of day.

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import daybook
+@testable import ClientCommands
 
 struct SearchProgressTests {
     @Test func `an answer that is not complete says how much of the log was read`() throws {

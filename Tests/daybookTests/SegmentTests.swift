@@ -1,7 +1,7 @@
 import Testing
 
+@testable import ClientCommands
 @testable import SegmentInspection
-@testable import daybook
 
 struct SegmentTests {
     private func usage(_ live: Int, _ superseded: Int, _ erased: Int) -> SegmentUsage {

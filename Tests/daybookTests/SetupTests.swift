@@ -1,5 +1,6 @@
 import Testing
 
+@testable import ClientCommands
 @testable import daybook
 
 struct SetupTests {
@@ -26,7 +27,7 @@ struct SetupTests {
     }
 
     @Test func `only root and its group may read the files of a host's archive`() {
-        var archive: HostArchive = HostArchive()
+        var archive = HostArchive()
         archive.append("a", Array("hello".utf8))
         let bytes: [UInt8] = archive.bytes
         #expect(bytes.count == 4 * 512)

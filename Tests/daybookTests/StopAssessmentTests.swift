@@ -1,6 +1,6 @@
 import Testing
 
-@testable import daybook
+@testable import ClientCommands
 
 /// `daybook doctor --can-stop` in states that a running cluster passes through too quickly.
 struct StopAssessmentTests {

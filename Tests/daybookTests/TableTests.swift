@@ -1,6 +1,6 @@
 import Testing
 
-@testable import daybook
+@testable import ClientCommands
 
 struct TableTests {
     @Test func `columns without room follow below, and no line is too long`() {

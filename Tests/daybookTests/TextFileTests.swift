@@ -2,7 +2,7 @@ import Glibc
 import Linux
 import Testing
 
-@testable import daybook
+@testable import ClientCommands
 
 /// Files with secrets and rules, as programs save them.
 struct TextFileTests {

@@ -3,6 +3,7 @@ import Delivery
 import HTTPWire
 import Testing
 
+@testable import ClientCommands
 @testable import daybook
 
 /// The users of `URLParts` must accept what earlier releases accepted, with the same meaning:
@@ -23,7 +24,7 @@ struct URLTests {
             ":", "/", "://", "[", "]", "?", "#", "@", "%", "\"", "\\", " ", "\r\n", "é", "\u{301}",
             "\u{600}",
         ]
-        var random: RandomSource = RandomSource(seed: seed)
+        var random = RandomSource(seed: seed)
         var texts: [String] = []
         for _ in 0..<4_000 {
             var parts: [String] = choices.map { $0[random.below($0.count)] }
@@ -100,7 +101,7 @@ private enum Reference {
         else { return nil }
         let rest: Substring = text.dropFirst(scheme.count + 3)
         let end: String.Index = rest.firstIndex { $0 == "/" || $0 == "?" } ?? rest.endIndex
-        let named: String = String(rest[..<end])
+        let named = String(rest[..<end])
         let (authority, host, port) = split(named, defaultPort: defaultPort)
         guard rest.utf8.allSatisfy({ (0x21...0x7E).contains($0) && !"#@\"\\".utf8.contains($0) }),
             !host.isEmpty, let port, port > 0, scheme != "tls" || end == rest.endIndex

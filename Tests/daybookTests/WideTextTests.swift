@@ -1,6 +1,6 @@
 import Testing
 
-@testable import daybook
+@testable import ClientCommands
 
 @Suite struct WideTextTests {
     @Test func `columns line up after wide characters`() {

@@ -85,7 +85,7 @@ import Records
     private static func judge(
         _ connection: borrowing HTTPConnection, _ core: inout GatewayCore, _ isKnown: Bool
     ) {
-        let incoming: IncomingRequest = IncomingRequest(
+        let incoming = IncomingRequest(
             head: connection.head, body: connection.body, isOversized: false, id: "r", time: moment,
             randomBytes: { [UInt8](repeating: 7, count: Entropy.byteCount) })
         var (admission, _) = core.plan(incoming, in: connection.bytes.span)

@@ -6,6 +6,7 @@ import Ledger
 import Monitoring
 import PeerWire
 import Records
+import Times
 
 /// What is fuzzed: each target takes any bytes, and traps when one of its invariants does not hold.
 enum Target: String, CaseIterable {
@@ -13,7 +14,7 @@ enum Target: String, CaseIterable {
     case export, tar, proof, line, removal
     case table, logs, state
 
-    @MainActor private static let proofs: ProofTrial = ProofTrial()
+    @MainActor private static let proofs: ProofTrial = .init()
     @MainActor private static let block: BlockTrial? = try? BlockTrial(seed: 2, count: 20)
 
     func run(_ input: [UInt8], _ random: inout RandomSource) {
@@ -72,7 +73,7 @@ enum Target: String, CaseIterable {
                 error.message.utf8.allSatisfy { (0x20...0x7E).contains($0) }, error.message)
             return
         }
-        let moment: Timestamp = Timestamp(microseconds: Int64(random.next() >> 8))
+        let moment = Timestamp(microseconds: Int64(random.next() >> 8))
         let due: Timestamp = expression.firstDue(after: moment, in: .utc) ?? .absent
         precondition(
             due > moment && due.microseconds % 60_000_000 == 0, "due at \(due) after \(moment)")

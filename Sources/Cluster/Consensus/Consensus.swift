@@ -65,7 +65,7 @@ package struct Consensus: Sendable {
     var reads = PendingReads()
     var transfer: Transfer?
 
-    var roundTrips: RoundTrips = RoundTrips()
+    var roundTrips: RoundTrips = .init()
     var random: RandomSource
     var reported: Standing
     /// The term was taken from the log and is to be stored with the first input.

@@ -68,7 +68,7 @@ extension Retention {
         for _ in 0..<(try cursor.integer(bytes, as: UInt32.self)) {
             scopes.append(try HoldScope(&cursor, bytes))
         }
-        let step: HeldScopes = HeldScopes(
+        let step = HeldScopes(
             scopes, changedAt: LogIndex(try cursor.counter(bytes)),
             end: Sequence(try cursor.counter(bytes)))
         guard open != nil || step.isEmpty else { throw ByteDefect(offset: cursor.offset) }

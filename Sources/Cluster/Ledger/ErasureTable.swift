@@ -22,7 +22,7 @@ package struct Erased: Equatable, Sendable {
 package struct ErasureTable: Equatable, Sendable {
     package private(set) var rows: [Erased] = []
     /// The events that nobody may see any more.
-    package private(set) var hidden: SortedSequences = SortedSequences()
+    package private(set) var hidden: SortedSequences = .init()
     package private(set) var pendingCount: Int = 0
     /// The offset of each mark in `rows`.
     private var offsets: [Digest: Int] = [:]

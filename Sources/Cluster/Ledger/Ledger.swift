@@ -68,7 +68,7 @@ package struct Ledger {
     package internal(set) var retentionSetting: RetentionSettingState?
     /// The newest root of the tree over all events that a majority has; nil before the first.
     package internal(set) var checkpoint: TreeRoot?
-    package internal(set) var anchors: TreeAnchors = TreeAnchors()
+    package internal(set) var anchors: TreeAnchors = .init()
     /// All members; empty before the genesis.
     package internal(set) var membership = MemberList()
     package internal(set) var rules = RulesInForce()

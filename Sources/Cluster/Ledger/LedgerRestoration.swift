@@ -25,7 +25,7 @@ extension Ledger {
         if known.version > rules.version { rules = known }
         answers = CommandAnswers()
         alerts.restart()
-        let last: Sequence = Sequence(max(seal.nextSequence.value, 1) - 1)
+        let last = Sequence(max(seal.nextSequence.value, 1) - 1)
         let unsent: [OwedMail] = directory.mail.owed
         directory.monitors.rewind(
             to: last, at: max(seal.timestamp, genesis.administrator.createdAt), unsent: unsent)

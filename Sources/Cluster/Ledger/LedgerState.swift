@@ -5,7 +5,7 @@ import Transparency
 // The state table (docs/reference/segment-format.md): all of the ledger but the index of
 // revisions, which has files of its own. The same bytes on every replica.
 
-/// How a state is written. The last four are; older ones are read.
+/// How a state is written. The last five are; older ones are read.
 package enum StateFormat: UInt32, Comparable, Sendable {
     /// A directory of tokens alone.
     case tokens = 1
@@ -19,10 +19,12 @@ package enum StateFormat: UInt32, Comparable, Sendable {
     case rules = 5
     /// That of logs with the third rules.
     case removals = 6
-    /// That of logs with the fourth rules; open until the next release.
+    /// That of logs with the fourth rules.
     case fourthRules = 7
+    /// That of logs with the fifth rules; open until the next release.
+    case fifthRules = 8
 
-    package static let current = StateFormat.fourthRules
+    package static let current = StateFormat.fifthRules
 
     /// What logs with these rules have: the same bytes on every replica, whatever its release.
     package init(of rules: LogRules) {
@@ -32,6 +34,7 @@ package enum StateFormat: UInt32, Comparable, Sendable {
             case .v2: .rules
             case .v3: .removals
             case .v4: .fourthRules
+            case .v5: .fifthRules
             }
     }
 

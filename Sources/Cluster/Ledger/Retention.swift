@@ -101,8 +101,8 @@ package struct Retention: Equatable, Sendable {
     package internal(set) var version: UInt32 = 0
     /// In the order of their unique_ids' bytes.
     package internal(set) var holds: [Hold] = []
-    package internal(set) var cases: CaseHolds = CaseHolds()
-    package internal(set) var erasures: ErasureTable = ErasureTable()
+    package internal(set) var cases: CaseHolds = .init()
+    package internal(set) var erasures: ErasureTable = .init()
     package internal(set) var run: CompactionRun?
     package internal(set) var open: OpenCompaction?
     package internal(set) var lastResult: RunResult?

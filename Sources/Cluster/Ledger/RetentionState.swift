@@ -99,7 +99,7 @@ extension Retention {
         deletions = deletions.isEmpty ? [] : [seal.index]
         // The last event records the restore. Its sequence may have been that of an erased event.
         let restored = Sequence(max(seal.nextSequence.value, 1) - 1)
-        var table: ErasureTable = ErasureTable()
+        var table = ErasureTable()
         for one in erased {
             var kept = Erased(
                 mark: one.mark, index: min(one.index, seal.index), author: one.author,

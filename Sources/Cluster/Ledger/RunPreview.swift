@@ -26,7 +26,7 @@ extension Ledger {
             last = last.next
             state.sealed(at: last, before: nextSequence)
         }
-        let compaction: Compaction = Compaction(
+        let compaction = Compaction(
             inputs: [], cut: run.cut, policy: run.policy.rawValue, policyVersion: state.version,
             timeBound: run.timeBound, generation: 1,
             expiry: ExpiryStep(applications: order.applications.map { $0.bound(at: time) }))

@@ -57,7 +57,7 @@ package struct TreeAnchors: Equatable, Sendable {
     mutating func readSection(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
         guard cursor.remaining > 0, bytes[cursor.offset] == Self.sectionTag else { return }
         _ = try cursor.take(1)
-        let count: Int = Int(try cursor.integer(bytes, as: UInt8.self))
+        let count = Int(try cursor.integer(bytes, as: UInt8.self))
         guard (1...Self.limit).contains(count) else { throw ByteDefect(offset: cursor.offset - 1) }
         for _ in 0..<count {
             let holder: UInt64 = try cursor.integer(bytes)

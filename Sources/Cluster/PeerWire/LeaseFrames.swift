@@ -13,14 +13,14 @@ package enum LeaseFrames {
     package static func requests(
         _ payload: Range<Int>, _ bytes: Span<UInt8>
     ) throws(ByteDefect) -> [LeaseRequest] {
-        var cursor: ByteCursor = ByteCursor(payload)
+        var cursor = ByteCursor(payload)
         var requests: [LeaseRequest] = []
         while cursor.remaining > 0 {
             guard requests.count < LeaseChange.limit else {
                 throw ByteDefect(offset: cursor.offset)
             }
-            let change: LeaseChange = try LeaseChange(&cursor, bytes)
-            let sentAt: Instant = Instant(nanoseconds: try cursor.integer(bytes))
+            let change = try LeaseChange(&cursor, bytes)
+            let sentAt = Instant(nanoseconds: try cursor.integer(bytes))
             requests.append(LeaseRequest(change, sentAt: sentAt, rules: .v4))
         }
         return requests
@@ -38,14 +38,14 @@ package enum LeaseFrames {
     package static func grants(
         _ payload: Range<Int>, _ bytes: Span<UInt8>
     ) throws(ByteDefect) -> [LeaseGrant] {
-        var cursor: ByteCursor = ByteCursor(payload)
+        var cursor = ByteCursor(payload)
         var grants: [LeaseGrant] = []
         while cursor.remaining > 0 {
-            let subject: LeaseSubject = try LeaseSubject(&cursor, bytes)
-            let createdAt: Timestamp = Timestamp(microseconds: try cursor.integer(bytes))
-            let holder: Identifier = Identifier(
+            let subject = try LeaseSubject(&cursor, bytes)
+            let createdAt = Timestamp(microseconds: try cursor.integer(bytes))
+            let holder = Identifier(
                 bytes, at: try cursor.take(Identifier.encodedSize).lowerBound)
-            let sentAt: Instant = Instant(nanoseconds: try cursor.integer(bytes))
+            let sentAt = Instant(nanoseconds: try cursor.integer(bytes))
             grants.append(
                 LeaseGrant(subject: subject, createdAt: createdAt, holder: holder, sentAt: sentAt))
         }

@@ -85,7 +85,7 @@ package struct NodeStatus: Equatable, Sendable {
     // From `PeerVersion.v6` on.
     /// nil for older nodes.
     package var retention: RetentionStatus?
-    package var handovers: HandoverCounts = HandoverCounts()
+    package var handovers: HandoverCounts = .init()
     /// nil for older nodes.
     package var connectivity: Connectivity?
     /// Everything acknowledged longer ago than this, when the status was made, is applied here.

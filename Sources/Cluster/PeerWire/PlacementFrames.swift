@@ -18,7 +18,7 @@ package struct GatewayPresence: Equatable, Sendable {
     }
 
     package init(_ payload: Range<Int>, _ bytes: Span<UInt8>) throws(ByteDefect) {
-        var cursor: ByteCursor = ByteCursor(payload)
+        var cursor = ByteCursor(payload)
         gateway = Identifier(bytes, at: try cursor.take(Identifier.encodedSize).lowerBound)
         loop = try cursor.integer(bytes)
         loopCount = try cursor.integer(bytes)
@@ -81,7 +81,7 @@ package struct FitnessReport: Equatable, Sendable {
     }
 
     package init(_ payload: Range<Int>, _ bytes: Span<UInt8>) throws(ByteDefect) {
-        var cursor: ByteCursor = ByteCursor(payload)
+        var cursor = ByteCursor(payload)
         fitness = try LeaderFitness(&cursor, bytes)
         clock = Timestamp(microseconds: try cursor.integer(bytes))
         // Differences of clocks must not overflow.

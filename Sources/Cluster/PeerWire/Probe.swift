@@ -35,14 +35,14 @@ package struct Probe: Equatable, Sendable {
     }
 
     package init(_ payload: Range<Int>, _ bytes: Span<UInt8>) throws(ByteDefect) {
-        var cursor: ByteCursor = ByteCursor(payload)
+        var cursor = ByteCursor(payload)
         nonce = try cursor.integer(bytes)
         sentAt = Instant(nanoseconds: try cursor.integer(bytes))
         if try cursor.flag(bytes) {
-            let term: Term = Term(try cursor.integer(bytes))
+            let term = Term(try cursor.integer(bytes))
             var commit: Commit?
             if try cursor.flag(bytes) {
-                let index: LogIndex = LogIndex(try cursor.integer(bytes))
+                let index = LogIndex(try cursor.integer(bytes))
                 commit = Commit(index: index, ageNanoseconds: try cursor.integer(bytes))
             }
             body = .reply(term: term, commit: commit)

@@ -57,7 +57,7 @@ package struct RetentionStatus: Equatable, Sendable {
         case 0: oldestEvent = .unknown
         case 1: oldestEvent = .noEvents
         case 2:
-            let sequence: Sequence = Sequence(try cursor.integer(bytes))
+            let sequence = Sequence(try cursor.integer(bytes))
             oldestEvent = .event(
                 sequence, recordedAt: Timestamp(microseconds: try cursor.integer(bytes)))
         default: throw ByteDefect(offset: cursor.offset - 1)

@@ -31,7 +31,7 @@ package struct SigningStatus: Equatable, Sendable {
 
     /// A key's id in the eight hexadecimal digits of a verifier key.
     package static func text(ofKey id: UInt32) -> String {
-        let digits: String = String(id, radix: 16)
+        let digits = String(id, radix: 16)
         return String(repeating: "0", count: 8 - digits.count) + digits
     }
 }

@@ -64,11 +64,11 @@ package struct SliceRequest: Equatable, Sendable {
     package var named: [Sequence] = []
     package var form: Form
     /// Sent only with the form `export`.
-    package var export: ExportOptions = ExportOptions()
+    package var export: ExportOptions = .init()
     /// Sent only with the form `aggregate`.
-    package var grouping: Grouping = Grouping()
+    package var grouping: Grouping = .init()
     /// Sent only with the form `runs`.
-    package var runs: RunSelection = RunSelection()
+    package var runs: RunSelection = .init()
     /// Matches after which the slice ends.
     package var matchLimit = UInt32.max
     /// Bytes of rows after which it ends.

@@ -11,7 +11,7 @@ package struct ArchiveSource<D: Disk>: EntrySource {
     private let reader: LogReader<D>
     private let archive: ArchiveReader<D>
     private let revisions: LaterRevisions<D>
-    private let horizons: HorizonCache = HorizonCache()
+    private let horizons: HorizonCache = .init()
     package let columns: ColumnStore?
 
     package init(disk: D, columns settings: ColumnSettings? = nil) {

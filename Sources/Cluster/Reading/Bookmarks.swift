@@ -97,7 +97,7 @@ package final class Bookmarks {
 
     /// Keeps the bookmark of a slice that ended because it was full of rows.
     func save(_ reading: SliceReading) {
-        let byteLimit: Int = Int(reading.job.request.byteLimit)
+        let byteLimit = Int(reading.job.request.byteLimit)
         guard var bookmark = reading.bookmark, reading.found.rows.count >= byteLimit,
             reading.next < reading.job.head.next
         else { return }

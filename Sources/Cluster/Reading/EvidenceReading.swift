@@ -72,7 +72,7 @@ extension SliceReading {
     ) throws(EntryDefect) {
         guard stored.resource == .administration else { return }
         let bytes: Span<UInt8> = entry.bytes.span
-        let record: RecordView = try RecordView(
+        let record = try RecordView(
             decoding: bytes, at: stored.range.lowerBound, end: stored.range.upperBound)
         let action: [UInt8] = bytes.copy(record.uniqueID)
         guard

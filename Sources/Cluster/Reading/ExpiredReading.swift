@@ -17,7 +17,7 @@ extension SliceReading {
         within range: Range<Sequence>
     ) throws(EntryDefect) {
         guard readsPrunedRuns else { return }
-        let run: PrunedRun = try PrunedRun(decoding: entry.bytes.span, in: stored.range)
+        let run = try PrunedRun(decoding: entry.bytes.span, in: stored.range)
         guard run.sequences.lowerBound == first else {
             throw .record(offset: stored.range.lowerBound)
         }

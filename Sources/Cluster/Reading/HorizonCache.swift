@@ -41,13 +41,13 @@ final class HorizonCache {
     ) throws -> SegmentSummary {
         if let stored = try source.summary(of: offset, in: manifest) { return stored }
         let catalogue: SegmentCatalogue = try source.places(of: offset, in: manifest)
-        var found: SegmentSummary = SegmentSummary()
+        var found = SegmentSummary()
         var index: LogIndex = catalogue.firstIndex
         while index <= catalogue.lastIndex {
             let entry: Entry = try source.entry(
                 at: catalogue.place(of: index, term: manifest.term(at: index)))
             let bytes: [UInt8] = entry.bytes
-            var records: StoredRecords = StoredRecords(entry.header, at: 0)
+            var records = StoredRecords(entry.header, at: 0)
             while let stored = try records.next(bytes.span) {
                 found.insert(stored, in: bytes.span, recordedAt: records.recordedAt)
             }

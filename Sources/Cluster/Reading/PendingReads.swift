@@ -48,7 +48,7 @@ package struct PendingReads {
     package mutating func add(
         _ query: Query, from client: ClientID, ticket: ReadTicket? = nil, index: LogIndex = .zero
     ) {
-        let question: Waiting = Waiting(client: client, query: query, index: index)
+        let question = Waiting(client: client, query: query, index: index)
         if let ticket { unconfirmed[ticket] = question } else { waiting.append(question) }
     }
 

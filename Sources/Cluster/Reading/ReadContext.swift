@@ -79,7 +79,7 @@ package struct ReadContext {
         _ request: SliceRequest, _ layout: ReadJob.Layout, _ client: ClientID, _ head: RowsHead,
         hidden: [Sequence], _ pieces: [ReadJob.Piece]
     ) -> ReadJob {
-        var job: ReadJob = ReadJob(
+        var job = ReadJob(
             request, layout: layout, for: client, head: head, hidden: hidden, pieces: pieces,
             archive: catalogue.archive, tables: tables,
             indexed: min(ledger.index.firstSequence, tables.nextSequence))

@@ -23,7 +23,7 @@ enum RunFacts {
 
     /// The encoded aggregate of the matches.
     static func aggregate(_ found: FoundMatches, _ grouping: Grouping) -> [UInt8] {
-        var aggregate: Aggregate = Aggregate(grouping)
+        var aggregate = Aggregate(grouping)
         var runs: [CountedRun] = []
         var groups: [Int] = []
         let rows: [UInt8] = found.rows
@@ -46,7 +46,7 @@ enum RunFacts {
 
     /// The encoded table of the matches, whose facts have `RunTable.attributes`.
     static func table(_ found: FoundMatches, _ selection: RunSelection) -> [UInt8] {
-        var table: RunTable = RunTable(selection)
+        var table = RunTable(selection)
         var runs: [CountedRun] = []
         var series: [Int32] = []
         let rows: [UInt8] = found.rows

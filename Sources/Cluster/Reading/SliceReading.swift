@@ -373,7 +373,7 @@ struct SliceReading {
             !job.hidden.holds(sequence), filter.accepts(recordedAt: recordedAt)
         else { return }
         let bytes: Span<UInt8> = entry.bytes.span
-        let record: RecordView = try RecordView(
+        let record = try RecordView(
             decoding: bytes, at: stored.range.lowerBound, end: stored.range.upperBound)
         guard accepts(record, bytes, recordedAt) else { return }
         let start: Int = found.rows.count

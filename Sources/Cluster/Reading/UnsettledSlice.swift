@@ -106,7 +106,7 @@ package struct UnsettledSlice: Sendable {
     }
 
     private func export(_ rows: [UInt8]) -> [UInt8] {
-        var export: ExportSlice = ExportSlice()
+        var export = ExportSlice()
         export.compactedCount = UInt32(found.matches.count { $0.kind == .leftOutCompacted })
         export.erasedCount = UInt32(found.matches.count { $0.kind == .leftOutErased })
         export.revisionsFrom = revisionsFrom

@@ -62,7 +62,7 @@ extension Replica {
     /// What reads are planned by. It must not outlive the turn.
     package func readContext(now: Instant) -> ReadContext {
         let cache = log.cache
-        var context: ReadContext = ReadContext(
+        var context = ReadContext(
             log.ledger, log.catalogue, log.index.tables, leader: log.consensus.leader,
             staleMilliseconds: staleMilliseconds(now: now), now: now, held: { cache[$0] })
         context.olderClients = clients.filter { $0.version < .v6 }.map(\.id)

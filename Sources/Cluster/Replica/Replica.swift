@@ -33,7 +33,7 @@ package struct Replica {
     var sessionUses: [TokenID: Timestamp] = [:]
     var mailing = PendingMail()
     var subscribing = PendingSubscriptionUses()
-    var leases: LeaseKeeper = LeaseKeeper()
+    var leases: LeaseKeeper = .init()
 
     var reads = PendingReads()
 

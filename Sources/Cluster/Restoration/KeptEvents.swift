@@ -17,8 +17,8 @@ struct KeptEvents {
     private(set) var lastPrunedAt: Timestamp?
     private let erased: Set<Sequence>
     private let until: Sequence
-    private var leaf: Leaf = Leaf(hash: SHA256())
-    private var tree: TreeHash = TreeHash()
+    private var leaf: Leaf = .init(hash: SHA256())
+    private var tree: TreeHash = .init()
     /// The roots of the complete subtrees so far, largest first.
     private var subtrees: [Digest] = []
     private var count: UInt64 = 0
@@ -81,12 +81,12 @@ extension SegmentFile {
     func forEachEvent(
         in bytes: [UInt8], _ body: (StoredRecords.Stored, Sequence, Timestamp) -> Void
     ) throws(RestorationFailure) {
-        var entries: SegmentEntries = SegmentEntries(bytes.span, file: self)
+        var entries = SegmentEntries(bytes.span, file: self)
         while let step = entries.next(bytes.span) {
             switch step {
             case .damage(let range, let defect): throw .damaged(self, range.lowerBound, defect)
             case .entry(let entry, let offset):
-                var records: StoredRecords = StoredRecords(entry, at: offset)
+                var records = StoredRecords(entry, at: offset)
                 do throws(EntryDefect) {
                     while let stored = try records.next(bytes.span) {
                         body(stored, records.sequence, records.recordedAt)

@@ -12,7 +12,7 @@ import SegmentLog
 /// An event's revision is taken from its record, whose checksum is good. An erasure needs the true
 /// sequences of its unique_id, so these are read from the archive.
 final class RecordedRevisions: ArchiveIndex {
-    let seed: RevisionKey.Seed = RevisionKey.Seed(0)
+    let seed: RevisionKey.Seed = .init(0)
     /// The revision before the first one of the tail.
     private var newest: [RevisionKey: Revision] = [:]
     /// All archived rows of the unique_ids that the tail erases, oldest first.
@@ -24,7 +24,7 @@ final class RecordedRevisions: ArchiveIndex {
     ) throws(RestorationFailure) {
         for file in tail {
             let bytes: [UInt8] = try Self.read(file, from: disk)
-            var entries: SegmentEntries = SegmentEntries(bytes.span, file: file)
+            var entries = SegmentEntries(bytes.span, file: file)
             // Damage ends the tail. It is reported when the entries are applied.
             while case .entry(let entry, let offset) = entries.next(bytes.span) {
                 guard let id = Self.erasedID(of: entry, at: offset, in: bytes.span) else {
@@ -58,7 +58,7 @@ final class RecordedRevisions: ArchiveIndex {
         guard entry.kind == .erase,
             let record = try? RecordView(decoding: bytes, at: start, end: end)
         else { return nil }
-        var cursor: ByteCursor = ByteCursor(record.range.upperBound..<end)
+        var cursor = ByteCursor(record.range.upperBound..<end)
         guard case .erase(let erasure)? = try? ControlPayload(.erase, &cursor, bytes) else {
             return nil
         }

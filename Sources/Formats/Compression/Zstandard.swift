@@ -35,7 +35,7 @@ private import CZstd
         if unsafe decompressor == nil { unsafe decompressor = ZSTD_createDCtx() }
         precondition(unsafe decompressor != nil, "no memory for a zstd context")
         var isValid: Bool = false
-        let bytes: [UInt8] = unsafe [UInt8](unsafeUninitializedCapacity: byteCount) {
+        let bytes = unsafe [UInt8](unsafeUninitializedCapacity: byteCount) {
             buffer, count in
             let result: Int = unsafe ZSTD_decompressDCtx(
                 decompressor, buffer.baseAddress, byteCount, frame, frame.count)

@@ -1,11 +1,12 @@
 import Records
+import Times
 
 /// Reads cells as times, while the order of their dates is unknown.
 enum CellTime {
     /// nil unless it is a valid time in some order of its date.
     static func time(_ text: String) -> WrittenTime? {
         let bytes: [UInt8] = numeric(text)
-        guard let time: WrittenTime = try? WrittenTime(bytes.span, 0..<bytes.count) else {
+        guard let time = try? WrittenTime(bytes.span, 0..<bytes.count) else {
             return nil
         }
         // `22.0.4` is a version.
@@ -32,7 +33,7 @@ enum CellTime {
     }
 
     private static let readings: [TimeReading] = TimeConventions.DateOrder.allCases.map { order in
-        var conventions: TimeConventions = TimeConventions()
+        var conventions = TimeConventions()
         conventions.dateOrder = order
         return TimeReading(conventions)
     }

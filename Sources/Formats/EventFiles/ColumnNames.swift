@@ -140,7 +140,7 @@ package enum ColumnNames: Equatable, Sendable {
     private static func target(
         _ name: String, _ parameters: [EventParameter]
     ) throws(UnreadableFile) -> ColumnTarget {
-        if let found: ColumnTarget = ColumnTarget(name, parameters) { return found }
+        if let found = ColumnTarget(name, parameters) { return found }
         throw UnreadableFile("unknown parameter \(name)")
     }
 }

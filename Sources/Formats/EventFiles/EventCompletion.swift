@@ -21,7 +21,7 @@ package struct EventConstant: Equatable, Sendable {
         guard parts.count == 2, !parts[1].isEmpty else {
             throw UnreadableFile("expected PARAMETER=VALUE, such as host_name=fms1")
         }
-        let key: ColumnKey = ColumnKey(parts[0])
+        let key = ColumnKey(parts[0])
         guard let name: String = Self.names.first(where: { ColumnKey($0) == key }) else {
             let advice: String =
                 switch key.text {
@@ -56,8 +56,8 @@ struct EventCompletion {
     private let omitted: Set<ColumnKey>
     /// Those that no event has had; nil unless JSON is read.
     private var unseenOmissions: [String]?
-    private let hash: SHA256 = SHA256()
-    private var document: JSONDocument = JSONDocument()
+    private let hash: SHA256 = .init()
+    private var document: JSONDocument = .init()
     /// Of events with a derived id.
     private var hasStopped: Bool = false
     private var firstRunningLine: UInt64?
@@ -103,7 +103,7 @@ struct EventCompletion {
     ) -> [UInt8] {
         // What cannot be parsed here is refused by the gateway too.
         guard (try? document.parse(event.span)) != nil else { return event }
-        var others: NotesObject = NotesObject()
+        var others = NotesObject()
         // A table's layout has left out its columns already.
         if row == nil { unseenOmissions = unseenOmissions ?? options.omissions }
         var members: [(name: String, json: [UInt8])] = members(of: event, others: &others)
@@ -129,7 +129,7 @@ struct EventCompletion {
         }
         if let object: [UInt8] = notes ?? others.json { Self.add(object, toNotesOf: &members) }
         var output: [UInt8] = []
-        var writer: JSONObjectWriter = JSONObjectWriter(to: &output)
+        var writer = JSONObjectWriter(to: &output)
         for (name, json) in members {
             writer.name(name, to: &output)
             output += EventParameter.times.contains(name) ? numericTime(json) : json

@@ -268,7 +268,7 @@ package struct EventFile {
         if let name = ForeignFormat.markup(content) { throw UnreadableFile(name) }
         let isJSON = content.first == UInt8(ascii: "{") || content.first == UInt8(ascii: "[")
         if !isJSON, !content.isEmpty {
-            let sample: TableSample = TableSample(text)
+            let sample = TableSample(text)
             let columns: TableColumns?
             do throws(UnreadableFile) {
                 columns = try TableColumns.find(sample, options)
@@ -299,7 +299,7 @@ package struct EventFile {
 
     private mutating func table(_ columns: TableColumns) -> TableEvents {
         text.read(to: columns.start)
-        let events: TableEvents = TableEvents(
+        let events = TableEvents(
             columns, options, lineEnd: text.lineEnd,
             isResumed: (start?.offset ?? 0) > text.place.offset)
         // The further columns of an export are known.

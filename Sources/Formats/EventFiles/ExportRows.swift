@@ -36,7 +36,7 @@ struct ExportRows {
     private let leafHash: Int
     private let removed: Int?
     private let notesCut: Int?
-    private var part: Part = Part()
+    private var part: Part = .init()
     /// Whether reading began within the part, so that its counts say nothing.
     private var isResumed: Bool
     private var closedCount: UInt64 = 0
@@ -88,7 +88,7 @@ struct ExportRows {
             removedCount += 1
             return .other
         }
-        if let number: UInt64 = UInt64(String(decoding: first, as: UTF8.self)),
+        if let number = UInt64(String(decoding: first, as: UTF8.self)),
             number >= part.sequence ?? 0
         {
             (part.sequence, part.leafHash) = (number, Array(cell(leafHash)))

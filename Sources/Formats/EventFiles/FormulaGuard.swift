@@ -8,13 +8,13 @@ import Bytes
 enum FormulaGuard {
     private enum Position { case start, afterSeparator, inside }
 
-    private static let apostrophe: UInt8 = UInt8(ascii: "'")
+    private static let apostrophe: UInt8 = .init(ascii: "'")
 
     /// The text without them; nil if it has none.
     static func removed(from text: ArraySlice<UInt8>) -> [UInt8]? {
         guard text.contains(apostrophe) else { return nil }
         let scalars: [Unicode.Scalar] = Array(String(decoding: text, as: UTF8.self).unicodeScalars)
-        var original: String.UnicodeScalarView = String.UnicodeScalarView()
+        var original = String.UnicodeScalarView()
         var position: Position = .start
         var isChanged: Bool = false
         for (index, scalar) in scalars.enumerated() {

@@ -182,7 +182,7 @@ enum MonthDate {
     }
 
     private static func padded(_ number: Int, _ digits: Int) -> String {
-        let text: String = String(number)
+        let text = String(number)
         return String(repeating: "0", count: max(digits - text.count, 0)) + text
     }
 }

@@ -1,4 +1,5 @@
 package import Records
+import Times
 
 /// A stop after midnight, in a table that has one date for start and stop.
 package enum OvernightStop {
@@ -11,11 +12,11 @@ package enum OvernightStop {
     package static func moved(
         start: [UInt8], stop: [UInt8], order: TimeConventions.DateOrder
     ) -> String? {
-        var conventions: TimeConventions = TimeConventions()
+        var conventions = TimeConventions()
         conventions.dateOrder = order
-        let reading: TimeReading = TimeReading(conventions)
-        guard let first: WrittenTime = try? WrittenTime(start.span, 0..<start.count),
-            let last: WrittenTime = try? WrittenTime(stop.span, 0..<stop.count),
+        let reading = TimeReading(conventions)
+        guard let first = try? WrittenTime(start.span, 0..<start.count),
+            let last = try? WrittenTime(stop.span, 0..<stop.count),
             first.namesZone == last.namesZone,
             let begin: Timestamp = try? reading.moment(first, beside: last),
             let end: Timestamp = try? reading.moment(last, beside: first), end < begin

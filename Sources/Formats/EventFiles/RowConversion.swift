@@ -26,7 +26,7 @@ struct RowConversion {
     private let lacksStop: Bool
     private var serialID: String?
     private var completion: EventCompletion
-    private var document: JSONDocument = JSONDocument()
+    private var document: JSONDocument = .init()
     /// The text of one cell.
     private var text: [UInt8] = []
 
@@ -103,7 +103,7 @@ struct RowConversion {
             content.append(contentsOf: field.name)
             append(field.form, to: &content)
         }
-        var notes: NotesObject = NotesObject()
+        var notes = NotesObject()
         for (column, member) in members where column < cells.count {
             guard read([column], cells, bytes, after: content.count + notes.byteCount) else {
                 return .fault(EventFile.tooLong)
@@ -187,7 +187,7 @@ struct RowConversion {
             if isObject { content.append(UInt8(ascii: "]")) }
             return
         }
-        var array: JSONArrayWriter = JSONArrayWriter(to: &content)
+        var array = JSONArrayWriter(to: &content)
         for value in text.split(separator: 0x1D) {
             array.element(to: &content)
             JSONWriter.append(text.span, in: value.indices, to: &content)

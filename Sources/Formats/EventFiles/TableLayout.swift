@@ -53,7 +53,7 @@ struct TableLayout {
         let needed: [String] = options.neededParameters
         for name in options.parameters.map(\.name)
         where !uses.contains(where: { $0.target.parameter == name && $0.target.member == nil }) {
-            let key: ColumnKey = ColumnKey(name)
+            let key = ColumnKey(name)
             let isNeeded: Bool = needed.contains(name)
             // A column that was given another use keeps its own only where that is required.
             let columns: [Int] = keys.indices.filter {

@@ -30,7 +30,7 @@ struct TableSample {
 
     /// The rows that are complete and not blank.
     func rows(_ separator: UInt8, limit: Int = headerRows) -> [Row] {
-        var reading: TableRows = TableRows(separator: separator, lineEnd: text.lineEnd)
+        var reading = TableRows(separator: separator, lineEnd: text.lineEnd)
         // A header that ends differently from the other lines must not swallow the first row.
         reading.acceptsAnyLineEnd = true
         var found: [Row] = []

@@ -1,4 +1,5 @@
 package import Records
+package import Times
 
 /// What the user has said about the logs and their events.
 package struct CollectOptions: Sendable {

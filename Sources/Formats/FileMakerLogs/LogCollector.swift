@@ -13,12 +13,12 @@ package struct LogCollector {
     private struct Pass {
         /// The assembler after all entries.
         var last: RunAssembler
-        var report: ReadReport = ReadReport()
+        var report: ReadReport = .init()
         /// The time of the first new entry that belongs before settled ones.
         var lateTime: Int?
     }
 
-    private var settled: RunAssembler = RunAssembler()
+    private var settled: RunAssembler = .init()
     private var recent: [LogEntry] = []
     /// By `LogKind`.
     private var positions: [LogPosition] = LogKind.allCases.map { _ in LogPosition() }
@@ -98,7 +98,7 @@ package struct LogCollector {
         }
         try settle(emit)
         positions = streams.map(\.position)
-        var pass: Pass = Pass(last: settled, lateTime: before.lateTime(in: streams))
+        var pass = Pass(last: settled, lateTime: before.lateTime(in: streams))
         settled.unmatched = UnmatchedLines()
         for index in recent.indices {
             pass.last.apply(recent[index])
@@ -181,7 +181,7 @@ package struct LogCollector {
         let old: Pass = try advance(plans) { event, _ in
             if isRotatedAway(event) { try emit(event) }
         }
-        var fresh: LogCollector = LogCollector(recentLimit: recentLimit)
+        var fresh = LogCollector(recentLimit: recentLimit)
         fresh.settled.options = settled.options
         let whole: [ReadPlan] = try fresh.plans(for: files)
         fresh.learnNames(from: try fresh.survey(whole).last)

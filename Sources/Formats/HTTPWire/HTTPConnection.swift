@@ -64,7 +64,7 @@ package struct HTTPConnection: ~Copyable, Sendable {
     /// Whose pages may read the next answer (`Access-Control-Allow-Origin`); gone with it.
     package var allowedOrigin: String?
     /// Sent in headers of the next response; gone with it.
-    package var handling: RequestHandling = RequestHandling()
+    package var handling: RequestHandling = .init()
 
     var phase = Phase.head
     /// The current request's first byte.
@@ -77,7 +77,7 @@ package struct HTTPConnection: ~Copyable, Sendable {
     var bodyStart = 0
     var bodyEnd = 0
     var bodyLimit = 0
-    var bodyDeadline: BodyDeadline = BodyDeadline(now: 0)
+    var bodyDeadline: BodyDeadline = .init(now: 0)
     var chunkRemaining = 0
     var extensionBytes = 0
     var trailerBytes = 0

@@ -36,7 +36,7 @@ extension HTTPHead {
 
     private static func unquoted(_ range: Range<Int>, _ bytes: Span<UInt8>) -> Range<Int> {
         let word: Range<Int> = HTTPCharacters.trimmed(bytes, range)
-        let quote: UInt8 = UInt8(ascii: "\"")
+        let quote = UInt8(ascii: "\"")
         guard word.count >= 2, bytes[word.lowerBound] == quote, bytes[word.upperBound - 1] == quote
         else { return word }
         return (word.lowerBound + 1)..<(word.upperBound - 1)

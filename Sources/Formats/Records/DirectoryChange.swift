@@ -149,7 +149,7 @@ package enum DirectoryChange: Equatable, Sendable {
             self = .createSession(row, rehashed: try PasswordHash(&cursor, bytes))
         case 32: self = .leases(try LeaseChange.list(&cursor, bytes))
         case 45:
-            let id: SubscriptionID = SubscriptionID(try cursor.integer(bytes))
+            let id = SubscriptionID(try cursor.integer(bytes))
             self = .changeSink(id, try SinkChange(&cursor, bytes))
         case 60: self = .monitor(try MonitorChange(&cursor, bytes))
         default: return nil

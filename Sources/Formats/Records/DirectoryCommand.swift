@@ -196,7 +196,7 @@ extension DirectoryCommand.Change {
         switch kind {
         case 1: self = .createToken(try TokenRow(&cursor, bytes))
         case 61:
-            var row: TokenRow = try TokenRow(&cursor, bytes)
+            var row = try TokenRow(&cursor, bytes)
             row.expiresAt = try cursor.optionalTime(bytes)
             guard row.expiresAt != nil else { throw ByteDefect(offset: cursor.offset - 8) }
             self = .createToken(row)

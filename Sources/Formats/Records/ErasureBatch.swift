@@ -9,7 +9,7 @@ package struct ErasureBatch: Equatable, Sendable {
     package static let reasonBytes: Int = 1_000
     /// The request that its entries name. It stands for none, and so they take no room among the
     /// results that are kept for retries: erasing a unique_id again changes nothing anyway.
-    package static let request: Identifier = Identifier(high: 0, low: 0)
+    package static let request: Identifier = .init(high: 0, low: 0)
 
     package let uniqueIDs: [[UInt8]]
     package let reason: String

@@ -67,7 +67,7 @@ package struct EvidenceReader {
                 <= min(Subtree.heightLimit, first.value.trailingZeroBitCount),
             let hash = Base64.decode(root), hash.count == Digest.byteCount
         else { throw .malformed }
-        let subtree: Subtree = Subtree(
+        let subtree = Subtree(
             first: first, height: count.trailingZeroBitCount, hash: Digest(hash))
         EvidenceRow.append(subtree, to: &expected)
         return Line(
@@ -126,7 +126,7 @@ package struct EvidenceReader {
             let canonical = text("record", line).flatMap({ Base64.decode($0) }),
             canonical.count > RecordLayout.fieldsOffset
         else { throw .malformed }
-        var record: [UInt8] = [UInt8](repeating: 0, count: RecordLayout.saltOffset)
+        var record = [UInt8](repeating: 0, count: RecordLayout.saltOffset)
         record.put(littleEndian: UInt32(RecordLayout.canonicalOffset + canonical.count), at: 0)
         record[RecordLayout.resourceOffset] = canonical[RecordLayout.canonicalResourceOffset]
         return record + salt + canonical

@@ -66,7 +66,7 @@ package enum EvidenceRow {
     package static func append(_ subtree: Subtree, to output: inout [UInt8]) {
         var hash: [UInt8] = []
         subtree.hash.append(to: &hash)
-        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        var object = JSONObjectWriter(to: &output)
         object.member("left_out", Reason.expired.rawValue, to: &output)
         object.member("sequence", subtree.first.value, to: &output)
         object.member("count", UInt64(subtree.count), to: &output)

@@ -98,7 +98,7 @@ package struct HoldScope: Equatable, Sendable {
     private static func time(
         _ cursor: inout ByteCursor, _ bytes: Span<UInt8>
     ) throws(ByteDefect) -> Timestamp? {
-        let time: Timestamp = Timestamp(microseconds: try cursor.integer(bytes))
+        let time = Timestamp(microseconds: try cursor.integer(bytes))
         guard time != .absent else { return nil }
         guard CivilTime.writable.contains(time) else { throw ByteDefect(offset: cursor.offset - 8) }
         return time
@@ -107,7 +107,7 @@ package struct HoldScope: Equatable, Sendable {
 
 /// The case holds as they were at a COMPACT entry.
 package struct HeldScopes: Equatable, Sendable {
-    package static let empty: HeldScopes = HeldScopes([], changedAt: .zero, end: .zero)
+    package static let empty: HeldScopes = .init([], changedAt: .zero, end: .zero)
 
     package let scopes: [HoldScope]
     /// The entry that last added or released a case hold. While that stays the same, nothing that

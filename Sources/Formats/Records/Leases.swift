@@ -48,7 +48,7 @@ package struct RowGeneration: Equatable, Sendable {
     package let round: UInt32
 
     /// For subjects that are never deleted or rewound.
-    package static let permanent: RowGeneration = RowGeneration(createdAt: .absent, round: 0)
+    package static let permanent: RowGeneration = .init(createdAt: .absent, round: 0)
 
     package init(createdAt: Timestamp, round: UInt32) {
         self.createdAt = createdAt
@@ -68,7 +68,7 @@ package struct RowGeneration: Equatable, Sendable {
 
 extension Timestamp {
     /// The end of a lease that lasts until an entry releases it.
-    package static let untilReleased: Timestamp = Timestamp(microseconds: .max)
+    package static let untilReleased: Timestamp = .init(microseconds: .max)
 }
 
 /// How long leases last after their last renewal. Gateways and leaders must agree on these numbers,

@@ -49,7 +49,7 @@ package struct PrunedRun: Equatable, Sendable {
     /// Reads the run that is exactly the bytes in `range`.
     package init(decoding bytes: Span<UInt8>, in range: Range<Int>) throws(EntryDefect) {
         do throws(ByteDefect) {
-            var cursor: ByteCursor = ByteCursor(range)
+            var cursor = ByteCursor(range)
             let length: UInt32 = try cursor.integer(bytes)
             let resource: UInt32 = try cursor.integer(bytes)
             let first: UInt64 = try cursor.counter(bytes)
@@ -58,7 +58,7 @@ package struct PrunedRun: Equatable, Sendable {
             var subtrees: [Subtree] = []
             var next: UInt64 = first
             while cursor.remaining > 0, subtrees.count < Self.subtreeLimit {
-                let height: Int = Int(try cursor.integer(bytes, as: UInt8.self))
+                let height = Int(try cursor.integer(bytes, as: UInt8.self))
                 guard height <= Subtree.heightLimit, next.trailingZeroBitCount >= height else {
                     throw ByteDefect(offset: cursor.offset - 1)
                 }

@@ -41,7 +41,7 @@ package struct RemovalBitmaps: Equatable, Sendable {
 
     /// The digests, as a removal record has them.
     package var range: RemovalRange {
-        let hash: SHA256 = SHA256()
+        let hash = SHA256()
         return RemovalRange(
             first: first, count: UInt64(count), compacted: Digest(hash.hash(compacted)),
             erased: Digest(hash.hash(erased)), expired: expired.map { Digest(hash.hash($0)) })
@@ -65,8 +65,8 @@ package struct RemovalBitmaps: Equatable, Sendable {
         let inside: Range<Sequence> = sequences.clamped(to: first..<first.advanced(by: count))
         guard !inside.isEmpty else { return }
         var bits: [UInt8] = expired.take() ?? [UInt8](repeating: 0, count: compacted.count)
-        var offset: Int = Int(inside.lowerBound.value - first.value)
-        let end: Int = Int(inside.upperBound.value - first.value)
+        var offset = Int(inside.lowerBound.value - first.value)
+        let end = Int(inside.upperBound.value - first.value)
         while offset < end {
             let isWholeByte: Bool = offset % 8 == 0 && end - offset >= 8
             bits[offset / 8] |= isWholeByte ? 0xff : 1 << UInt8(offset % 8)
@@ -90,7 +90,7 @@ package struct RemovalBitmaps: Equatable, Sendable {
 
     private func bit(of sequence: Sequence) -> (byte: Int, mask: UInt8)? {
         guard sequence >= first, sequence.value - first.value < UInt64(count) else { return nil }
-        let offset: Int = Int(sequence.value - first.value)
+        let offset = Int(sequence.value - first.value)
         return (offset / 8, 1 << UInt8(offset % 8))
     }
 }

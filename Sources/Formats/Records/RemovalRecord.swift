@@ -66,14 +66,14 @@ package struct RemovalRecord: Equatable, Sendable {
 
     private var details: [UInt8] {
         var text: [UInt8] = []
-        var object: JSONObjectWriter = JSONObjectWriter(to: &text)
+        var object = JSONObjectWriter(to: &text)
         object.member("cause", cause, to: &text)
         object.member("cut", cut.value, to: &text)
         if let timeBound { object.member("time_bound", RFC3339.text(timeBound), to: &text) }
         if let applicationBound {
             object.member("application_bound", RFC3339.text(applicationBound), to: &text)
             object.name("applications", to: &text)
-            var bounds: JSONObjectWriter = JSONObjectWriter(to: &text)
+            var bounds = JSONObjectWriter(to: &text)
             for application in applications {
                 bounds.name(application.slug, to: &text)
                 JSONWriter.append(RFC3339.text(application.timeBound), to: &text)
@@ -82,10 +82,10 @@ package struct RemovalRecord: Equatable, Sendable {
         }
         if isBaselineComplete { object.member("baseline", "complete", to: &text) }
         object.name("ranges", to: &text)
-        var array: JSONArrayWriter = JSONArrayWriter(to: &text)
+        var array = JSONArrayWriter(to: &text)
         for range in ranges {
             array.element(to: &text)
-            var element: JSONObjectWriter = JSONObjectWriter(to: &text)
+            var element = JSONObjectWriter(to: &text)
             element.member("first", range.first.value, to: &text)
             element.member("count", range.count, to: &text)
             element.member("compacted", range.compacted.description, to: &text)
@@ -137,7 +137,7 @@ extension Entry {
     package func removalRecords() throws(EntryDefect) -> [RemovalRecord] {
         guard header.kind == .compactDone else { return [] }
         var found: [RemovalRecord] = []
-        var records: StoredRecords = StoredRecords(header, at: 0)
+        var records = StoredRecords(header, at: 0)
         while let stored = try records.next(bytes.span) {
             guard case .record(let view) = stored,
                 let record = RemovalRecord(view, in: bytes.span, sequence: records.sequence)
@@ -151,7 +151,7 @@ extension Entry {
 /// The parsed details of an administrative event.
 private struct Details {
     private let bytes: [UInt8]
-    private var document: JSONDocument = JSONDocument()
+    private var document: JSONDocument = .init()
 
     init?(of record: RecordView, in source: Span<UInt8>, action: String) {
         guard record.resource == .administration, let notes = record.notes,
@@ -206,7 +206,7 @@ private struct Details {
         guard let text = text(name, of: object) else { return nil }
         let digits: [Int] = text.compactMap(\.hexDigitValue)
         guard digits.count == 2 * Digest.byteCount else { return nil }
-        let digest: Digest = Digest(
+        let digest = Digest(
             (0..<Digest.byteCount).map { UInt8(digits[2 * $0] * 16 + digits[2 * $0 + 1]) })
         return digest.description == text ? digest : nil
     }

@@ -16,7 +16,7 @@ import JSON
         output.append(addingCapacity: limit) { added in
             unsafe added.withUnsafeMutableBufferPointer { buffer, count in
                 guard let start = buffer.baseAddress else { preconditionFailure("no room") }
-                var writer: RowWriter = unsafe RowWriter(start: start, capacity: limit)
+                var writer = unsafe RowWriter(start: start, capacity: limit)
                 write(&writer)
                 count = writer.count
             }

@@ -64,7 +64,7 @@ package enum SinkChange: Equatable, Sendable {
         switch try cursor.integer(bytes, as: UInt8.self) {
         case 1: self = .update(try SinkUpdate(&cursor, bytes))
         case 2:
-            let from: Sequence = Sequence(try cursor.integer(bytes))
+            let from = Sequence(try cursor.integer(bytes))
             guard from <= .greatest else { throw ByteDefect(offset: offset) }
             self = .resume(from: from)
         case 3: self = .resend(try cursor.sequences(bytes))

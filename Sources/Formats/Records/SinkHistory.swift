@@ -46,7 +46,7 @@ package struct SkippedRange: Equatable, Sendable {
     package func clamped(to limits: Range<Sequence>) -> SkippedRange? {
         let rest: Range<Sequence> = sequences.clamped(to: limits)
         guard !rest.isEmpty else { return nil }
-        var part: SkippedRange = SkippedRange(rest, count: count, cause: cause, reason: reason)
+        var part = SkippedRange(rest, count: count, cause: cause, reason: reason)
         part.skippedAt = skippedAt
         part.isResending = isResending
         return part
@@ -104,7 +104,7 @@ package struct SinkHealth: Equatable, Sendable {
     private static func time(
         _ cursor: inout ByteCursor, _ bytes: Span<UInt8>
     ) throws(ByteDefect) -> Timestamp {
-        let time: Timestamp = Timestamp(microseconds: try cursor.integer(bytes))
+        let time = Timestamp(microseconds: try cursor.integer(bytes))
         guard time == .absent || CivilTime.writable.contains(time) else {
             throw ByteDefect(offset: cursor.offset - 8)
         }
@@ -126,7 +126,7 @@ package struct SinkHistory: Equatable, Sendable {
 
     /// In ascending order, without overlaps, and before the sink's position.
     package var skipped: [SkippedRange] = []
-    package var health: SinkHealth = SinkHealth()
+    package var health: SinkHealth = .init()
     /// The latest round that began with another position or other settings. A gateway's progress
     /// from an earlier round is void.
     package var restartRound: UInt32 = 0
@@ -149,7 +149,7 @@ package struct SinkHistory: Equatable, Sendable {
         health = try SinkHealth(&cursor, bytes)
         for _ in 0..<(try cursor.integer(bytes, as: UInt32.self)) {
             let offset: Int = cursor.offset
-            let range: SkippedRange = try SkippedRange(&cursor, bytes)
+            let range = try SkippedRange(&cursor, bytes)
             let previousEnd: Sequence = skipped.last?.sequences.upperBound ?? .zero
             guard previousEnd <= range.sequences.lowerBound else {
                 throw ByteDefect(offset: offset)
@@ -169,8 +169,8 @@ package struct SinkHistory: Equatable, Sendable {
 extension ByteCursor {
     /// The first sequence, and the one after the last.
     mutating func sequences(_ bytes: Span<UInt8>) throws(ByteDefect) -> Range<Sequence> {
-        let from: Sequence = Sequence(try integer(bytes))
-        let until: Sequence = Sequence(try integer(bytes))
+        let from = Sequence(try integer(bytes))
+        let until = Sequence(try integer(bytes))
         guard from <= until, until <= .greatest else { throw ByteDefect(offset: offset - 16) }
         return from..<until
     }

@@ -84,7 +84,7 @@ package struct SinkReport: Equatable, Sendable {
     private static func news(
         ofKind kind: UInt8, _ cursor: inout ByteCursor, _ bytes: Span<UInt8>
     ) throws(ByteDefect) -> News? {
-        let sequence: Sequence = Sequence(try cursor.integer(bytes))
+        let sequence = Sequence(try cursor.integer(bytes))
         let reason: String = try cursor.text(bytes)
         guard reason.utf8.count <= MailReport.reasonBytes else { return nil }
         switch kind {

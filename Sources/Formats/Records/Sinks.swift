@@ -49,7 +49,7 @@ package struct Sink: Equatable, Sendable {
     /// Why its receiver has taken nothing for long; nil: it has.
     package var trouble: String?
     /// Not among the bytes of `append(to:)`.
-    package var history: SinkHistory = SinkHistory()
+    package var history: SinkHistory = .init()
 
     package init(_ kind: Kind, address: String, options: Options = []) {
         self.kind = kind

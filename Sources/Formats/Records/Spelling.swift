@@ -6,6 +6,8 @@ package enum Spelling {
         let letters = Array(word)
         var best: (word: String, distance: Int)?
         for candidate in words {
+            // The distance is at least the difference in length, so a long input costs no comparison.
+            guard abs(letters.count - candidate.count) <= limit else { continue }
             let distance = distance(letters, Array(candidate))
             if distance <= limit, distance < best?.distance ?? .max {
                 best = (candidate, distance)

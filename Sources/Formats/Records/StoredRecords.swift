@@ -45,7 +45,7 @@ package struct StoredRecords {
         case .stub, .erased, .expired:
             return .stub(try RecordStub(decoding: bytes, in: head.range))
         case .pruned:
-            let run: PrunedRun = try PrunedRun(decoding: bytes, in: head.range)
+            let run = try PrunedRun(decoding: bytes, in: head.range)
             guard run.sequences.lowerBound == sequence, run.count <= left else {
                 throw .record(offset: offset)
             }

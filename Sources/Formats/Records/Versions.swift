@@ -12,8 +12,10 @@ package enum PeerVersion: UInt16, CaseIterable, Comparable, Sendable {
     case v4 = 4
     /// Release 0.2.0: slices, the signed tree, files longer than a frame.
     case v5 = 5
-    /// Open until the next release (docs/reference/versions.md).
+    /// Release 0.3.0: probes, leases, aggregates, complete exports.
     case v6 = 6
+    /// Open until the next release (docs/reference/versions.md).
+    case v7 = 7
 
     package static let newest = allCases[allCases.count - 1]
     /// What this release speaks.
@@ -38,8 +40,10 @@ package enum LogRules: UInt32, CaseIterable, Comparable, Sendable {
     case v2 = 2
     /// Release 0.2.0: owners, subscriptions, checkpoints of the tree.
     case v3 = 3
-    /// Open until the next release.
+    /// Release 0.3.0: compressed segments, removal records, expiry, case holds, monitors.
     case v4 = 4
+    /// Open until the next release.
+    case v5 = 5
 
     package static let newest = allCases[allCases.count - 1]
 
@@ -50,6 +54,7 @@ package enum LogRules: UInt32, CaseIterable, Comparable, Sendable {
         case .v2: .v4
         case .v3: .v5
         case .v4: .v6
+        case .v5: .v7
         }
     }
 

@@ -3,7 +3,7 @@ package struct TarWriter: Sendable {
     /// Bytes of a member's name. Callers refuse longer names.
     package static let nameBytes: Int = TarBlock.name.count
     /// Follows the last member.
-    package static let end: [UInt8] = [UInt8](repeating: 0, count: 2 * TarBlock.byteCount)
+    package static let end: [UInt8] = .init(repeating: 0, count: 2 * TarBlock.byteCount)
 
     private let modifiedSeconds: UInt64
     private let owner: String
@@ -26,7 +26,7 @@ package struct TarWriter: Sendable {
 
     /// The block before a member's contents. A name that ends with a slash is a directory's.
     package func header(_ name: String, byteCount: Int, mode: UInt64) -> [UInt8] {
-        var header: [UInt8] = [UInt8](repeating: 0, count: TarBlock.byteCount)
+        var header = [UInt8](repeating: 0, count: TarBlock.byteCount)
         func put(_ bytes: [UInt8], in field: Range<Int>) {
             precondition(bytes.count <= field.count, "\(bytes.count) bytes in \(field) of \(name)")
             header.replaceSubrange(field.prefix(bytes.count), with: bytes)

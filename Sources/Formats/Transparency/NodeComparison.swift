@@ -25,7 +25,7 @@ package struct NodeComparison {
     package init(found: [TreeNode], known: [TreeNode]) { add(found: found, known: known) }
 
     fileprivate mutating func add(found: [TreeNode], known: [TreeNode]) {
-        var hash: TreeHash = TreeHash()
+        var hash = TreeHash()
         var (foundIndex, knownIndex): (Int, Int) = (0, 0)
         while foundIndex < found.count, knownIndex < known.count {
             let (node, other): (TreeNode, TreeNode) = (found[foundIndex], known[knownIndex])
@@ -62,7 +62,7 @@ extension TreeHashes {
     /// node of a whole tile is compared with level 1, so the leaves under it are not read.
     package func comparison(with found: [TreeNode], size: UInt64) throws(Failure) -> NodeComparison
     {
-        var comparison: NodeComparison = NodeComparison(found: [], known: [])
+        var comparison = NodeComparison(found: [], known: [])
         var rest: ArraySlice<TreeNode> = found[..<found.index(endingAfter: size)]
         while let head = rest.first {
             let isTile: Bool = head.height == TreeNode.tileHeight

@@ -17,7 +17,7 @@ package struct BulkWindow: Sendable {
     /// The next one is at most twice as large: a short burst says little about a line.
     package mutating func completed(byteCount: Int, nanoseconds: UInt64) {
         let elapsed: UInt64 = max(nanoseconds, Self.targetNanoseconds / 2)
-        let fitting: Int = Int(UInt64(byteCount) * Self.targetNanoseconds / elapsed)
+        let fitting = Int(UInt64(byteCount) * Self.targetNanoseconds / elapsed)
         let next: Int = elapsed > Self.targetNanoseconds ? min(bytes, fitting) : max(bytes, fitting)
         bytes = min(max(next, Self.minBytes), ClusterLimits.submitBytes)
     }

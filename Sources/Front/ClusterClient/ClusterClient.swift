@@ -49,7 +49,7 @@ package struct ClusterClient {
     /// Who this loop is, for the nodes that it hears; nil: it does not tell them.
     package var presence: GatewayPresence?
     var nextPresence: Instant = .zero
-    package var bulkWindow: BulkWindow = BulkWindow()
+    package var bulkWindow: BulkWindow = .init()
     /// The newest erasure that is known. No read goes to a node that has not applied this entry.
     package var erasedThrough: LogIndex = .zero
     /// Submits that were sent a second time or more, for the metrics.
@@ -62,7 +62,7 @@ package struct ClusterClient {
     private var batches: [Batch] = []
     private var open: Batch?
     private var commands: [PendingCommand] = []
-    var queries: QueryTable = QueryTable()
+    var queries: QueryTable = .init()
     /// Since the last turn.
     var hasAnsweredScan = false
     /// Counts the turns in which a scan was answered; the last was at `scanAnsweredAt`.

@@ -30,7 +30,7 @@ extension ClusterClient {
                     SubscriptionUse(
                         subscription: id, reader: change.holder, position: change.position))
             case (.subscription(let id), .release):
-                let report: SinkReport = SinkReport(
+                let report = SinkReport(
                     sink: id, reader: change.holder, round: change.generation.round,
                     .released(change.position))
                 reports.append(.sink(report))

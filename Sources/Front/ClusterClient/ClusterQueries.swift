@@ -20,7 +20,7 @@ extension ClusterClient {
             case .slice(let slice): !slice.waits && slice.form != .moments
             }
         let isShort: Bool = isScan && hasNothingToScan(subject)
-        let query: Query = Query(id: takeID(), consistency: consistency, subject: subject)
+        let query = Query(id: takeID(), consistency: consistency, subject: subject)
         queries.store(
             PendingQuery(
                 exchange: exchange, query: query,
@@ -226,7 +226,7 @@ extension ClusterClient {
         if hasAnsweredScan { (scanRound, scanAnsweredAt) = (scanRound + 1, now) }
         hasAnsweredScan = false
         guard let deadline = queries.earliestDeadline, deadline <= now else { return }
-        var table: QueryTable = QueryTable()
+        var table = QueryTable()
         swap(&table, &queries)
         let expired: [PendingQuery] = table.removeExpired(now: now, deadline: extendedDeadline)
         queries = table

@@ -11,7 +11,7 @@ enum ErasureLine {
                 of: record, in: line.bytes.span, sequence: line.sequence)
         else { return nil }
         let events: String = erased.map { " \($0.value)" }.joined(separator: ",")
-        let writer: String = String(decoding: line.bytes[record.writtenBy], as: UTF8.self)
+        let writer = String(decoding: line.bytes[record.writtenBy], as: UTF8.self)
         let noun: String = erased.count == 1 ? "event" : "events"
         return "erased: \(erased.isEmpty ? "no named event" : noun + events) "
             + "at \(RFC3339.text(line.recordedAt)) by \(writer): "
@@ -19,7 +19,7 @@ enum ErasureLine {
     }
 
     private static func reason(in details: [UInt8]) -> String? {
-        var document: JSONDocument = JSONDocument()
+        var document = JSONDocument()
         guard (try? document.parse(details.span)) != nil,
             let node = document.member("reason", of: document.root, in: details.span)
         else { return nil }

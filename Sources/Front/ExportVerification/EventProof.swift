@@ -32,7 +32,7 @@ package enum EventProof {
         guard entry.count == Leaf.entryByteCount, entry[0] == Leaf.format,
             entry.span.littleEndian(UInt64.self, at: 1) == proof.leaf
         else { throw ProofError("its leaf is not that of event \(proof.leaf)") }
-        let time: Timestamp = Timestamp(microseconds: entry.span.littleEndian(at: 9))
+        let time = Timestamp(microseconds: entry.span.littleEndian(at: 9))
         let lines: [String] = [
             "event \(proof.leaf) is in the log \(signed.checkpoint.origin)",
             "recorded: \(RFC3339.text(time))",

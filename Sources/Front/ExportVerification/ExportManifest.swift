@@ -17,7 +17,7 @@ package struct ExportManifest: Sendable {
 
     /// nil unless it has the members that a gateway writes, in their order.
     package init?(_ bytes: [UInt8]) {
-        var scanner: ManifestScanner = ManifestScanner(rest: bytes[...])
+        var scanner = ManifestScanner(rest: bytes[...])
         guard scanner.take("{\"made_at\":"), scanner.string().flatMap(RFC3339.timestamp) != nil,
             scanner.take(",\"made_by\":"), scanner.string() != nil,
             scanner.take(",\"version\":"), scanner.string() != nil, scanner.take(",\"request\":{")
@@ -76,7 +76,7 @@ package struct ExportManifest: Sendable {
 /// Reads a manifest from left to right. `JSONDocument` would refuse a request that repeats a name.
 private struct ManifestScanner {
     var rest: ArraySlice<UInt8>
-    var document: JSONDocument = JSONDocument()
+    var document: JSONDocument = .init()
 
     mutating func take(_ text: String) -> Bool {
         guard rest.starts(with: text.utf8) else { return false }

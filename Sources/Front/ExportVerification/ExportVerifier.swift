@@ -5,7 +5,7 @@
 
 import Bytes
 import Crypto
-import Gateway
+import ExportFormat
 import Records
 package import Transparency
 
@@ -24,7 +24,7 @@ package struct ExportVerifier {
     private var tar: TarReader
     private var tally: RunTally
     private var removals: ProvenRemovals
-    private var evidence: EvidenceReader = EvidenceReader()
+    private var evidence: EvidenceReader = .init()
     /// nil until a member shows it.
     private var layout: Layout?
     private var partCount: Int = 0
@@ -44,7 +44,7 @@ package struct ExportVerifier {
     package static func verify(
         _ source: @escaping ByteSource, keys: TrustedKeys, onErasure: (String) -> Void
     ) throws(ProofError) -> Verdict {
-        var tar: TarReader = try TarReader(source)
+        var tar = try TarReader(source)
         let readme: [UInt8] = try tar.take(ExportReadme.name, limit: textBytes)
         let proof: RunProof = try parse(try tar.take(ProofArchive.proofName, limit: textBytes))
         let signed: TrustedKeys.Verified = try keys.verify(note: Array(proof.note.utf8))
@@ -54,7 +54,7 @@ package struct ExportVerifier {
         guard run.upperBound <= root.size else {
             throw ProofError("its proof covers more events than its checkpoint")
         }
-        var verifier: ExportVerifier = ExportVerifier(tar, run: run, root: root)
+        var verifier = ExportVerifier(tar, run: run, root: root)
         try verifier.readRemovals()
         try verifier.readRun(proof, root, onErasure)
         let manifest: ExportManifest = try verifier.readManifest()
@@ -87,7 +87,7 @@ package struct ExportVerifier {
         _ proof: RunProof, _ root: TreeRoot, _ onErasure: (String) -> Void
     ) throws(ProofError) {
         var failure: ProofError?
-        var hash: TreeHash = TreeHash()
+        var hash = TreeHash()
         // A subtree is aligned, so its line is the next one when the walk comes to its root.
         let computed: Digest? = proof.root(size: root.size, &hash) { () -> Digest? in
             fill(&failure, onErasure)
@@ -115,7 +115,7 @@ package struct ExportVerifier {
         }
         partCount += 1
         let name: String = MemberLines.name("events", partCount, "ndjson")
-        var lines: MemberLines = try MemberLines(try tar.take(name), of: name)
+        var lines = try MemberLines(try tar.take(name), of: name)
         var hashes: [(hash: Digest, count: UInt64)] = []
         var (audit, administration): ([UInt8], [UInt8]) = ([], [])
         while !lines.isAtEnd {

@@ -16,7 +16,7 @@ struct MemberLines {
 
     /// The name of one of the numbered members, such as `events-00001.csv`.
     static func name(_ stem: String, _ number: Int, _ ending: String) -> String {
-        let zeros: String = String(repeating: "0", count: max(0, 5 - "\(number)".count))
+        let zeros = String(repeating: "0", count: max(0, 5 - "\(number)".count))
         return "\(stem)-\(zeros)\(number).\(ending)"
     }
 

@@ -3,7 +3,7 @@
 // - only sequences of the run are kept, so memory does not grow with the number of records
 
 import Bytes
-import Gateway
+import ExportFormat
 import JSON
 package import Records
 package import Transparency
@@ -12,14 +12,14 @@ package import Transparency
 package struct ProvenRemovals {
     private let run: Range<UInt64>
     private let root: TreeRoot
-    private var compacted: SequenceSet = SequenceSet()
-    private var erased: SequenceSet = SequenceSet()
-    private var expired: SequenceSet = SequenceSet()
-    private var baseline: SequenceSet = SequenceSet()
+    private var compacted: SequenceSet = .init()
+    private var erased: SequenceSet = .init()
+    private var expired: SequenceSet = .init()
+    private var baseline: SequenceSet = .init()
     private var lastRecord: Sequence?
-    private var evidence: EvidenceReader = EvidenceReader()
-    private var document: JSONDocument = JSONDocument(valueLimit: 128)
-    private var hash: TreeHash = TreeHash()
+    private var evidence: EvidenceReader = .init()
+    private var document: JSONDocument = .init(valueLimit: 128)
+    private var hash: TreeHash = .init()
 
     package init(run: Range<UInt64>, root: TreeRoot) {
         self.run = run
@@ -41,7 +41,7 @@ package struct ProvenRemovals {
 
     /// Verifies the next member, and adds what it proves.
     package mutating func add(_ member: [UInt8], named name: String) throws(ProofError) {
-        var lines: MemberLines = try MemberLines(member, of: name)
+        var lines = try MemberLines(member, of: name)
         while !lines.isAtEnd {
             let text: [UInt8] = lines.next()
             guard let line = try? evidence.read(text.span), let record = line.record,
@@ -98,7 +98,7 @@ package struct ProvenRemovals {
             previous = bitmaps.first
             let first: UInt64 = bitmaps.first.value
             for number in (first..<(first + UInt64(bitmaps.count))).clamped(to: run) {
-                let sequence: Sequence = Sequence(number)
+                let sequence = Sequence(number)
                 let isCompacted: Bool = bitmaps.isCompacted(sequence)
                 let isErased: Bool = bitmaps.isErased(sequence)
                 if isCompacted { compacted.insert(sequence) }

@@ -75,7 +75,7 @@ package struct TarReader {
             throw ProofError("it has a damaged tar header")
         }
         guard header.isPlainFile else {
-            let name: String = String(header.name.prefix { $0 != " " })
+            let name = String(header.name.prefix { $0 != " " })
             throw ProofError("its member \(quoted(name)) is not a plain file. \(advice)")
         }
         return header

@@ -1,8 +1,8 @@
 /// What features remember between requests. Everything else that a handler sees is read-only.
 package struct FeatureState {
-    package var events: EventIngest = EventIngest()
+    package var events: EventIngest = .init()
     package var warnings: SettingWarnings
-    package var subscriptionUses: WaitingSubscriptionUses = WaitingSubscriptionUses()
+    package var subscriptionUses: WaitingSubscriptionUses = .init()
     package var rateLimits: RateLimits
     /// nil until it is first requested.
     var openAPIDocument: [UInt8]?

@@ -18,7 +18,7 @@ extension GatewayServer {
             let (bytes, body) = connection.http.takeBody()
             let reading = try BulkParsing(
                 bytes, in: body, isArray: isArray, credential: credential, options: options)
-            let bulk: BulkExchange = BulkExchange(
+            let bulk = BulkExchange(
                 reading: reading, isDryRun: isDryRun, isStrict: connection.http.handling.isStrict,
                 window: cluster.bulkWindow)
             begin(.bulk(bulk), connection)

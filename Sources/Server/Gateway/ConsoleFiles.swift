@@ -3,7 +3,7 @@ import Gateway
 import Records
 
 /// The files of the web console, which are part of the program.
-package enum ConsoleFiles {
+enum ConsoleFiles {
     static func console(for configuration: GatewayConfiguration) -> Console {
         Console(
             files: all,
@@ -15,7 +15,7 @@ package enum ConsoleFiles {
             ])
     }
 
-    package static var all: [(name: String, bytes: [UInt8])] {
+    private static var all: [(name: String, bytes: [UInt8])] {
         var files: [(name: String, bytes: [UInt8])] = []
         while let file = unsafe daybook_console_file_at(Int32(files.count))?.pointee {
             let bytes = unsafe UnsafeBufferPointer(start: file.bytes, count: file.count)

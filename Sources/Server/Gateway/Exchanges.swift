@@ -74,7 +74,7 @@ extension GatewayServer {
             judgedVersion = nil
             return wait(connection, isOversized: isOversized)
         }
-        let incoming: IncomingRequest = IncomingRequest(
+        let incoming = IncomingRequest(
             head: connection.http.head, body: connection.http.body, isOversized: isOversized,
             id: connection.requestID, source: connection.source, time: moment(now),
             randomBytes: { RandomBytes.make(count: Entropy.byteCount) })

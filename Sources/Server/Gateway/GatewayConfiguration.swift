@@ -38,7 +38,7 @@ package struct GatewayConfiguration: Sendable {
     package var memory = MemoryBudget.full
     /// Of the searches and counts of all loops.
     package var queryByteLimit: Int = GatewayLimits.queryBytesHeld
-    let queryMemory: QueryMemory = QueryMemory()
+    let queryMemory: QueryMemory = .init()
     /// Connections at once.
     package private(set) var connectionLimit = GatewayServer.connectionLimit
 

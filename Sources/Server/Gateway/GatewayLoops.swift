@@ -32,7 +32,7 @@ final class GatewayLoops: Sendable {
 
     let places: [Place]
     /// By which nodes recognize the loops as one gateway.
-    let id: Identifier = Identifier(high: RandomBytes.makeSeed(), low: RandomBytes.makeSeed())
+    let id: Identifier = .init(high: RandomBytes.makeSeed(), low: RandomBytes.makeSeed())
     /// The first loop asks witnesses, and all tell what these signed.
     let cosignatures: Locked<Cosignatures> = Locked(Cosignatures())
     /// Of the newest directory by which a command was answered.
@@ -97,7 +97,7 @@ final class GatewayLoops: Sendable {
     /// The newest erasure that any loop knows of, given the newest that this one does.
     func newestErasure(knowing own: LogIndex) -> LogIndex {
         guard areSeveral else { return own }
-        let shared: LogIndex = LogIndex(erasedThrough.load(ordering: .relaxed))
+        let shared = LogIndex(erasedThrough.load(ordering: .relaxed))
         if shared < own { erasedThrough.max(own.value, ordering: .relaxed) }
         return max(shared, own)
     }

@@ -65,7 +65,7 @@ package final class GatewayServer {
     var chat: ChatWorkers
     var sinks: SinkWorkers
     var monitors: MonitorWorker
-    var notices: NoticeReader = NoticeReader()
+    var notices: NoticeReader = .init()
     var heartbeat: Heartbeat?
     var witnesses: WitnessPost
     var core: GatewayCore
@@ -111,7 +111,7 @@ package final class GatewayServer {
     /// Bytes that those with bulk requests hold.
     var bulkBytes = 0
     var tails: [TailReader] = GatewayServer.makeTails()
-    var sweepSchedule: SweepSchedule = SweepSchedule(
+    var sweepSchedule: SweepSchedule = .init(
         periodNanoseconds: GatewayServer.sweepNanoseconds)
     /// The idle connections as `makeRoom` last found them, the longest idle one last.
     var idleConnections: [(token: UInt64, since: UInt64)] = []

@@ -15,7 +15,7 @@ extension GatewayServer {
         if case .index(let search) = connection.exchange, !search.newerParameters.isEmpty {
             unknown = search.newerParameters.joined(separator: ", ")
         }
-        let refusal: Refusal = Refusal(
+        let refusal = Refusal(
             .notReady, "\(node) runs an older release, which does not know \(unknown): upgrade it.")
         switch connection.exchange {
         case .index(var search):

@@ -22,7 +22,7 @@ extension GatewayServer {
         guard let seconds = PreferredWait.seconds(connection.http.head, connection.http.bytes.span),
             seconds > 0, !isStopping
         else { return false }
-        let wait: ProofWait = ProofWait(
+        let wait = ProofWait(
             for: sequence, purpose: purpose(),
             deadline: now.advanced(byNanoseconds: seconds * 1_000_000_000),
             requestID: connection.requestID)

@@ -18,8 +18,8 @@ extension GatewayServer {
     ) {
         guard reauthorize(connection, now: now) else { return }
         guard slice.head.outcome == .found else {
-            let damage: String = String(decoding: slice.rows, as: UTF8.self)
-            let refusal: Refusal = Refusal(
+            let damage = String(decoding: slice.rows, as: UTF8.self)
+            let refusal = Refusal(
                 .applicationCrash, "What is stored there is damaged: \(damage)")
             return refuse(refusal, on: .native, connection, now: now)
         }

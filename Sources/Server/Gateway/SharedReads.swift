@@ -8,7 +8,7 @@ import Records
 
 extension GatewayServer {
     /// Stands in a tail's `ExchangeID` where that of a request has its slot.
-    private static let tailMark: UInt64 = UInt64(UInt32.max - 2)
+    private static let tailMark: UInt64 = .init(UInt32.max - 2)
 
     /// One that reads from the leader, and one for readers with `stale=true`.
     static func makeTails() -> [TailReader] {

@@ -57,7 +57,7 @@ final class ReaderThread: Sendable {
     ) {
         let source = ArchiveSource(disk: disk, columns: columns)
         var leaf = Leaf(hash: SHA256())
-        let bookmarks: Bookmarks = Bookmarks()
+        let bookmarks = Bookmarks()
         var waiting: [Work] = []
         while true {
             waiting.removeAll(keepingCapacity: true)

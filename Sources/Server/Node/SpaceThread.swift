@@ -18,7 +18,7 @@ final class SpaceThread {
 
     /// Starts the thread. `report` is called on it, with nil if the directory cannot be read.
     init(directory: String, report: @escaping Report) throws(SystemError) {
-        let surveys: Mailbox<SpaceSurvey?> = try Mailbox<SpaceSurvey?>(isBlocking: true)
+        let surveys = try Mailbox<SpaceSurvey?>(isBlocking: true)
         self.surveys = surveys
         let thread: Thread = try Thread.start(name: "space") {
             while true {

@@ -19,7 +19,7 @@ enum AdministrativeExpiry {
         var offset: Int = start + entry.bodyRange.lowerBound
         let end: Int = start + entry.bodyRange.upperBound
         for ordinal in 0..<entry.recordCount {
-            let stored: StoredHead = try StoredHead(decoding: bytes, at: offset, end: end)
+            let stored = try StoredHead(decoding: bytes, at: offset, end: end)
             guard stored.resource == .administration else { return false }
             if entry.kind == .compactDone {
                 let record: RemovalRecord? = RemovalRecord(
@@ -32,7 +32,7 @@ enum AdministrativeExpiry {
             offset = stored.range.upperBound
         }
         guard entry.kind == .directory, entry.recordCount > 0 else { return true }
-        var cursor: ByteCursor = ByteCursor(offset..<end)
+        var cursor = ByteCursor(offset..<end)
         switch (try? DirectoryCommand(&cursor, bytes))?.change {
         case .look, .compact, .directory(.createSession), .directory(.deleteSession): return true
         default: return false

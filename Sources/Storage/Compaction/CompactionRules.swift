@@ -29,7 +29,7 @@ package struct CompactionRules: Equatable, Sendable {
     /// The newest erasure of records: commands before it lose the text that they quote.
     package var quotesErasedBefore: LogIndex = .zero
     /// Counts only with the policy `expire`.
-    package var expiry: ExpiryStep = ExpiryStep()
+    package var expiry: ExpiryStep = .init()
 
     package init(
         compaction: LogIndex, generation: UInt32, policy: CompactionPolicy, cut: Sequence,

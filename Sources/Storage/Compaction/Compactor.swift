@@ -48,7 +48,7 @@ package struct Compactor {
     /// The stubs of the output, old and new.
     var removals: RemovalBitmaps { rewriter.removals }
     /// Empty in a plan.
-    private(set) var leaves: OutputLeaves = OutputLeaves()
+    private(set) var leaves: OutputLeaves = .init()
     /// Where the entries of the output are, as far as it is made; of no use in a plan.
     package private(set) var catalogue: SegmentCatalogue
 
@@ -78,7 +78,7 @@ package struct Compactor {
             isWriting: mode == .run)
         previous = before?.seal
         previousChecksum = before?.seal.checksum ?? 0
-        let sealCount: UInt32 = UInt32(clamping: inputs.reduce(0) { $0 + $1.sealCount })
+        let sealCount = UInt32(clamping: inputs.reduce(0) { $0 + $1.sealCount })
         catalogue = SegmentCatalogue(
             header: SegmentHeader(
                 clusterID: input.clusterID, after: self.before,

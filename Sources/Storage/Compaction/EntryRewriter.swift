@@ -14,14 +14,14 @@ struct EntryRewriter {
     private let rules: CompactionRules
     private let isWriting: Bool
     private var fates: RecordFates
-    private var stubs: StubEncoder = StubEncoder(hash: SHA256())
-    private var leaf: Leaf = Leaf(hash: SHA256())
+    private var stubs: StubEncoder = .init(hash: SHA256())
+    private var leaf: Leaf = .init(hash: SHA256())
     /// The stored records of the entry that was judged last, and what follows them.
     private var judged: [Judged] = []
     private var payload: Range<Int> = 0..<0
     /// The expired events since the last survivor, also those of earlier entries.
     var run: PrunedRunBuilder
-    var tally: SegmentTally = SegmentTally()
+    var tally: SegmentTally = .init()
     /// The stubs and runs of the output, old and new.
     private(set) var removals: RemovalBitmaps
 
@@ -47,7 +47,7 @@ struct EntryRewriter {
         judged.removeAll(keepingCapacity: true)
         var ordinal: Int = 0
         while ordinal < entry.recordCount {
-            let stored: StoredHead = try StoredHead(decoding: bytes, at: offset, end: end)
+            let stored = try StoredHead(decoding: bytes, at: offset, end: end)
             let sequence: Sequence = entry.firstSequence.advanced(by: ordinal)
             let recordedAt: Timestamp = entry.timestamp.advanced(byMicroseconds: ordinal)
             judged.append(
@@ -190,7 +190,7 @@ struct EntryRewriter {
         var hash: Digest = .zero
         switch stored.resource {
         case .pruned:
-            let earlier: PrunedRun = try PrunedRun(decoding: bytes, in: stored.range)
+            let earlier = try PrunedRun(decoding: bytes, in: stored.range)
             guard earlier.sequences.lowerBound == one.sequence else {
                 throw .record(offset: stored.range.lowerBound)
             }
@@ -217,7 +217,7 @@ struct EntryRewriter {
     /// The payload without the erased or expiring unique_id that it names, the deleted user whom it
     /// describes, or the text that it quotes; nil when it stays as it is.
     private func redactedPayload(_ entry: EntryHeader, _ bytes: Span<UInt8>) -> [UInt8]? {
-        var cursor: ByteCursor = ByteCursor(payload)
+        var cursor = ByteCursor(payload)
         var redacted: [UInt8] = []
         switch entry.kind {
         case .erase:

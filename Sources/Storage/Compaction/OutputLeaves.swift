@@ -4,7 +4,7 @@ import Records
 
 /// The leaves and pruned subtrees that a compaction writes. The tree must have the same.
 struct OutputLeaves {
-    private var leaf: Leaf = Leaf(hash: SHA256())
+    private var leaf: Leaf = .init(hash: SHA256())
     /// A leaf has height 0.
     private(set) var hashes: [Subtree] = []
 

@@ -8,7 +8,7 @@ struct PrunedRunBuilder {
     /// nil in a plan, which needs only the sizes.
     private var hash: TreeHash?
     private var subtrees: [Subtree] = []
-    private var lastRecordedAt: Timestamp = Timestamp(microseconds: .min)
+    private var lastRecordedAt: Timestamp = .init(microseconds: .min)
 
     init(anchors: [UInt64], isHashing: Bool) {
         self.anchors = Set(anchors)

@@ -114,7 +114,7 @@ struct RecordFates {
             }
             return continues(sequence, past: bound) ? .compacted : gone
         case .stub:
-            let stub: RecordStub = try RecordStub(decoding: bytes, in: stored.range)
+            let stub = try RecordStub(decoding: bytes, in: stored.range)
             guard case .compacted(_, _, _, _, let uniqueID, let authorship) = stub else {
                 throw .record(offset: stored.range.lowerBound)
             }

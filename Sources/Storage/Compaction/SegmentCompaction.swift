@@ -70,7 +70,7 @@ package struct SegmentCompaction<D: Disk> {
         tally.inputBytes = stored
         guard tally.changes else { return tally }
         var compactor: Compactor = compactor(.run)
-        var size: CompressedSize = CompressedSize()
+        var size = CompressedSize()
         try read(into: &compactor) { compactor throws(ReadFailure) in
             size.append(compactor.output)
             compactor.drain()
@@ -185,7 +185,7 @@ package struct SegmentCompaction<D: Disk> {
         _ checksDigest: Bool, _ goOn: (inout Compactor) throws(ReadFailure) -> Bool
     ) throws(ReadFailure) -> Bool {
         var offset = 0
-        var hasher: ChunkHasher = ChunkHasher()
+        var hasher = ChunkHasher()
         while offset < input.byteCount {
             // With the head of the entry behind a long one, which says how much to read next.
             let count = max(

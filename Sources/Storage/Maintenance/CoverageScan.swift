@@ -10,7 +10,7 @@ struct CoverageScan {
     /// Everything before this sequence is scanned.
     fileprivate(set) var next: Sequence = .zero
     /// Covered revisions below the cut.
-    fileprivate(set) var covered: SequenceBits = SequenceBits()
+    fileprivate(set) var covered: SequenceBits = .init()
     /// The unique_ids with a covered revision from the cut on, where passes over the index end.
     fileprivate(set) var revisedIDs: Set<[UInt8]> = []
 }
@@ -114,7 +114,7 @@ extension Maintainer {
         _ window: [UInt8], _ visit: (StoredRecords.Stored, Sequence, [UInt8]) -> Void
     ) throws(EntryDefect) {
         let bytes: Span<UInt8> = window.span
-        var records: StoredRecords = StoredRecords(step.header, at: step.range.lowerBound)
+        var records = StoredRecords(step.header, at: step.range.lowerBound)
         while let stored = try records.next(bytes) {
             guard sequences.contains(records.sequence) else { continue }
             for scope in scopes
@@ -131,7 +131,7 @@ extension Maintainer {
             let summary = SegmentSummary(bytes)
         else { return true }
         return scopes.contains { scope in
-            var filter: EventFilter = EventFilter()
+            var filter = EventFilter()
             filter.scriptName = scope.scriptName
             filter.recordedSince = scope.recordedSince
             filter.recordedUntil = scope.recordedUntil

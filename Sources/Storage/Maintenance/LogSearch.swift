@@ -47,7 +47,7 @@ package struct EventSearch: Equatable, Sendable {
         in header: EntryHeader, _ bytes: Span<UInt8>, at offset: Int
     ) throws(EntryDefect) -> Result? {
         guard header.nextSequence > from else { return nil }
-        var records: StoredRecords = StoredRecords(header, at: offset)
+        var records = StoredRecords(header, at: offset)
         while let stored = try records.next(bytes) {
             guard case .record(let record) = stored, record.resource == .auditEvent,
                 records.sequence >= from, purpose != .revised || record.revision != Revision(1),
@@ -99,7 +99,7 @@ package enum RunEntry: Equatable, Sendable {
             self = .command(command)
             return
         }
-        var cursor: ByteCursor = ByteCursor(entry.header.bodyRange)
+        var cursor = ByteCursor(entry.header.bodyRange)
         switch try? ControlPayload(entry.header.kind, &cursor, entry.bytes.span) {
         case .compact(let step)? where step.isStepOfRun:
             self = .step(entry.header.index)

@@ -13,7 +13,7 @@ package struct Maintainer<D: Disk> {
     let disk: D
     let hash = SHA256()
     package internal(set) var manifest: Manifest
-    package var manifestWriter: ManifestWriter = ManifestWriter()
+    package var manifestWriter: ManifestWriter = .init()
     var tables: IndexTables
     var merge: TableMerge?
     var forgetting: Forgetting?

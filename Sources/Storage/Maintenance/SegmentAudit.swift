@@ -64,7 +64,7 @@ extension Maintainer {
         _ segment: SegmentDescriptor?, _ file: SegmentEvents?, with root: TreeRoot
     ) throws(ReadFailure) -> AuditResult? {
         guard root.size >= segment?.nextSequence.value ?? 0 else { return nil }
-        let hashes: VerifiedHashes = VerifiedHashes(StoredHashes(disk), root: root)
+        let hashes = VerifiedHashes(StoredHashes(disk), root: root)
         if segment.map({ $0.lastIndex == manifest.lastIndex }) ?? true,
             manifest.nextSequence.value <= root.size
         {
@@ -118,7 +118,7 @@ extension SegmentAudit {
         var bitmaps = RemovalBitmaps(segment.firstSequence..<segment.nextSequence)
         var stubCount: UInt64 = 0
         for event in file.events where event.isStub {
-            let first: Sequence = Sequence(event.node.first)
+            let first = Sequence(event.node.first)
             stubCount += event.node.end - event.node.first
             if event.resource == .pruned {
                 bitmaps.insert(expired: first..<Sequence(event.node.end))

@@ -57,7 +57,7 @@ package struct SegmentMaking: Sendable {
             removals: output.removals.hasStubs ? output.removals.range : nil,
             inputCount: 1 + input.merged.count)
         guard let written = output.written else { return made }
-        let known: KnownLeaves = KnownLeaves(root: tree, disk: disk)
+        let known = KnownLeaves(root: tree, disk: disk)
         if try known.contradicts(output.leaves, as: input.sequences) {
             throw .corrupt(file: input.segment.file, offset: 0, defect: .otherEntries)
         }

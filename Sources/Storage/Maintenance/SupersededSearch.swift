@@ -39,7 +39,7 @@ struct SupersededSearch {
 
     let question: Question
     var stage: Stage = .waiting
-    var coverage: CoverageScan = CoverageScan()
+    var coverage: CoverageScan = .init()
     /// The result of `findingPinned`.
     var pinned: SequenceBits?
 
@@ -122,7 +122,7 @@ extension Maintainer {
         guard rules.policy == .latest || rules.policy == .expire || !rules.cases.isEmpty,
             let first = inputs.first, let last = inputs.last
         else { return SupersededBits(words: []) }
-        let question: SupersededSearch.Question = SupersededSearch.Question(rules)
+        let question = SupersededSearch.Question(rules)
         var current: SupersededSearch = search.take() ?? SupersededSearch(question: question)
         if current.question != question { current = SupersededSearch(question: question) }
         defer { search = current }
@@ -157,7 +157,7 @@ extension Maintainer {
                 return .findingSuperseded(
                     try SupersededPass(tables, tail: tailRows, cut: cut, disk: disk))
             }
-            let pass: ContinuedPass = try ContinuedPass(
+            let pass = try ContinuedPass(
                 tables, tail: tailRows, cut: cut, bounds: bounds, covered: covered, disk: disk)
             return question.policy == .expire ? .findingContinued(pass) : .findingPinned(pass)
         } catch {

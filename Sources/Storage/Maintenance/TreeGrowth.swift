@@ -44,7 +44,7 @@ extension Maintainer {
         self.tree = nil
         var roots: [TreeRoot] = []
         var prunedSizes: [UInt64] = []
-        var repaired: Alterations = Alterations()
+        var repaired = Alterations()
         do throws(ReadFailure) {
             for size in sizes where size <= tree.size {
                 let root: TreeRoot? = try tree.rootUnlessPruned(size: size, on: disk)

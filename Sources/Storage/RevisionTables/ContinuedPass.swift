@@ -26,7 +26,7 @@ package struct ContinuedPass {
         /// One set for each bound.
         fileprivate var continued: [SequenceBits]
         /// All revisions of the unique_ids that have a covered one.
-        package fileprivate(set) var pinned: SequenceBits = SequenceBits()
+        package fileprivate(set) var pinned: SequenceBits = .init()
 
         /// The latest bound past which each of the events in `range` is continued.
         package func continued(in range: Range<Sequence>) -> [Sequence: Timestamp] {

@@ -73,7 +73,7 @@ package struct ExpiredRows: Equatable, Sendable {
         _ next: [Segment], tables: [IndexTable],
         survivors: (Segment) throws(Failure) -> SequenceBits
     ) throws(Failure) -> ExpiredRows {
-        var result: ExpiredRows = ExpiredRows()
+        var result = ExpiredRows()
         result.segments = next
         let stale: [IndexTable] = tables.filter(result.isStale)
         for segment in next {

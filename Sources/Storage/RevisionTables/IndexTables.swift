@@ -20,7 +20,7 @@ package struct IndexTables: Sendable {
     /// Where the tables without a gap from 0 end.
     package private(set) var nextSequence: Sequence = .zero
     private(set) var hasGap = false
-    package private(set) var expired: ExpiredRows = ExpiredRows()
+    package private(set) var expired: ExpiredRows = .init()
 
     /// The set of a node that has none.
     package init(seed: RevisionKey.Seed) {

@@ -18,7 +18,7 @@ package final class LaterRevisions<D: Disk> {
 
     private struct Pass {
         let table: IndexTable
-        var bits: SequenceBits = SequenceBits()
+        var bits: SequenceBits = .init()
         var nextBlock = 0
         /// The row in front of `nextBlock`.
         var last = (RevisionKey(high: 0, low: 0), Sequence.greatest)

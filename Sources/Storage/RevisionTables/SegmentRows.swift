@@ -88,7 +88,7 @@ package struct SegmentRows {
         var rows = rows
         rows += rows.compactMap(ContentRows.row)
         rows.sort { RowLayout.precedes($0.key, $0.sequence, $1.key, $1.sequence) }
-        var header: TableHeader = TableHeader(
+        var header = TableHeader(
             sequences: sequences, level: 0, rewrite: 0, seed: seed,
             contentsFrom: sequences.lowerBound, rowCapacity: rows.count)
         header.expiryStamp = expiryStamp

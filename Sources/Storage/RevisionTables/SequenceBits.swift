@@ -20,7 +20,7 @@ package struct SequenceBits: Equatable, Sendable {
 
     package mutating func insert(_ sequence: Sequence) {
         let page: UInt64 = sequence.value / Self.sequencesPerPage
-        let word: Int = Int(sequence.value / 64 % Self.wordsPerPage)
+        let word = Int(sequence.value / 64 % Self.wordsPerPage)
         pages[page, default: Self.emptyPage][word] |= 1 << (sequence.value % 64)
     }
 
@@ -39,7 +39,7 @@ package struct SequenceBits: Equatable, Sendable {
             for number in (page * Self.wordsPerPage)..<((page + 1) * Self.wordsPerPage) {
                 var bits: UInt64 = word(number)
                 while bits != 0 {
-                    let found: Sequence = Sequence(number * 64 + UInt64(bits.trailingZeroBitCount))
+                    let found = Sequence(number * 64 + UInt64(bits.trailingZeroBitCount))
                     if range.contains(found) { elements.append(found) }
                     bits &= bits - 1
                 }

@@ -9,7 +9,7 @@ package import SegmentLog
 /// Rows under the key of a content are a part of a unique_id's, and what follows from them is so.
 package struct SupersededPass {
     private var rows: RowPass
-    private var bits: SequenceBits = SequenceBits()
+    private var bits: SequenceBits = .init()
     /// The key that the pass is at, and of its rows below the cut so far the newest of the owner's side
     /// and the newest behind it.
     private var key: RevisionKey?

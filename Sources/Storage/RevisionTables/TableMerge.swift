@@ -87,7 +87,7 @@ package struct TableMerge {
     }
 
     private func makeWriter(rowCapacity: Int, disk: some Disk) throws(IndexFailure) -> TableWriter {
-        var header: TableHeader = TableHeader(
+        var header = TableHeader(
             sequences: sequences, level: level, rewrite: rewrite, seed: inputs[0].header.seed,
             contentsFrom: inputs.last { !$0.withContents.contains($0.sequences.lowerBound) }?
                 .withContents.lowerBound ?? sequences.lowerBound,

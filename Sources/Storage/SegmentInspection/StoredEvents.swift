@@ -36,7 +36,7 @@ struct StoredEvents {
             guard hasPayload || offset == end else { throw .record(offset: offset) }
             return nil
         }
-        let head: StoredHead = try StoredHead(decoding: bytes, at: offset, end: end)
+        let head = try StoredHead(decoding: bytes, at: offset, end: end)
         let sequence: Sequence = header.firstSequence.advanced(by: ordinal)
         let content: StoredEvent.Content
         guard header.kind != .pruned || head.resource == .pruned else {
@@ -50,7 +50,7 @@ struct StoredEvents {
         case .stub, .erased, .expired:
             content = .stub(try RecordStub(decoding: bytes, in: head.range))
         case .pruned:
-            let run: PrunedRun = try PrunedRun(decoding: bytes, in: head.range)
+            let run = try PrunedRun(decoding: bytes, in: head.range)
             guard run.sequences.lowerBound == sequence, run.count <= header.recordCount - ordinal
             else { throw .record(offset: offset) }
             content = .pruned(run)

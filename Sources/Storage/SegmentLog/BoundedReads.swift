@@ -24,7 +24,7 @@ extension Disk {
     package func contents(of name: String, digest: Digest) throws(DiskError) -> [UInt8]? {
         guard let byteCount = try byteCount(of: name) else { return nil }
         if byteCount > Self.uncheckedBytes {
-            let hash: SHA256 = SHA256()
+            let hash = SHA256()
             hash.begin()
             for start in stride(from: 0, to: byteCount, by: Self.smallFileBytes) {
                 hash.update(try read(name, at: start, count: Self.smallFileBytes))

@@ -175,7 +175,7 @@ package struct Manifest: Equatable, Sendable {
         var hashed: Int = 0
         do {
             repeat {
-                let change: ManifestChange = try ManifestChange(
+                let change = try ManifestChange(
                     &cursor, bytes, isFirst: hashed == 0,
                     countsSeals: hashed > 0 || format == Self.expiredFormat)
                 hash.begin()

@@ -40,7 +40,7 @@ struct ManifestChange {
         }
         var termRuns: [Manifest.TermRun] = []
         for _ in 0..<(try cursor.integer(bytes, as: UInt32.self)) {
-            let first: LogIndex = LogIndex(try cursor.integer(bytes))
+            let first = LogIndex(try cursor.integer(bytes))
             termRuns.append(
                 Manifest.TermRun(firstIndex: first, term: Term(try cursor.integer(bytes))))
         }

@@ -24,7 +24,7 @@ package struct ManifestWriter {
 
     /// Durable on return.
     package mutating func store(_ next: Manifest, on disk: some Disk) throws(DiskError) {
-        let hash: SHA256 = SHA256()
+        let hash = SHA256()
         // After a failure nothing is known about the files.
         if var known = copies.take(), next.termRuns.starts(with: known.manifest.termRuns),
             next.voidsTail == known.manifest.voidsTail
@@ -77,7 +77,7 @@ package struct ManifestWriter {
     static func rewriteChanges(
         on disk: some Disk
     ) throws(DiskError) -> (name: String, bytes: [UInt8])? {
-        let hash: SHA256 = SHA256()
+        let hash = SHA256()
         var whole: [(bytes: [UInt8], hasChanges: Bool)] = []
         var invalid: [(name: String, bytes: [UInt8])] = []
         for name in (0..<Manifest.copies).map(FileName.manifest) {

@@ -15,7 +15,7 @@ package struct EntryNodes {
     package mutating func append(
         _ header: EntryHeader, in bytes: Span<UInt8>, at start: Int, to nodes: inout [TreeNode]
     ) throws(EntryDefect) {
-        var records: StoredRecords = StoredRecords(header, at: start)
+        var records = StoredRecords(header, at: start)
         while let stored = try records.next(bytes) { append(stored, records, bytes, to: &nodes) }
     }
 

@@ -18,12 +18,12 @@ package struct EventTree {
     /// Level 0 of a pruned tree is in pieces of 2^`pieceHeight` leaves, 32 MiB each. A tree keeps the
     /// value with which it was first pruned.
     var pieceHeight: Int = 20
-    private var edge: TreeEdge = TreeEdge()
+    private var edge: TreeEdge = .init()
     /// The nodes of level 0 that are not in a file yet.
     private var unwrittenNodes: [TreeNode] = []
     /// The same for the hashes of the levels from 1 up.
     private var unwritten: [[UInt8]] = []
-    private var leaves: LeafWriter = LeafWriter(layout: nil)
+    private var leaves: LeafWriter = .init(layout: nil)
     /// The layout in the head on the disk, once `knowsHead`.
     private var storedLayout: LeafLayout?
     private var knowsHead: Bool = false
@@ -77,7 +77,7 @@ package struct EventTree {
         guard let head = try TreeHead.load(from: disk) else { return }
         overwritten = OverwrittenHashes(root: head.root, layout: head.layout)
         do throws(ReadFailure) {
-            let edge: TreeEdge = try TreeEdge(size: head.root.size, StoredHashes(disk))
+            let edge = try TreeEdge(size: head.root.size, StoredHashes(disk))
             guard edge.root(&self.hash) == head.root || PlantedBug.treeHeadAhead.isPlanted else {
                 return
             }
@@ -219,7 +219,7 @@ package struct EventTree {
     /// Makes all of it durable: a start goes on from here.
     package mutating func store(on disk: some Disk) throws(ReadFailure) {
         try writeFiles(to: disk)
-        let head: TreeHead = TreeHead(lastIndex: lastIndex, root: newestRoot, layout: layout)
+        let head = TreeHead(lastIndex: lastIndex, root: newestRoot, layout: layout)
         let upper: [String] = edge.levels.indices.dropFirst().map { FileName.tree(level: $0) }
         let files: [String] = leaves.takeUnsynced() + upper
         do throws(DiskError) {

@@ -6,7 +6,7 @@ import Transparency
 struct LeafFiles {
     /// Nodes that are read at once.
     private static let batchSize: Int = 1_024
-    private static let width: UInt64 = UInt64(TreeHash.tileWidth)
+    private static let width: UInt64 = .init(TreeHash.tileWidth)
 
     var layout: LeafLayout?
     let read: (_ file: String, _ range: Range<Int>) throws(ReadFailure) -> [UInt8]?
@@ -20,7 +20,7 @@ struct LeafFiles {
             next = layout.bound
         }
         while next < range.upperBound {
-            let piece: LeafPiece = LeafPiece(holding: next, in: layout)
+            let piece = LeafPiece(holding: next, in: layout)
             let start: UInt64 = piece.leaves.lowerBound
             let end: UInt64 = min(piece.leaves.upperBound, range.upperBound)
             for hash in try hashes(in: piece.file, (next - start)..<(end - start)) {

@@ -66,7 +66,7 @@ struct LeafLayout: Equatable {
     /// nil unless it is an aligned subtree below a tile.
     static func decodeNode(_ bytes: Span<UInt8>, at offset: Int) -> TreeNode? {
         let first: UInt64 = bytes.littleEndian(at: offset)
-        let height: Int = Int(bytes[offset + 8])
+        let height = Int(bytes[offset + 8])
         guard height < TreeNode.tileHeight, first < LogIndex.limit,
             first.trailingZeroBitCount >= height
         else { return nil }

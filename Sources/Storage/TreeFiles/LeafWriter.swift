@@ -18,8 +18,8 @@ struct LeafWriter {
     ) throws(DiskError) {
         var rest: ArraySlice<TreeNode> = leaves
         while let first = rest.first?.first {
-            let piece: LeafPiece = LeafPiece(holding: first, in: layout)
-            let count: Int = Int(min(UInt64(rest.count), piece.leaves.upperBound - first))
+            let piece = LeafPiece(holding: first, in: layout)
+            let count = Int(min(UInt64(rest.count), piece.leaves.upperBound - first))
             var bytes: [UInt8] = []
             for leaf in rest.prefix(count) { leaf.hash.append(to: &bytes) }
             try prepare(piece.file, on: disk)
@@ -68,7 +68,7 @@ struct LeafWriter {
         to leaf: UInt64, pieceHeight: Int, _ overwritten: inout OverwrittenHashes?,
         on disk: some Disk
     ) throws(ReadFailure) {
-        let source: LeafFiles = LeafFiles(layout: layout, disk)
+        let source = LeafFiles(layout: layout, disk)
         var next: LeafLayout = layout ?? LeafLayout(pieceHeight: pieceHeight)
         if leaf < next.bound {
             next.nodeCount = try source.nodeCount(before: leaf, next)

@@ -9,7 +9,7 @@ struct OverwrittenHashes {
     let root: TreeRoot
     /// Only its files count.
     private let layout: LeafLayout?
-    private(set) var wrong: Alterations = Alterations()
+    private(set) var wrong: Alterations = .init()
 
     init(root: TreeRoot, layout: LeafLayout?) {
         self.root = root
@@ -65,8 +65,8 @@ struct OverwrittenHashes {
         let count: UInt64 = min(root.size >> shift - first, UInt64(new.count / Digest.byteCount))
         let old: [UInt8] = try Self.read(file, offset, Int(count) * Digest.byteCount, disk)
         for index in 0..<(old.count / Digest.byteCount) {
-            let found: Digest = Digest(old.span, at: index * Digest.byteCount)
-            let expected: Digest = Digest(new.span, at: index * Digest.byteCount)
+            let found = Digest(old.span, at: index * Digest.byteCount)
+            let expected = Digest(new.span, at: index * Digest.byteCount)
             note(found, expected, at: (first + UInt64(index)) << shift)
         }
     }

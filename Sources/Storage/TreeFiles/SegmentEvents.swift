@@ -63,7 +63,7 @@ package struct SegmentEvents {
         _ file: String, _ byteCount: Int, _ disk: some Disk, _ hashesStoredBytes: Bool
     ) throws(ReadFailure) {
         let hash = SHA256()
-        var entryNodes: EntryNodes = EntryNodes(hash: hash)
+        var entryNodes = EntryNodes(hash: hash)
         var walk = try SegmentWalk(
             disk, file: file, byteCount: byteCount, expected: nil, hashing: true)
         while let step = try walk.next() {

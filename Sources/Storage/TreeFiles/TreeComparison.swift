@@ -19,7 +19,7 @@ package struct TreeComparison {
     private var waiting: [TreeNode] = []
     /// Events among them that did not come.
     private var missing: [Range<UInt64>] = []
-    private var entryNodes: EntryNodes = EntryNodes()
+    private var entryNodes: EntryNodes = .init()
 
     /// Of the first `size` events; `hashes` are those of a tree with as many.
     package init(size: UInt64, hashes: StoredHashes) {

@@ -60,7 +60,7 @@ package struct TreeFileCheck {
         }
         var next: UInt64 = max(leaves.lowerBound, layout?.bound ?? 0)
         while next < leaves.upperBound {
-            let piece: LeafPiece = LeafPiece(holding: next, in: layout)
+            let piece = LeafPiece(holding: next, in: layout)
             names.append(piece.file)
             next = present.contains(piece.file) ? piece.leaves.upperBound : .max
         }
@@ -75,7 +75,7 @@ package struct TreeFileCheck {
         let end: UInt64 = head.root.size / width * width
         for start in stride(from: 0, to: end, by: Int(LeafWriter.batchLeaves)) {
             let batch: Range<UInt64> = start..<min(end, start + LeafWriter.batchLeaves)
-            let comparison: NodeComparison = NodeComparison(
+            let comparison = NodeComparison(
                 found: try hashes.nodes(in: batch), known: try hashes.tileNodes(in: batch))
             guard let leaves = comparison.differences.first?.leaves else { continue }
             damaged =

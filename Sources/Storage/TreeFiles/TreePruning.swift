@@ -96,9 +96,9 @@ package struct TreePruning {
         let isPastRuns: Bool = nodes.isEmpty && file.events.contains { $0.resource == .expired }
         nextIndex = isPastRuns ? nil : segment.lastIndex.next
         guard let first = nodes.first?.first, let end = nodes.last?.end else { return }
-        let stored: StoredHashes = StoredHashes(disk)
+        let stored = StoredHashes(disk)
         if end <= oldLayout?.bound ?? 0, try stored.nodes(in: first..<end) == nodes { return }
-        let known: VerifiedHashes = VerifiedHashes(stored, root: tree.newestRoot)
+        let known = VerifiedHashes(stored, root: tree.newestRoot)
         let comparison: NodeComparison = try known.comparison(with: nodes, size: tree.size)
         guard comparison.differences.isEmpty, !comparison.isKnownCoarser else {
             throw .corrupt(file: segment.file, offset: 0, defect: .otherEntries)
@@ -124,7 +124,7 @@ package struct TreePruning {
     private mutating func copyNodes(upTo end: UInt64, on disk: some Disk) throws(ReadFailure)
         -> Bool
     {
-        let source: LeafFiles = LeafFiles(layout: oldLayout, disk)
+        let source = LeafFiles(layout: oldLayout, disk)
         var overwritten: OverwrittenHashes?
         for _ in 0..<Self.stepBatches {
             guard let bound = writer?.layout?.bound, bound < end else { return true }
@@ -147,11 +147,11 @@ package struct TreePruning {
     /// Copies the leaves whose piece gets another name. False if another step is needed.
     private mutating func copyPieces(on disk: some Disk) throws(ReadFailure) -> Bool {
         guard let layout = writer?.layout else { return true }
-        let source: LeafFiles = LeafFiles(layout: oldLayout, disk)
+        let source = LeafFiles(layout: oldLayout, disk)
         var overwritten: OverwrittenHashes?
         copied = max(copied, layout.bound)
         for _ in 0..<Self.stepBatches {
-            let piece: LeafPiece = LeafPiece(holding: copied, in: layout)
+            let piece = LeafPiece(holding: copied, in: layout)
             guard copied < treeSize, piece != LeafPiece(holding: copied, in: oldLayout) else {
                 return true
             }
@@ -172,7 +172,7 @@ extension EventTree {
     package mutating func prune(to archive: Manifest, on disk: some Disk) throws(ReadFailure) {
         guard archive.segments.contains(where: \.hasExpiry) else { return }
         try write(to: disk)
-        var pruning: TreePruning = TreePruning(self, archive)
+        var pruning = TreePruning(self, archive)
         while !pruning.isDone { try pruning.step(&self, archive, on: disk) }
     }
 }

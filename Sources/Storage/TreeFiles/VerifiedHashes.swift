@@ -68,7 +68,7 @@ package final class VerifiedHashes: PrunableHashes {
     /// Returns the unfinished tile of level 0.
     private func loadEdge() throws(ReadFailure) -> [TreeNode] {
         if let lastNodes { return lastNodes }
-        let edge: TreeEdge = try TreeEdge(size: root.size, stored)
+        let edge = try TreeEdge(size: root.size, stored)
         guard edge.root(&hash) == root else { throw Self.damage(0, .digest) }
         for (level, nodes) in edge.levels.enumerated().dropFirst() {
             tiles[Tile(level: level, number: count(at: level) / Self.width)] = nodes.map(\.hash)

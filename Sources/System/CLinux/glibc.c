@@ -1,4 +1,4 @@
-// Keeps the program from needing a glibc newer than 2.34. Tests/cluster/hosts.py checks that.
+// Keeps the program from needing a glibc newer than 2.34. test_hosts.py checks that.
 
 #include <math.h>
 

@@ -34,7 +34,7 @@ package enum JobEnding: Equatable, Sendable {
 /// The end of what a job wrote to one stream.
 package struct StreamTail: Equatable, Sendable {
     /// Earlier bytes are not kept.
-    package static let byteLimit: Int = Int(DAYBOOK_OUTPUT_BYTES)
+    package static let byteLimit: Int = .init(DAYBOOK_OUTPUT_BYTES)
 
     package let bytes: [UInt8]
     /// All that was written.
@@ -98,7 +98,7 @@ package final class JobProcess {
     }
 
     private func tail(_ index: Int32) -> StreamTail {
-        var bytes: [UInt8] = [UInt8](repeating: 0, count: StreamTail.byteLimit)
+        var bytes = [UInt8](repeating: 0, count: StreamTail.byteLimit)
         var total: UInt64 = 0
         let count: Int = unsafe daybook_output_tail(index, &bytes, &total)
         return StreamTail(bytes: Array(bytes[..<count]), totalBytes: total)

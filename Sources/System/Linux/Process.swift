@@ -41,6 +41,12 @@ package enum Process {
 
     package static var identifier: Int32 { getpid() }
 
+    /// The program's name as its caller gave it, with any path.
+    package static var name: String {
+        guard let text = unsafe daybook_argument(0) else { return "daybook" }
+        return unsafe String(cString: text)
+    }
+
     /// The words behind the program's name.
     package static var arguments: [String] {
         var found: [String] = []

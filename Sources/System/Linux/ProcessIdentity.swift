@@ -37,7 +37,7 @@ package struct ProcessIdentity: Equatable, Sendable {
         let fields: [Substring] = String(decoding: status[afterName...], as: UTF8.self)
             .split(separator: " ")
         let start: Substring = fields.count > 19 ? fields[19] : ""
-        let bootName: String = String(decoding: boot.prefix(36), as: UTF8.self)
+        let bootName = String(decoding: boot.prefix(36), as: UTF8.self)
         return ("\(bootName)/\(namespace.inode)/\(start)", fields.first)
     }
 }

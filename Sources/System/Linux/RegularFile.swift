@@ -26,7 +26,7 @@ package final class RegularFile {
         self.path = path
         size = Int(status.st_size)
         // Some file systems allow any time.
-        let seconds: Int64 = Int64(min(max(status.st_mtim.tv_sec, 0), 1 << 40))
+        let seconds = Int64(min(max(status.st_mtim.tv_sec, 0), 1 << 40))
         modifiedMicroseconds = seconds * 1_000_000 + Int64(status.st_mtim.tv_nsec / 1_000)
     }
 

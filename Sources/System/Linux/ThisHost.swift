@@ -4,7 +4,7 @@ internal import Glibc
 package enum ThisHost {
     /// As `hostname` prints it. No resolver is asked.
     package static var name: String {
-        var characters: [CChar] = [CChar](repeating: 0, count: 256)
+        var characters = [CChar](repeating: 0, count: 256)
         _ = unsafe gethostname(&characters, 255)
         let bytes: [UInt8] = characters.prefix { $0 != 0 }.map { UInt8(truncatingIfNeeded: $0) }
         return String(decoding: bytes, as: UTF8.self)

@@ -92,7 +92,7 @@ extension CompressedDisk where Files == SimulatedFiles {
             return stored
         }
         let name: String = "1.segment"
-        let disk: SimulatedDisk = SimulatedDisk()
+        let disk = SimulatedDisk()
         disk.files.replace(name, with: stored)
         return (try? disk.read(name, at: 0, count: Int(UInt32.max))) ?? stored
     }

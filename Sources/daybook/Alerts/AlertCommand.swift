@@ -1,4 +1,5 @@
 import Bytes
+import ClientCommands
 import Delivery
 import EventFiles
 import Gateway
@@ -54,7 +55,7 @@ enum AlertCommand {
                 .local, "\(path): \(Printable.text(address)): \(MailAddress.requirement)")
         }
         if let events = arguments.value("events") {
-            var reader: LocalImport = try LocalImport(events, arguments)
+            var reader = try LocalImport(events, arguments)
             do {
                 return try tryOut(rules, &reader, isJSON: arguments.isSet("json"))
             } catch let error as UnreadableFile {

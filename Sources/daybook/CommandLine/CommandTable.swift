@@ -1,3 +1,5 @@
+import ClientCommands
+
 /// All commands, collected from the types that declare them.
 enum CommandTable {
     /// The sections of `daybook help`.

@@ -1,3 +1,5 @@
+import ClientCommands
+
 /// What `help` and `--help` print.
 enum Help {
     static var overview: String {

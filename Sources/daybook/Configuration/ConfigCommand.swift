@@ -1,3 +1,4 @@
+import ClientCommands
 import Linux
 
 /// `daybook config`: what a server would run with, and what its settings mean.

@@ -1,4 +1,5 @@
 import Bytes
+import ClientCommands
 import Crypto
 import Linux
 
@@ -26,17 +27,17 @@ enum DemoCommand {
             "--data", directory, "--listen", "127.0.0.1:\(port)", "--console-application",
             SampleFeed.application,
         ]
-        let settings: Arguments = try Arguments(
+        let settings = try Arguments(
             words, flags: CommandTable.find(["serve"])?.flags ?? [], environment: { _ in nil })
         let failure: Locked<String?> = Locked(nil)
         try SmallFile.createDirectory(directory)
         defer { remove(directory) }
         try ServerCommands.runEmbedded(settings, isDemo: true) { url, tokenPath, stop in
             let file: [UInt8] = try SmallFile.read(tokenPath, limit: 1_024)
-            let token: String = String(decoding: file.prefix { $0 != 0x0A }, as: UTF8.self)
+            let token = String(decoding: file.prefix { $0 != 0x0A }, as: UTF8.self)
             let thread = try Thread.start(name: "samples") {
                 do {
-                    var feed: SampleFeed = try SampleFeed(url: url, token: token)
+                    var feed = try SampleFeed(url: url, token: token)
                     greet(runs: try feed.load(), url: url, token: token)
                     feed.follow()
                 } catch {
@@ -61,7 +62,7 @@ enum DemoCommand {
 
             Or, in another terminal:
               export DAYBOOK_TO=\(url) DAYBOOK_TOKEN=\(token)
-              daybook scripts
+              \(ShellWord.quoted(Process.name)) scripts
 
             Ctrl-C ends the demo and deletes its data.
 

@@ -1,3 +1,4 @@
+import ClientCommands
 import Gateway
 import HTTPWire
 

@@ -1,3 +1,4 @@
+import ClientCommands
 import Crypto
 import Linux
 import Records
@@ -13,7 +14,7 @@ enum Founding {
             id: id, kind: .administrator, application: "", name: "founding administrator",
             permissions: ["*"], secretDigest: SHA256().hash(secret), createdAt: now)
         let genesis = Genesis(
-            clusterID: makeIdentifier(), members: members.sorted { $0.id < $1.id },
+            clusterID: .random(), members: members.sorted { $0.id < $1.id },
             administrator: administrator)
         let text = TokenText(kind: .administrator, id: id, secret: secret).text
         return (genesis.entry(createdAt: now), text)
@@ -25,15 +26,11 @@ enum Founding {
         _ members: [Member], genesis genesisPath: String, token tokenPath: String,
         restore: String? = nil
     ) throws -> Entry {
-        let (entry, token) = makeCluster(members, now: now)
+        let (entry, token) = makeCluster(members, now: .now)
         try SmallFile.writeDurably(tokenPath, Array((token + "\n").utf8), mode: 0o600)
         try LogKeyFile.write(for: try Genesis(entry), beside: genesisPath)
         try GenesisFile(entry, restore: restore).write(to: genesisPath)
         return entry
-    }
-
-    static func makeIdentifier() -> Identifier {
-        Identifier(high: RandomBytes.makeSeed(), low: RandomBytes.makeSeed())
     }
 
     /// Reads the genesis entry that `init cluster` wrote.
@@ -79,6 +76,4 @@ enum Founding {
         }
         return founders
     }
-
-    static var now: Timestamp { Timestamp(microseconds: Clock.wallMicroseconds()) }
 }

@@ -28,7 +28,7 @@ struct GenesisFile {
 
     init(reading path: String) throws {
         let bytes: [UInt8] = try SmallFile.read(path, limit: Self.limit)
-        let invalid: NodeFailure = NodeFailure(
+        let invalid = NodeFailure(
             "\(path) is not a genesis file: create one with `daybook init cluster`")
         guard let header = try? EntryHeader(verifying: bytes.span, at: 0),
             let entry = try? Entry(verifying: Array(bytes.prefix(header.byteCount)))

@@ -1,3 +1,4 @@
+import ClientCommands
 import Delivery
 import Gateway
 import Linux
@@ -134,7 +135,7 @@ enum MailFlags {
         guard let lines = try lines(of: path, count: 3) else {
             throw UsageError("\(path) must have three lines: user, client id and client secret")
         }
-        let client: OAuthClient = OAuthClient(
+        let client = OAuthClient(
             id: lines[1], secret: lines[2], scope: arguments.value("smtp-oauth-scope"))
         let outbound: OutboundSettings = try OutboundFlags.settings(
             arguments, authorityFlag: "smtp-oauth-ca")

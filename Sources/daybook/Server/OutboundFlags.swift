@@ -1,3 +1,4 @@
+import ClientCommands
 import Delivery
 import Linux
 import Server
@@ -21,7 +22,7 @@ enum OutboundFlags {
     static func settings(
         _ arguments: Arguments, authorityFlag: String? = nil
     ) throws -> OutboundSettings {
-        var settings: OutboundSettings = OutboundSettings()
+        var settings = OutboundSettings()
         settings.proxy = try proxy(arguments)
         guard let authorityFlag else { return settings }
         settings.flags[.untrustedCertificate] = "--\(authorityFlag)"

@@ -1,3 +1,5 @@
+import ClientCommands
+
 /// The help and flags of `serve`, `node`, `gateway` and `init`, which `ServerCommands` runs.
 enum ServerCommandTable {
     static let commands: [Command] = [

@@ -1,4 +1,5 @@
 import Bytes
+import ClientCommands
 import Columns
 import Consensus
 import Delivery
@@ -54,7 +55,7 @@ enum ServerCommands {
         let directory = try required(arguments, "data")
         try NodeDirectory.found(
             directory, genesis: entry, node: NodeID(number),
-            incarnation: Founding.makeIdentifier(), joining: isJoining)
+            incarnation: Identifier.random(), joining: isJoining)
         try LogKeyFile.copy(beside: genesisPath, to: directory)
         LogKeyFile.warnIfMissing(beside: genesisPath, in: directory)
         StandardStream.output.write(
@@ -121,7 +122,7 @@ enum ServerCommands {
     /// nil with `--columns off`.
     private static func columnSettings(_ arguments: Arguments) throws(UsageError) -> ColumnSettings?
     {
-        var settings: ColumnSettings = ColumnSettings()
+        var settings = ColumnSettings()
         if let mebibytes = try arguments.number("query-memory-mib", in: 1...65_536) {
             settings.memoryBytes = Int(mebibytes) << 20
         }
@@ -318,7 +319,7 @@ enum ServerCommands {
         if !SmallFile.exists(data + "/identity") {
             try GenesisFile(reading: genesisPath).requireEmptyStart(genesisPath)
             try NodeDirectory.found(
-                data, genesis: entry, node: NodeID(1), incarnation: Founding.makeIdentifier())
+                data, genesis: entry, node: NodeID(1), incarnation: Identifier.random())
             try LogKeyFile.copy(beside: genesisPath, to: data)
         }
         var gatewayConfiguration = try gatewayConfiguration(

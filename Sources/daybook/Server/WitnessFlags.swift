@@ -1,3 +1,4 @@
+import ClientCommands
 import Delivery
 import Gateway
 import Server

@@ -1,3 +1,4 @@
+import ClientCommands
 import Linux
 import Records
 import SegmentLog
@@ -37,7 +38,7 @@ enum FirstStart {
             SmallFile.exists(identityPath)
             ? NodeFiles.identity(try SmallFile.read(identityPath, limit: limit)) : nil
         if let present,
-            let copy = RestoredArchive.leftover(beside: directory, of: present.clusterID)
+            let copy = RestoredCopy.leftover(beside: directory, of: present.clusterID)
         {
             StandardStream.error.write(
                 "warning: \(copy) is an unused copy of the restored log, which erasures and "
@@ -64,7 +65,7 @@ enum FirstStart {
             if isJoining || file.restore == nil {
                 try NodeDirectory.found(
                     directory, genesis: file.entry, node: node,
-                    incarnation: Founding.makeIdentifier(), joining: isJoining)
+                    incarnation: Identifier.random(), joining: isJoining)
                 try LogKeyFile.copy(beside: genesisPath, to: directory)
             } else {
                 try RestoredArchive.install(as: directory, node: node, file, at: genesisPath)

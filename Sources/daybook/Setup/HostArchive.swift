@@ -1,9 +1,10 @@
+import ClientCommands
 import Linux
 import Tar
 
 /// The tar that a host unpacks into `/etc/daybook`.
 struct HostArchive {
-    private let writer: TarWriter = TarWriter(
+    private let writer: TarWriter = .init(
         modifiedSeconds: Clock.wallMicroseconds() / 1_000_000, owner: "root")
     private var members: [UInt8] = []
 
@@ -17,7 +18,7 @@ struct HostArchive {
 
     /// One with the authority's certificate and the pairs in `folder`.
     static func certificates(in folder: String, authority: [UInt8]) throws -> HostArchive {
-        var archive: HostArchive = HostArchive()
+        var archive = HostArchive()
         archive.append("ca.pem", authority)
         for name in try memberNames(in: folder) {
             archive.append(

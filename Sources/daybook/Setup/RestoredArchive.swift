@@ -1,4 +1,5 @@
 import Bytes
+import ClientCommands
 import Crypto
 import Linux
 import Records
@@ -12,17 +13,17 @@ import Tar
 /// It unpacks beside the node's directory and never into it, so unpacking it again cannot harm a
 /// node. It has no identity: the first start gives it one, and the name of the node's directory.
 enum RestoredArchive {
-    static let folder: String = "restored"
+    static let folder: String = RestoredCopy.folder
     static let fileName: String = "restored.tar"
     private static let pieceBytes: Int = 1_024 * 1_024
 
     /// Moves the files of `directory/restored` into the archive beside it. Durable on return.
     static func pack(in directory: String) throws {
         let path: String = "\(directory)/\(folder)"
-        let disk: DirectoryFiles = try DirectoryFiles(path: path)
-        let tar: TarWriter = TarWriter(
+        let disk = try DirectoryFiles(path: path)
+        let tar = TarWriter(
             modifiedSeconds: Clock.wallMicroseconds() / 1_000_000, owner: HostFiles.user)
-        var output: OutputFile = try OutputFile(finishing: "\(directory)/\(fileName)")
+        var output = try OutputFile(finishing: "\(directory)/\(fileName)")
         func write(_ bytes: [UInt8]) throws(SystemError) {
             try output.write(bytes, 0..<bytes.count)
         }
@@ -58,7 +59,7 @@ enum RestoredArchive {
                     + "not have its log. Unpack it, and start the node again: \(unpack)")
         }
         do {
-            let disk: DirectoryDisk = try DirectoryDisk(path: path)
+            let disk = try DirectoryDisk(path: path)
             let manifest: Manifest = try verify(disk, against: genesis)
             try disk.sync(disk.list())
             try LogKeyFile.copy(beside: genesisPath, to: path)
@@ -72,19 +73,6 @@ enum RestoredArchive {
             throw NodeFailure(
                 "\(error). \(directory) must be absent or empty, and not a mount point. If a disk "
                     + "is mounted there, move the files of \(path) into it")
-        }
-    }
-
-    /// The path of an archive that was unpacked again after the node's first start; nil if there is
-    /// none. The log of another cluster, or a directory with an identity, is no leftover.
-    static func leftover(beside directory: String, of cluster: Identifier) -> String? {
-        let resolved: String = (try? Paths.resolved(directory)) ?? directory
-        return [directory, resolved].map { "\(SmallFile.parent(of: $0))/\(folder)" }.first { path in
-            guard !SmallFile.exists("\(path)/\(FileName.identity)"),
-                let disk = try? DirectoryDisk(path: path, isReadOnly: true),
-                let manifest = try? Manifest.load(from: disk, SHA256())
-            else { return false }
-            return manifest.clusterID == cluster
         }
     }
 

@@ -1,3 +1,4 @@
+import ClientCommands
 import Linux
 import Records
 
@@ -40,7 +41,7 @@ struct SetupHosts: Equatable {
 
     /// Removes the brackets around an IPv6 address, and changes nothing else.
     private static func withoutBrackets(_ name: String) -> String {
-        let inner: String = String(name.dropFirst().dropLast())
+        let inner = String(name.dropFirst().dropLast())
         return name == "[\(inner)]" && inner.contains(":") && isAddress(inner) ? inner : name
     }
 

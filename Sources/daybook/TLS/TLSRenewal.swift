@@ -1,4 +1,5 @@
 import Bytes
+import ClientCommands
 import Crypto
 import Linux
 import Records

@@ -23,7 +23,7 @@ struct AccessCase: Sendable {
         _ credential: AccessCredential, _ route: Route, method: String? = nil, body: String
     ) -> TestRequest {
         let method = method ?? route.methods[0].name
-        let target: String = String(decoding: route.path.prefix, as: UTF8.self)
+        let target = String(decoding: route.path.prefix, as: UTF8.self)
         var request = TestRequest(method: method, target: target + path)
         switch route.body {
         case .none: request.contentType = nil

@@ -7,14 +7,14 @@ import Testing
 /// Refusals say which limit was reached.
 struct CountedLimitTests {
     @Test func `a refusal keeps its code and first words, and names the limit`() throws {
-        var gateway: TestGateway = TestGateway()
+        var gateway = TestGateway()
         for number in 3..<DirectoryLimits.applications {
             gateway.make(
                 .createApplication(
                     slug: "a\(number)", name: "", roles: [], times: TimeConventions()),
                 at: TestGateway.start)
         }
-        let response: TestAnswer = try TestAnswer(
+        let response = try TestAnswer(
             gateway.answer(.post("applications/create", ["slug": "\"more\""])))
         #expect(response.string("status") == "invalid-param")
         #expect(response.errors == ["id not allowed"])
@@ -23,7 +23,7 @@ struct CountedLimitTests {
     }
 
     @Test func `a token that is refused below the limit was refused by an older leader`() {
-        var directory: Directory = Directory()
+        var directory = Directory()
         for number in 0..<UInt64(DirectoryLimits.activeTokens) {
             directory.insert(
                 TokenRow(

@@ -6,7 +6,7 @@ enum MonitorAccessCases {
 
     /// A monitor that is there before anybody asks. Without an application it watches all.
     static func monitor(_ name: String, of application: String?) -> MonitorDefinition {
-        var definition: MonitorDefinition = MonitorDefinition(name: name, rule: MonitorRule())
+        var definition = MonitorDefinition(name: name, rule: MonitorRule())
         definition.delivery.targets = ["slack:ops"]
         if let application {
             (definition.rule.application, definition.rule.reach) = (application, .own)

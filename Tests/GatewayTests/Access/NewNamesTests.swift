@@ -7,7 +7,7 @@ import Testing
 /// Which names and addresses are stored, and what stays possible with those of earlier releases.
 struct NewNamesTests {
     private func errors(_ request: TestRequest, _ gateway: inout TestGateway) throws -> [String] {
-        let response: TestAnswer = try TestAnswer(gateway.answer(request))
+        let response = try TestAnswer(gateway.answer(request))
         #expect((response.code == 200) == response.errors.isEmpty, "\(response.text)")
         return response.errors
     }
@@ -16,7 +16,7 @@ struct NewNamesTests {
         "\u{80}", "\u{9B}", "\u{2028}", "\u{202A}", "\u{202E}", "\u{2066}", "\u{2069}",
     ])
     func `a new name has no control character`(character: String) throws {
-        var gateway: TestGateway = TestGateway()
+        var gateway = TestGateway()
         let name: String = "\"a\(character)b\""
         let user: TestRequest = .post(
             "users/create",
@@ -40,14 +40,14 @@ struct NewNamesTests {
         "=?utf-8?Q?a?=@example.com", "a\u{200F}@example.com",
     ])
     func `an address that mail would read as something else is refused`(address: String) throws {
-        var gateway: TestGateway = TestGateway()
+        var gateway = TestGateway()
         let request: TestRequest = .post("users/create", ["email": "\"\(address)\""])
         #expect(try errors(request, &gateway) == ["email not allowed"])
     }
 
     @Test(arguments: ["نامه\u{200C}ای", "👩\u{200D}💻", "שם\u{200F}", "O'Brien+é"])
     func `joiners, marks and letters of any script are allowed`(text: String) throws {
-        var gateway: TestGateway = TestGateway()
+        var gateway = TestGateway()
         // Mail takes no directional mark in an address.
         let local: String = text.replacing("\u{200F}", with: "")
         let request: TestRequest = .post(
@@ -63,7 +63,7 @@ struct NewNamesTests {
             ("from = a@b\nalert = longer than 1 s -> a..b@b.c, \u{FC}@b.c", true),
         ] as [(String, Bool)])
     func `rules get no new address that mail gives up on`(source: String, isValid: Bool) throws {
-        var gateway: TestGateway = TestGateway()
+        var gateway = TestGateway()
         let json: String = "\"\(source.replacing("\n", with: "\\n"))\\n# edited\""
         let request: TestRequest = .post("alerts/update", ["rules": json])
         #expect(try errors(request, &gateway) == (isValid ? [] : ["rules not allowed"]))
@@ -74,8 +74,8 @@ struct NewNamesTests {
     @Test func `a user that an earlier release stored can log in, be updated and be deleted`()
         throws
     {
-        var gateway: TestGateway = TestGateway()
-        var row: UserRow = UserRow(id: UserID(70), email: "a,b\u{9B}@example.com")
+        var gateway = TestGateway()
+        var row = UserRow(id: UserID(70), email: "a,b\u{9B}@example.com")
         row.firstName = "Ada\u{202E}"
         row.records = .employee
         gateway.make(.createUser(row), at: TestGateway.start)

@@ -13,7 +13,7 @@ struct LateReportTests {
     private func incidents(
         reportedHour: Int?, loads: Bool, suppresses: Bool = false, hasSuccess: Bool = false
     ) -> [String] {
-        var bench: MonitorBench = MonitorBench()
+        var bench = MonitorBench()
         if !loads {
             bench.create { _ in }
             bench.wait()
@@ -47,7 +47,7 @@ struct LateReportTests {
     }
 
     @Test func `a report in the future counts from its recording`() {
-        var bench: MonitorBench = MonitorBench()
+        var bench = MonitorBench()
         bench.post(
             "lost", start: -60 * Self.hour, lasting: nil,
             notes: #"[{"outcome":"failed","reported_at":"2999-01-01T00:00:00Z"}]"#)

@@ -1,5 +1,6 @@
 import PeerWire
 import Records
+import Times
 
 @testable import Ledger
 @testable import Monitoring
@@ -9,10 +10,10 @@ struct MonitorBench {
     /// A Monday, at midnight in UTC.
     static let origin: Int = 1_798_416_000
     static let failure: String = #"[{"outcome":"failed"}]"#
-    static let environment: MonitorEnvironment = MonitorEnvironment(applications: [], zones: .utc)
+    static let environment: MonitorEnvironment = .init(applications: [], zones: .utc)
 
-    var log: MonitoredLog = MonitoredLog()
-    var book: MonitorBook = MonitorBook()
+    var log: MonitoredLog = .init()
+    var book: MonitorBook = .init()
     /// nil while nobody evaluates.
     var engine: MonitorEngine?
     /// Since `origin`.
@@ -62,7 +63,7 @@ struct MonitorBench {
     mutating func create(
         _ name: String = "m", reminderSeconds: UInt32 = 0, _ change: (inout MonitorRule) -> Void
     ) {
-        var definition: MonitorDefinition = MonitorDefinition(name: name, rule: MonitorRule())
+        var definition = MonitorDefinition(name: name, rule: MonitorRule())
         change(&definition.rule)
         (definition.delivery.targets, definition.delivery.reminderSeconds) = (
             ["slack:ops"], reminderSeconds
@@ -71,7 +72,7 @@ struct MonitorBench {
     }
 
     mutating func dismiss(_ problem: ScriptProblem) {
-        let key: ScriptKey = ScriptKey(
+        let key = ScriptKey(
             application: Array("app".utf8), fileName: Array("file".utf8),
             scriptName: Array("job".utf8))
         command(

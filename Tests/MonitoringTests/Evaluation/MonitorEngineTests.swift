@@ -9,7 +9,7 @@ struct MonitorEngineTests {
     private let failure: String = MonitorBench.failure
 
     @Test func `an idle cluster and healthy runs write nothing`() {
-        var bench: MonitorBench = MonitorBench()
+        var bench = MonitorBench()
         bench.create { $0.schedule = .interval(seconds: 100) }
         bench.wait()
         for number in 0..<20 {
@@ -21,7 +21,7 @@ struct MonitorEngineTests {
     }
 
     @Test func `monitors of names share one load, and a change loads only its monitor`() {
-        var bench: MonitorBench = MonitorBench()
+        var bench = MonitorBench()
         bench.post("1", script: "s7", notes: failure)
         for number in 0..<300 { bench.create("m\(number)") { $0.query = "script:s\(number)" } }
         bench.wait()
@@ -34,7 +34,7 @@ struct MonitorEngineTests {
     }
 
     @Test func `an unknown zone and a damaged history are told once, and stop no other monitor`() {
-        var bench: MonitorBench = MonitorBench()
+        var bench = MonitorBench()
         bench.log.damagedScript = "bad"
         for name in ["bad", "good"] { bench.post(name, script: name, notes: failure) }
         bench.create("zone") { $0.schedule = .cron("* * * * *", zone: "Mars/Olympus") }
@@ -49,7 +49,7 @@ struct MonitorEngineTests {
     }
 
     @Test func `the end of a muting and each reminder are one message and one report`() {
-        var bench: MonitorBench = MonitorBench()
+        var bench = MonitorBench()
         bench.create(reminderSeconds: 600) { _ in }
         bench.command(.mute(name: "m", until: MonitorBench.time(100)))
         bench.post("1", notes: failure)
@@ -66,12 +66,12 @@ struct MonitorEngineTests {
     }
 
     @Test func `an announcement that the book ignores is repeated ever more rarely`() {
-        var bench: MonitorBench = MonitorBench()
+        var bench = MonitorBench()
         bench.create { _ in }
         bench.command(.mute(name: "m", until: MonitorBench.time(100)))
         bench.post("1", notes: failure)
         bench.wait()
-        var reminders: IncidentReminders = IncidentReminders()
+        var reminders = IncidentReminders()
         var count: Int = 0
         for second in 100..<1_100 {
             let keys: [IncidentKey] = reminders.take(bench.book, now: MonitorBench.time(second))
@@ -86,7 +86,7 @@ struct MonitorEngineTests {
     }
 
     @Test func `a full table is reported once, and takes a waiting incident when there is room`() {
-        var bench: MonitorBench = MonitorBench()
+        var bench = MonitorBench()
         bench.create("filler") { $0.schedule = .cron("* * * * *", zone: "Mars/Olympus") }
         bench.create { $0.grouping = .script }
         for subjects in [0..<10_000, 10_000..<UInt64(MonitorLimits.openIncidents - 1)] {
@@ -109,17 +109,17 @@ struct MonitorEngineTests {
     }
 
     @Test func `a rehearsal counts the incidents of the last 30 days`() throws {
-        var bench: MonitorBench = MonitorBench()
+        var bench = MonitorBench()
         for day in (1...40).reversed() where day != 10 && day != 35 {
             bench.post(
                 "\(day)", start: 7_200 - day * 86_400, lasting: day == 20 ? 900 : 30,
                 notes: [3, 4, 15, 33].contains(day) ? failure : nil)
         }
-        var rule: MonitorRule = MonitorRule()
+        var rule = MonitorRule()
         (rule.schedule, rule.grouping, rule.maxDurationSeconds) = (
             .cron("0 2 * * *", zone: ""), .script, 600
         )
-        var rehearsal: MonitorRehearsal = MonitorRehearsal(
+        var rehearsal = MonitorRehearsal(
             try MonitorPlan(rule, MonitorBench.environment), MonitorBench.environment,
             now: bench.wall)
         while !rehearsal.isOver {

@@ -10,7 +10,7 @@ struct MonitorRuleTests {
     private let failure: String = MonitorBench.failure
 
     private func bench(_ change: (inout MonitorRule) -> Void) -> MonitorBench {
-        var bench: MonitorBench = MonitorBench()
+        var bench = MonitorBench()
         bench.create("m", change)
         bench.wait()
         return bench
@@ -33,7 +33,7 @@ struct MonitorRuleTests {
     }
 
     @Test func `a failure that is over before any gateway looks still gives an incident`() {
-        var bench: MonitorBench = MonitorBench()
+        var bench = MonitorBench()
         bench.post("before", notes: failure)
         bench.post("well")
         bench.create { _ in }
@@ -45,7 +45,7 @@ struct MonitorRuleTests {
     }
 
     @Test func `the failed query replaces the outcome, in the history too`() {
-        var bench: MonitorBench = MonitorBench()
+        var bench = MonitorBench()
         bench.post("1", notes: #"["zero rows"]"#)
         bench.create { $0.failedQuery = "zero" }
         bench.wait()
@@ -213,7 +213,7 @@ struct MonitorRuleTests {
     }
 
     @Test func `a new monitor finds what is slower and hung by the usual durations`() {
-        var bench: MonitorBench = MonitorBench()
+        var bench = MonitorBench()
         for day in (1...30).reversed() {
             bench.post("\(day)", start: 600 - day * Self.day, lasting: day <= 7 ? 300 : 30)
         }
@@ -225,7 +225,7 @@ struct MonitorRuleTests {
     }
 
     @Test func `a host whose runs always take long neither hangs nor slows the script`() {
-        var bench: MonitorBench = MonitorBench()
+        var bench = MonitorBench()
         for day in (1...30).reversed() {
             for hour in 0..<(day <= 7 ? 0 : 24) {
                 bench.post("\(day)-\(hour)", start: hour * 3_600 - day * Self.day, lasting: 5)

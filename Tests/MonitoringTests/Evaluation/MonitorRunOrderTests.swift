@@ -12,7 +12,7 @@ struct MonitorRunOrderTests {
     private let failure: String = MonitorBench.failure
 
     private func bench(_ change: (inout MonitorRule) -> Void) -> MonitorBench {
-        var bench: MonitorBench = MonitorBench()
+        var bench = MonitorBench()
         bench.create("m", change)
         bench.wait()
         return bench
@@ -31,7 +31,7 @@ struct MonitorRunOrderTests {
     func `another host's success hides no failure of a host with a schedule`(
         schedule: String, reloads: Bool
     ) {
-        var bench: MonitorBench = MonitorBench()
+        var bench = MonitorBench()
         for hour in (1...99).reversed() where schedule == "observed" {
             for host in ["a", "b"] {
                 bench.post("\(host)\(hour)", host: host, start: -hour * 3_600)

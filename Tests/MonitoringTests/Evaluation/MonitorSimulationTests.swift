@@ -45,7 +45,7 @@ struct MonitorSimulationTests {
     private static func addMonitors(to actions: inout [Int: [Action]], _ random: inout RandomSource)
     {
         for number in 0..<7 {
-            var rule: MonitorRule = MonitorRule()
+            var rule = MonitorRule()
             rule.query = ["", "script:x", "host:a", "file"][random.below(4)]
             rule.failedQuery = random.below(4) == 0 ? "failed" : ""
             rule.grouping = [MonitorRule.Grouping.whole, .script, .host][random.below(3)]
@@ -88,7 +88,7 @@ struct MonitorSimulationTests {
 
     @Test(arguments: UInt64(1)...12)
     func `disturbed gateways find exactly the incidents of an undisturbed one`(seed: UInt64) {
-        var random: RandomSource = RandomSource(seed: seed)
+        var random = RandomSource(seed: seed)
         let actions: [Int: [Action]] = Self.script(&random)
         var (oracle, bench): (MonitorBench, MonitorBench) = (MonitorBench(), MonitorBench())
         bench.log.sliceLimit = 1 + random.below(8)

@@ -39,7 +39,7 @@ struct MonitoredLog {
             values += text.utf8
             return (values.count - text.utf8.count)..<values.count
         }
-        var parameters: EventParameters = EventParameters()
+        var parameters = EventParameters()
         (parameters.uniqueID, parameters.scriptName) = (add(id), add(script))
         (parameters.hostName, parameters.fileName) = (add(host), add("file"))
         (parameters.startTime, parameters.startedAt) = (add("start"), start)
@@ -86,9 +86,9 @@ struct MonitoredLog {
     }
 
     func slice(for request: SliceRequest) -> Slice {
-        var slice: Slice = Slice(head: RowsHead(id: 0, outcome: .found))
+        var slice = Slice(head: RowsHead(id: 0, outcome: .found))
         let range: Range<Int> = Int(request.from.value)..<Int(min(request.until ?? end, end).value)
-        let filter: CompiledFilter = CompiledFilter(request.filter)
+        let filter = CompiledFilter(request.filter)
         let matches: [Int] = range.filter { offset in
             let (event, bytes): (Stored, [UInt8]) = (events[offset], events[offset].bytes)
             return !event.isErased

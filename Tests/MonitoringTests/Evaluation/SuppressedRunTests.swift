@@ -15,7 +15,7 @@ struct SuppressedRunTests {
         rule: (inout MonitorRule) -> Void,
         posts: (inout MonitorBench) -> Void
     ) -> [String] {
-        var bench: MonitorBench = MonitorBench()
+        var bench = MonitorBench()
         if !loads {
             bench.create("m", rule)
             bench.wait()

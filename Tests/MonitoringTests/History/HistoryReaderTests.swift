@@ -27,7 +27,7 @@ struct HistoryReaderTests {
         var found: [String: [Int]] = [:]
         for history in reader.histories {
             for host in history.hosts {
-                let name: String = String(
+                let name = String(
                     decoding: history.key.scriptName + host.hostName, as: UTF8.self)
                 found[name] = host.runs.map { Int($0.sequence.value) }
             }
@@ -52,7 +52,7 @@ struct HistoryReaderTests {
     func `every host gets the runs of its window, however rare, old or misdated they are`(
         seed: UInt64
     ) {
-        var random: RandomSource = RandomSource(seed: seed)
+        var random = RandomSource(seed: seed)
         let gaps: [Int64] = [0, Self.hour, Self.day, 7 * Self.day, 30 * Self.day]
         var runs: [ListedLog.Run] = []
         for _ in 0..<14 {
@@ -71,7 +71,7 @@ struct HistoryReaderTests {
             runs += part
         }
         for _ in 0..<200 { runs.swapAt(random.below(runs.count), random.below(runs.count)) }
-        var log: ListedLog = ListedLog(runs)
+        var log = ListedLog(runs)
         let whole: HistoryReader = log.finish(Self.reader())
         #expect(whole.isComplete && Self.sequences(whole) == Self.expected(runs))
         let half: Int = runs.count / 2
@@ -83,12 +83,12 @@ struct HistoryReaderTests {
         let runs: [ListedLog.Run] =
             Self.regular("s", count: 200, every: 1_000 * Self.hour, last: Self.now - 400 * Self.day)
             + Self.regular("s", count: 30, every: Self.hour)
-        var log: ListedLog = ListedLog(runs)
+        var log = ListedLog(runs)
         #expect(Self.sequences(log.finish(Self.reader())) == ["sh": Array(190..<230)])
     }
 
     @Test func `years of history are not sent`() {
-        var log: ListedLog = ListedLog(
+        var log = ListedLog(
             Self.regular("daily", count: 2_000, every: Self.day)
                 + Self.regular(
                     "dead", count: 2_000, every: Self.day, last: Self.now - 99 * Self.day))
@@ -102,7 +102,7 @@ struct HistoryReaderTests {
         runs[0].notes = "[{\"next_due\":\"2027-01-01T00:00:00Z\"}]"
         runs[3].notes = "[{\"next_due\":\"2027-01-02T01:00:00+01:00\"}]"
         runs[5].notes = "[{\"next_due\":\"2026-01-01T00:00:00Z\"}]"
-        var log: ListedLog = ListedLog(runs)
+        var log = ListedLog(runs)
         let histories: [ScriptHistory] = log.finish(Self.reader()).histories
         let due: [String] = histories.compactMap { $0.hosts[0].nextDue }.map { RFC3339.text($0) }
         #expect(due == ["2027-01-02T00:00:00.000000Z"] && log.recordCount == 2)
@@ -111,7 +111,7 @@ struct HistoryReaderTests {
     @Test func `limits keep the newest runs and series, and say so`() {
         let runs: [ListedLog.Run] =
             Self.regular("long", count: 700, every: 1) + Self.regular("short", count: 50, every: 1)
-        var log: ListedLog = ListedLog(runs)
+        var log = ListedLog(runs)
         var limits: [HistoryLimits] = Array(repeating: HistoryLimits(), count: 3)
         (limits[0].seriesRuns, limits[1].runs, limits[2].series) = (100, 400, 1)
         let readers: [HistoryReader] = limits.map { log.finish(Self.reader($0)) }
@@ -124,7 +124,7 @@ struct HistoryReaderTests {
     }
 
     @Test func `a stopped reader has the newest runs, and a malformed slice is a failure`() {
-        var log: ListedLog = ListedLog(Self.regular("s", count: 600, every: 1))
+        var log = ListedLog(Self.regular("s", count: 600, every: 1))
         var reader: HistoryReader = Self.reader()
         var slice: Slice = log.slice(for: reader.question(EventFilter()))
         reader.take(slice, end: log.end)
@@ -138,10 +138,10 @@ struct HistoryReaderTests {
     }
 
     @Test func `a lookup reads many records in parts, and none after the end of the log`() {
-        var log: ListedLog = ListedLog(Self.regular("s", count: 1_300, every: 1))
+        var log = ListedLog(Self.regular("s", count: 1_300, every: 1))
         log.sliceLength = 700
         let wanted: [Sequence] = (UInt64(0)..<3_000).map { Sequence($0) }
-        var lookup: RunLookup = RunLookup(wanted + [Sequence(5), .greatest, Sequence(.max)])
+        var lookup = RunLookup(wanted + [Sequence(5), .greatest, Sequence(.max)])
         while !lookup.isOver { lookup.take(log.slice(for: lookup.question(reach: .all))) }
         #expect(wanted.compactMap { lookup[$0]?.run.start } == log.runs.map(\.start))
         #expect(lookup.failure == nil && log.recordCount == 1_300)

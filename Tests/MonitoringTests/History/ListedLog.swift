@@ -13,7 +13,7 @@ struct ListedLog {
         var notes: String?
 
         var record: [UInt8] {
-            var parameters: EventParameters = EventParameters()
+            var parameters = EventParameters()
             var values: [UInt8] = []
             func add(_ text: String) -> Range<Int> {
                 defer { values += text.utf8 }
@@ -53,7 +53,7 @@ struct ListedLog {
     }
 
     mutating func slice(for request: SliceRequest) -> Slice {
-        var slice: Slice = Slice(head: RowsHead(id: 0, outcome: .found))
+        var slice = Slice(head: RowsHead(id: 0, outcome: .found))
         slice.head.end = end
         let until: Sequence = max(min(request.until ?? end, end), request.from)
         guard request.form == .runs else {
@@ -68,7 +68,7 @@ struct ListedLog {
         }
         let first: Int = max(Int(until.value) - sliceLength, Int(request.from.value))
         slice.head.next = Sequence(UInt64(first))
-        var table: RunTable = RunTable(request.runs)
+        var table = RunTable(request.runs)
         for index in (first..<Int(until.value)).reversed()
         where matches(runs[index], request.filter) {
             var name: [UInt8] = []
@@ -92,7 +92,7 @@ struct ListedLog {
     }
 
     private func matches(_ run: Run, _ filter: EventFilter) -> Bool {
-        let start: Timestamp = Timestamp(microseconds: run.start)
+        let start = Timestamp(microseconds: run.start)
         guard start >= filter.since ?? .absent, filter.untilTime.map({ start < $0 }) ?? true else {
             return false
         }

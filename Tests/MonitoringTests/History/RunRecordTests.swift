@@ -5,7 +5,7 @@ import Testing
 struct RunRecordTests {
     private static func record(_ notes: String?) throws -> RunRecord {
         let bytes: [UInt8] = ListedLog.Run(start: 1_000_000, notes: notes).record
-        let view: RecordView = try RecordView(decoding: bytes.span, at: 0, end: bytes.count)
+        let view = try RecordView(decoding: bytes.span, at: 0, end: bytes.count)
         return RunRecord(view, in: bytes.span, sequence: .zero)
     }
 

@@ -11,7 +11,7 @@ struct GeneratedHistoryTests {
         var healthy: Int = 0
         var (missed, flagged): ([UInt64], [UInt64]) = ([], [])
         for seed: UInt64 in 1_000_000..<1_002_000 {
-            let script: GeneratedScript = GeneratedScript(seed: seed)
+            let script = GeneratedScript(seed: seed)
             let findings: [Finding] = ScriptAssessment(
                 script.history, zone: script.zone, now: script.now
             ).findings

@@ -2,6 +2,7 @@ import Bytes
 import Monitoring
 import PeerWire
 import Records
+import Times
 
 /// A seeded history of one script: healthy in a way that resembles a problem, or with one planted problem.
 struct GeneratedScript {
@@ -83,7 +84,7 @@ struct GeneratedScript {
             disguise == .young && trigger != .monthEnd ? dice.number(1...13) : trigger.days
         let range: Range<Int> = nowSeconds - days * Self.day..<nowSeconds + 1
         func generate(_ trigger: Trigger) -> [Int] {
-            var generator: GeneratedStarts = GeneratedStarts(
+            var generator = GeneratedStarts(
                 zone: disguise == .followsUTC && trigger.isScheduled ? .utc : zone, range: range,
                 dice: HistoryDice(source: RandomSource(seed: dice.source.next())))
             return generator.starts(of: trigger)
@@ -173,7 +174,7 @@ struct GeneratedScript {
             // A run by hand after the last failure would rightly end the problem.
             let end: Int = planted == nil ? nowSeconds : last.start
             for _ in 0..<min(runs.count * dice.pick([5, 15, 40]) / 100, 100) {
-                var extra: Run = Run(start: dice.number(first.start...end), seconds: usualSeconds)
+                var extra = Run(start: dice.number(first.start...end), seconds: usualSeconds)
                 if planted == .slower, extra.start > lately { extra.seconds = last.seconds }
                 runs.append(extra)
             }

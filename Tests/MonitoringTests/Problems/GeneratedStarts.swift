@@ -1,5 +1,6 @@
 import Bytes
 import Records
+import Times
 
 /// Seeded random values for generated histories.
 struct HistoryDice {
@@ -123,7 +124,7 @@ struct GeneratedStarts {
     }
 
     private mutating func startedByPeople(_ trigger: Trigger, office: Range<Int>) -> [Int] {
-        var dice: HistoryDice = HistoryDice(source: RandomSource(seed: self.dice.source.next()))
+        var dice = HistoryDice(source: RandomSource(seed: self.dice.source.next()))
         let (perDay, spread): (Int, Double) = (
             dice.pick([3, 10, 30, 80]), dice.pick([900, 1_200, 1_800, 3_600])
         )

@@ -3,6 +3,7 @@ import Monitoring
 import PeerWire
 import Records
 import Testing
+import Times
 
 struct ScriptAssessmentTests {
     private let now: Int = WrittenRuns.seconds("2027-02-17T12:00Z")
@@ -14,7 +15,7 @@ struct ScriptAssessmentTests {
                 hostName: [UInt8($0)], runs: $1.sorted { $0.precedes($1) },
                 nextDue: nextDue.map { WrittenRuns.time($0) })
         }
-        let key: ScriptKey = ScriptKey(application: [], fileName: [], scriptName: [1])
+        let key = ScriptKey(application: [], fileName: [], scriptName: [1])
         return ScriptAssessment(
             ScriptHistory(key: key, hosts: histories), zone: .utc, now: WrittenRuns.time(now))
     }
@@ -118,7 +119,7 @@ struct ScriptAssessmentTests {
     }
 
     @Test func `extreme starts, steps and durations give due times after the last run`() {
-        var dice: HistoryDice = HistoryDice(source: RandomSource(seed: 7))
+        var dice = HistoryDice(source: RandomSource(seed: 7))
         let starts: [Int] = [
             -62_135_596_800, -400 * day, 0, now, 253_402_300_799 - 40 * day, -9_000_000_000_000,
         ]
@@ -139,7 +140,7 @@ struct ScriptAssessmentTests {
             let moment: Timestamp = dice.pick([
                 last, WrittenRuns.time(now), .absent, Timestamp(microseconds: .max),
             ])
-            let history: ScriptHistory = ScriptHistory(
+            let history = ScriptHistory(
                 key: ScriptKey(application: [], fileName: [], scriptName: []),
                 hosts: [
                     HostHistory(

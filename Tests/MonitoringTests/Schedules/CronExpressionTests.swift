@@ -1,12 +1,13 @@
 import Monitoring
 import Records
 import Testing
+import Times
 
 struct CronExpressionTests {
     private func expect(
         _ cron: String, in zone: ZoneRules = .utc, after start: String, _ due: String...
     ) throws {
-        let expression: CronExpression = try CronExpression(parsing: cron)
+        let expression = try CronExpression(parsing: cron)
         var moment: Timestamp = WrittenRuns.time(start)
         for text in due {
             moment = try #require(expression.firstDue(after: moment, in: zone))
@@ -42,7 +43,7 @@ struct CronExpressionTests {
         try expect(
             "*/30 * * * *", in: RuleZones.newYork, after: "2027-03-14T01:15-05:00",
             "2027-03-14T01:30-05:00", "2027-03-14T03:00-04:00")
-        let skipped: CronExpression = try CronExpression(parsing: "* 2 * 3 0L")
+        let skipped = try CronExpression(parsing: "* 2 * 3 0L")
         #expect(
             skipped.firstDue(after: WrittenRuns.time("2027-01-01T00:00Z"), in: RuleZones.vienna)
                 == nil)
@@ -88,7 +89,7 @@ struct CronExpressionTests {
     }
 
     @Test func `due times stay within the years 1 to 9999`() throws {
-        let expression: CronExpression = try CronExpression(parsing: "@yearly")
+        let expression = try CronExpression(parsing: "@yearly")
         #expect(
             expression.firstDue(after: .absent, in: .utc) == WrittenRuns.time("0001-01-01T00:00Z"))
         #expect(expression.firstDue(after: WrittenRuns.time("9999-06-01T00:00Z"), in: .utc) == nil)

@@ -2,6 +2,7 @@ import Monitoring
 import PeerWire
 import Records
 import Testing
+import Times
 
 struct ObservedScheduleTests {
     private let vienna: ZoneRules = RuleZones.vienna

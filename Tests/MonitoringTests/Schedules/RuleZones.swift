@@ -1,4 +1,5 @@
 import Records
+import Times
 
 /// Time zones that consist of one yearly rule, so that tests need no tz database.
 enum RuleZones {

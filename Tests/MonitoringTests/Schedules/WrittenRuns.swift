@@ -1,6 +1,7 @@
 import Monitoring
 import PeerWire
 import Records
+import Times
 
 /// Runs and times for examples, in whole seconds since 1970.
 enum WrittenRuns {
@@ -35,7 +36,7 @@ enum WrittenRuns {
     static func runs(
         _ cron: String, in zone: ZoneRules = .utc, days: Int = 36, until end: String
     ) throws -> [CountedRun] {
-        let expression: CronExpression = try CronExpression(parsing: cron)
+        let expression = try CronExpression(parsing: cron)
         let last: Timestamp = time(end)
         var moment: Timestamp = time(seconds(end) - days * day)
         var runs: [CountedRun] = []

@@ -1,5 +1,6 @@
 import Bytes
 
+@testable import Queries
 @testable import Records
 
 /// A random query as text, as the tree that the text means, and as a naive test of an event.
@@ -104,7 +105,7 @@ struct DrawnQuery {
         let separator: String = binding == 0 ? " OR " : pick([" ", " AND "], &random)
         let text: String = parts.map { $0.text(within: binding) }.joined(separator: separator)
         let operands: [QueryExpression] = parts.map(\.expression)
-        var query: DrawnQuery = DrawnQuery(text, binding == 0 ? .any(operands) : .all(operands)) {
+        var query = DrawnQuery(text, binding == 0 ? .any(operands) : .all(operands)) {
             event in
             let count: Int = parts.count { $0.accepts(event) }
             return binding == 0 ? count > 0 : count == parts.count
@@ -135,7 +136,7 @@ struct DrawnQuery {
             &random)
         let written: String = parts.map { $0.isEmpty ? "" : EventQuery.quote($0) }
             .joined(separator: "*")
-        let pattern: TextPattern = TextPattern(parts: parts.map { Array($0.utf8) })
+        let pattern = TextPattern(parts: parts.map { Array($0.utf8) })
         switch random.below(7) {
         case 0, 1:
             return DrawnQuery(EventQuery.quote(sought), .word(sought)) { drawn in

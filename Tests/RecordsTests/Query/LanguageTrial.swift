@@ -1,12 +1,14 @@
 import Bytes
+import Queries
 import Records
+import Times
 
 // Also built into `tools/fuzz`, as its target `language`.
 
 /// Reads any bytes as the text of a query, as its wire form, and as notes. Traps if an invariant fails.
 enum LanguageTrial {
     static func decode(_ bytes: [UInt8]) -> QueryExpression? {
-        var cursor: ByteCursor = ByteCursor(0..<bytes.count)
+        var cursor = ByteCursor(0..<bytes.count)
         guard let expression = try? QueryExpression(&cursor, bytes.span), cursor.remaining == 0
         else { return nil }
         return expression
@@ -20,10 +22,10 @@ enum LanguageTrial {
             precondition(decoded.encoded == input, "the wire form has two spellings")
             expressions.append(decoded)
         }
-        let text: String = String(decoding: input, as: UTF8.self)
+        let text = String(decoding: input, as: UTF8.self)
         do throws(QueryError) {
-            let now: Timestamp = Timestamp(microseconds: 0)
-            let query: EventQuery = try EventQuery(parsing: text, now: now, times: TimeReading())
+            let now = Timestamp(microseconds: 0)
+            let query = try EventQuery(parsing: text, now: now, times: TimeReading())
             precondition(decode(query.expression.encoded) == query.expression, "a node refuses it")
             expressions.append(query.expression)
         } catch {
@@ -34,7 +36,7 @@ enum LanguageTrial {
     }
 
     private static func evaluate(_ expression: QueryExpression, on value: [UInt8]) {
-        var filter: EventFilter = EventFilter()
+        var filter = EventFilter()
         filter.require(expression)
         _ = CompiledFilter(filter)
         for term in expression.terms {

@@ -4,7 +4,7 @@ import Testing
 @testable import Records
 
 @Suite struct QueryMatchingTests {
-    private static let event: TestEvent = TestEvent(
+    private static let event: TestEvent = .init(
         uniqueID: "AB-48213-CD", scriptName: "Nightly Import", hostName: "fm1",
         startTime: "2026-11-24T10:00:00Z", stopTime: "2026-11-24T10:10:00Z",
         notes: #"""
@@ -15,7 +15,7 @@ import Testing
 
     private func accepts(_ query: String) throws -> Bool {
         let stored: [UInt8] = try Self.event.record()
-        let record: RecordView = try RecordView(decoding: stored.span, at: 0, end: stored.count)
+        let record = try RecordView(decoding: stored.span, at: 0, end: stored.count)
         return CompiledFilter(try QueryExpression.parse(query))
             .accepts(record, in: stored.span, recordedAt: QueryExpression.testNow)
     }
@@ -48,7 +48,7 @@ import Testing
 
     @Test func `tests of notes are not reached when a cheaper one decides`() throws {
         let stored: [UInt8] = try Self.event.record()
-        let record: RecordView = try RecordView(decoding: stored.span, at: 0, end: stored.count)
+        let record = try RecordView(decoding: stored.span, at: 0, end: stored.count)
         var work: Int = 0
         let isAccepted: Bool = CompiledFilter(try QueryExpression.parse("locked rows host:fm2"))
             .accepts(record, in: stored.span, recordedAt: .absent, work: &work)
@@ -66,7 +66,7 @@ import Testing
     }
 
     @Test func `numbers with huge exponents compare exactly`() {
-        let nines: String = String(repeating: "9", count: 60)
+        let nines = String(repeating: "9", count: 60)
         let power: String = "1" + String(repeating: "0", count: 60)
         let rising: [String] = [
             "-1e\(power)", "-1e\(nines)", "-1e-\(nines)", "0", "1e-\(power)", "1e-\(nines)", nines,
@@ -85,7 +85,7 @@ import Testing
     }
 
     @Test func `numbers compare as the integers that they scale to`() {
-        var random: RandomSource = RandomSource(seed: 1)
+        var random = RandomSource(seed: 1)
         func draw() -> (text: String, scaled: Int) {
             let digits: [Int] = (0..<4).map { _ in [0, 0, 0, 1, 9][random.below(5)] }
             let (point, exponent): (Int, Int) = (1 + random.below(4), random.below(5) - 2)
@@ -108,7 +108,7 @@ import Testing
     // MARK: Patterns
 
     @Test func `patterns match what trying every split matches`() {
-        var random: RandomSource = RandomSource(seed: 2)
+        var random = RandomSource(seed: 2)
         let pieces: [String] = ["a", "a", "A", "b", "ä", "\u{308}", "ß", "s"]
         func text(_ longest: Int) -> String {
             (0..<random.below(longest + 1)).map { _ in pieces[random.below(pieces.count)] }.joined()

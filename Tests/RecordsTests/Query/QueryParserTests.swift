@@ -1,10 +1,12 @@
 import Testing
 
+@testable import Queries
 @testable import Records
+@testable import Times
 
 extension QueryExpression {
     /// 2026-11-25, 00:00 UTC.
-    static let testNow: Timestamp = Timestamp(microseconds: 1_795_564_800_000_000)
+    static let testNow: Timestamp = .init(microseconds: 1_795_564_800_000_000)
 
     static func parse(
         _ text: String, times: TimeReading = TimeReading()
@@ -95,7 +97,7 @@ extension QueryExpression {
     @Test func `a relative time is reported, and needs a moment`() throws {
         let now: Timestamp = QueryExpression.testNow
         for (text, isRelative) in [("recorded:>-1h", true), ("recorded:>2026-11-01", false)] {
-            let query: EventQuery = try EventQuery(parsing: text, now: now, times: TimeReading())
+            let query = try EventQuery(parsing: text, now: now, times: TimeReading())
             #expect(query.hasRelativeTime == isRelative)
             #expect((error(text, now: nil) != nil) == isRelative)
         }
@@ -104,16 +106,16 @@ extension QueryExpression {
     @Test func `a date is its whole day, also when the clocks go back`() throws {
         let day: QueryExpression = try .parse(
             "started:25.10.2026", times: try .of("Europe/Vienna", .dayFirst))
-        var filter: EventFilter = EventFilter()
+        var filter = EventFilter()
         filter.require(day)
-        var expected: EventFilter = EventFilter()
+        var expected = EventFilter()
         expected.require(try .parse("started:(>=2026-10-24T22:00Z <2026-10-25T23:00Z)"))
         #expect(filter.since != nil && filter.since == expected.since)
         #expect(filter.untilTime != nil && filter.untilTime == expected.untilTime)
     }
 
     @Test func `only times that every match has narrow a filter`() throws {
-        var filter: EventFilter = EventFilter()
+        var filter = EventFilter()
         filter.require(try .parse(" "))
         #expect(filter == EventFilter())
         filter.require(try .parse("-recorded:>-1h (started:>-1h OR a)"))

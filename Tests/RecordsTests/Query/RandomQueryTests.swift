@@ -8,22 +8,22 @@ import Testing
     func `a query parses to its tree, matches as a naive test does, and is found by the index`(
         seed: UInt64
     ) throws {
-        var random: RandomSource = RandomSource(seed: seed)
-        var index: FilterIndex = FilterIndex()
+        var random = RandomSource(seed: seed)
+        var index = FilterIndex()
         let queries: [DrawnQuery] = (0..<80).map { _ in DrawnQuery.draw(&random) }
         let compiled: [CompiledFilter] = queries.map { CompiledFilter($0.expression) }
         for (id, query) in queries.enumerated() {
             #expect(try QueryExpression.parse(query.text) == query.expression, "\(query.text)")
             #expect(LanguageTrial.decode(query.expression.encoded) == query.expression)
-            var filter: EventFilter = EventFilter()
+            var filter = EventFilter()
             filter.require(query.expression)
             index.insert(filter, id: id)
         }
         var (acceptedCount, candidateCount): (Int, Int) = (0, 0)
         for _ in 0..<25 {
-            let event: DrawnQuery.Event = DrawnQuery.Event(&random)
+            let event = DrawnQuery.Event(&random)
             let stored: [UInt8] = try event.event.record()
-            let record: RecordView = try RecordView(decoding: stored.span, at: 0, end: stored.count)
+            let record = try RecordView(decoding: stored.span, at: 0, end: stored.count)
             let candidates: [Int] = index.candidates(for: record, in: stored.span)
             #expect(Set(candidates).count == candidates.count)
             candidateCount += candidates.count
@@ -39,7 +39,7 @@ import Testing
     }
 
     @Test func `damaged texts and wire forms are read or refused`() {
-        var random: RandomSource = RandomSource(seed: 4)
+        var random = RandomSource(seed: 4)
         let marks: [UInt8] = Array(#"():"*-. <=1\"#.utf8) + [0, 1, 3, 0xFF]
         var readCount: Int = 0
         for round in 0..<3_000 {
@@ -67,9 +67,9 @@ import Testing
     @Test func `the largest queries fit the wire, and larger trees are refused`() throws {
         let deep: String = (0..<16).reduce(#"a OR b -"c":1"#) { text, _ in "a OR b -(\(text))" }
         let long: String = "\"a\":" + String(repeating: "b", count: 4_092)
-        let wide: String = String(repeating: "-(-a -b) ", count: 128)
+        let wide = String(repeating: "-(-a -b) ", count: 128)
         for text in [deep, long, wide, "host:" + String(repeating: "*", count: 4_091)] {
-            var filter: EventFilter = EventFilter()
+            var filter = EventFilter()
             filter.require(try .parse(text))
             for outcome in EventOutcome.allCases { filter.require(.term(.outcome(outcome))) }
             #expect(filter.query.flatMap { LanguageTrial.decode($0.encoded) } == filter.query)

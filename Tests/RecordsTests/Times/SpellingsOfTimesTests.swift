@@ -1,6 +1,7 @@
 import Testing
 
 @testable import Records
+@testable import Times
 
 /// Spellings of times in applications with settings, and the moments that they name.
 @Suite struct SpellingsOfTimesTests {

@@ -1,6 +1,7 @@
 import Bytes
 
 @testable import Records
+@testable import Times
 
 extension TimeZones {
     /// Some that differ in what they do with their clocks.

@@ -2,8 +2,10 @@ import Bytes
 import Testing
 
 @testable import Records
+@testable import Times
 
-/// Buckets in real zones and in drawn ones. Tests/cluster/count_figures.py compares them with Python's.
+/// Buckets in real zones and in drawn ones. Tests/cluster/reading/test_count_figures.py compares
+/// them with Python's.
 @Suite struct TimeBucketsTests {
     /// Changes within days after 1970 that keep the offset, or move it by seconds or by a day.
     private static func zone(_ random: inout RandomSource) -> ZoneRules {
@@ -38,7 +40,7 @@ import Testing
     func `a bucket reaches exactly as far as its key`(_ unit: TimeBuckets.Unit, _ seed: UInt64)
         throws
     {
-        var random: RandomSource = RandomSource(seed: seed)
+        var random = RandomSource(seed: seed)
         let zone: ZoneRules = Self.zone(&random)
         for change in zone.changes {
             for distance in [-1, 0, random.below(7_200) - 3_600] {
@@ -52,7 +54,7 @@ import Testing
     func `any time has a bucket within the years 1 to 9999`(
         _ unit: TimeBuckets.Unit, _ name: String
     ) throws {
-        let buckets: TimeBuckets = TimeBuckets(unit, in: try ZoneRules.file(name))
+        let buckets = TimeBuckets(unit, in: try ZoneRules.file(name))
         for (time, year) in [(Int64.min, "0001-"), (Int64.min + 1, "0001-"), (Int64.max, "9999-")] {
             let key: TimeBuckets.Key = buckets.bucket(at: Timestamp(microseconds: time)).key
             #expect(TimeBuckets.keys.contains(key) && buckets.label(of: key).hasPrefix(year))
@@ -62,19 +64,19 @@ import Testing
 
     @Test(arguments: ["CET-1CEST,M3.5.0,M10.5.0/3", "AAA3BBB,J60/-5,300/167", "IST-5:30", ""])
     func `rules survive the wire, and damaged ones never trap`(_ rule: String) throws {
-        var random: RandomSource = RandomSource(seed: 1)
+        var random = RandomSource(seed: 1)
         let zone: ZoneRules = rule.isEmpty ? Self.zone(&random) : try ZoneRules.yearly(rule)
         var whole: [UInt8] = []
         TimeBuckets(.day, in: zone).append(to: &whole)
-        var cursor: ByteCursor = ByteCursor(0..<whole.count)
-        let read: TimeBuckets = try TimeBuckets(&cursor, whole.span)
+        var cursor = ByteCursor(0..<whole.count)
+        let read = try TimeBuckets(&cursor, whole.span)
         #expect(read == TimeBuckets(.day, in: zone) && cursor.remaining == 0)
         for offset in whole.indices {
             var bytes: [UInt8] = whole
             bytes[offset] ^= 1 << random.below(8)
             cursor = ByteCursor(0..<bytes.count)
             guard let damaged = try? TimeBuckets(&cursor, bytes.span) else { continue }
-            let time: Timestamp = Timestamp(
+            let time = Timestamp(
                 microseconds: Int64(truncatingIfNeeded: random.next()) / 64)
             #expect(damaged.range(of: damaged.bucket(at: time).key) != nil)
         }

@@ -1,6 +1,7 @@
 import Testing
 
 @testable import Records
+@testable import Times
 
 /// Times as clients send them, in an application without settings, against microseconds that
 /// another program computed.

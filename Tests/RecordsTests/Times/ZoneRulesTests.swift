@@ -2,6 +2,7 @@ import Bytes
 import Testing
 
 @testable import Records
+@testable import Times
 
 @Suite struct ZoneRulesTests {
     static let rules = [

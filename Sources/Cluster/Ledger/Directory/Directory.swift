@@ -28,7 +28,7 @@ package struct Directory: Equatable, Sendable {
     package internal(set) var withdrawnServices: [String] = []
     package internal(set) var withdrawnRoutes: [String] = []
     package internal(set) var mail = MailBook()
-    package internal(set) var monitors: MonitorBook = MonitorBook()
+    package internal(set) var monitors: MonitorBook = .init()
     package internal(set) var subscriptionTable: IndexedTable<SubscriptionRow> = IndexedTable()
     /// Of those with a sink, in ascending order: gateways ask for them at every turn.
     package internal(set) var sinkIDs: [SubscriptionID] = []

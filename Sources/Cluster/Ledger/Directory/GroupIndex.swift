@@ -19,7 +19,7 @@ struct GroupIndex<Group: Comparable & Hashable & Sendable, RowID: RandomName>: E
 
     /// Does nothing if the row is in the group already.
     mutating func insert(_ row: RowID, into group: Group) {
-        let member: Member = Member(group: group, row: row)
+        let member = Member(group: group, row: row)
         if table[member] == nil { table.insert(member) }
     }
 

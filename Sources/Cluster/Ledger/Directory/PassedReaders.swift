@@ -16,7 +16,7 @@ extension Directory {
 
     /// Tells developers that revisions among `sequences` are being removed.
     mutating func noteCompaction(of sequences: Range<Sequence>, at time: Timestamp) {
-        let last: Sequence = Sequence(max(sequences.upperBound.value, 1) - 1)
+        let last = Sequence(max(sequences.upperBound.value, 1) - 1)
         var subscriptionCount: Int = 0
         for row in readers(passedBy: sequences) {
             guard let first = row.firstMissing(in: sequences) else { continue }

@@ -73,7 +73,7 @@ extension Directory {
         case .resume(let from):
             history.dropSkipped(from: from)
             if from > row.position, !PlantedBug.resumeGapNotListed.isPlanted {
-                let gap: SkippedRange = SkippedRange(
+                let gap = SkippedRange(
                     row.position..<from, cause: .passed, reason: "resumed from \(from)")
                 history.skipped.append(gap.listed(at: time))
             }
@@ -109,8 +109,8 @@ extension Directory {
         _ = try cursor.take(1)
         for _ in 0..<(try cursor.integer(bytes, as: UInt32.self)) {
             let offset: Int = cursor.offset
-            let id: SubscriptionID = SubscriptionID(try cursor.integer(bytes))
-            let history: SinkHistory = try SinkHistory(&cursor, bytes)
+            let id = SubscriptionID(try cursor.integer(bytes))
+            let history = try SinkHistory(&cursor, bytes)
             guard let row = subscription(id), row.sink != nil,
                 history.skipped.last?.sequences.upperBound ?? .zero <= row.position
             else { throw ByteDefect(offset: offset) }

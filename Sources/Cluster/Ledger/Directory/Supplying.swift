@@ -44,7 +44,7 @@ extension Directory {
         guard rules >= .v4 else { return report.createdAt == nil ? report : nil }
         guard case .refused(let sequence, let reason) = report.news else { return report }
         guard let row = subscription(report.sink) else { return nil }
-        let range: SkippedRange = SkippedRange(
+        let range = SkippedRange(
             sequence..<sequence.advanced(by: 1), cause: .refused, reason: reason)
         return SinkReport(
             sink: report.sink, reader: report.reader, round: report.round,

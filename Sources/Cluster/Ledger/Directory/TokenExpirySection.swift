@@ -24,7 +24,7 @@ extension IndexedTable<TokenRow> {
         guard cursor.remaining > 0, bytes[cursor.offset] == Self.expiryTag else { return }
         _ = try cursor.take(1)
         for _ in 0..<(try cursor.integer(bytes, as: UInt32.self)) {
-            let id: TokenID = TokenID(try cursor.integer(bytes))
+            let id = TokenID(try cursor.integer(bytes))
             guard let time = try cursor.optionalTime(bytes), self[id] != nil else {
                 throw ByteDefect(offset: cursor.offset - 16)
             }

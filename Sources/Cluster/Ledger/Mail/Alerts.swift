@@ -15,11 +15,11 @@ struct AlertUse: Equatable, Sendable {
 
 /// What the alert rules remember besides mail that is owed. Gateways do not need it.
 struct Alerts: Equatable, Sendable {
-    private(set) var watches: WatchTable = WatchTable()
+    private(set) var watches: WatchTable = .init()
     private(set) var uses: [AlertUse] = []
     /// In place of the rules' `uses` after `MailReport.upgradeAlerts`.
     private var quotas: [AlertQuota] = []
-    private var stops: RecentStops = RecentStops()
+    private var stops: RecentStops = .init()
 
     init() {}
 
@@ -44,7 +44,7 @@ struct Alerts: Equatable, Sendable {
             let event = AlertedEvent(record, in: bytes, sequence: sequence, rule: rule)
             if let delay = rule.delay {
                 if let marks, hasStopped(record, in: bytes, marks) { continue }
-                let watch: AlertWatch = AlertWatch(
+                let watch = AlertWatch(
                     endsAt: time.advanced(byMicroseconds: delay), event: event,
                     recipients: rule.recipients, rule: rule.text)
                 begin(watch, version, countsRuns: countsRuns, at: time, into: &changes)
@@ -89,7 +89,7 @@ struct Alerts: Equatable, Sendable {
     ) {
         let texts: [String] = after.alerts.map(\.text)
         if before.alerts.contains(where: { $0.delay != nil && !texts.contains($0.text) }) {
-            let transfer: WatchTransfer = WatchTransfer(
+            let transfer = WatchTransfer(
                 &watches, from: before, to: after,
                 limit: MailLimits.watchLimit(countsRuns: countsRuns), reportsLimit: countsRuns)
             changes += transfer.losses

@@ -136,7 +136,7 @@ package struct MailBook: Equatable, Sendable {
     package internal(set) var lease: MailLease?
     /// In ascending order of numbers.
     package private(set) var owed: [OwedMail] = []
-    private(set) var owedCounts: OwedCounts = OwedCounts()
+    private(set) var owedCounts: OwedCounts = .init()
     package internal(set) var notifications: [Notification] = []
     var mailCount: UInt64 = 0
     var notificationCount: UInt64 = 0

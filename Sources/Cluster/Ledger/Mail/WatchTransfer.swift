@@ -91,7 +91,7 @@ struct WatchTransfer {
             if stays { rules.append(rule) }
         }
         rules += added.map { WatchingRule($0) }
-        var orphans: [[Orphan]] = [[Orphan]](repeating: [], count: old.count)
+        var orphans = [[Orphan]](repeating: [], count: old.count)
         var eventCount: Int = 0
         for run in runs.indices {
             for watch in runs[run].watches where offsets[watch.rule] == nil {
@@ -178,7 +178,7 @@ struct WatchTransfer {
 
     private mutating func insert(_ orphan: Orphan, for successor: Successor) {
         let end: Int64 = orphan.watch.endsAt.microseconds &+ successor.shift
-        let watch: WatchedRun.Watch = WatchedRun.Watch(
+        let watch = WatchedRun.Watch(
             endsAt: Timestamp(microseconds: end), serial: nextSerial, event: orphan.watch.event,
             rule: ruleOffset(of: successor))
         runs[orphan.run].insert(watch)

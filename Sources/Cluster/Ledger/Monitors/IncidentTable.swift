@@ -50,7 +50,7 @@ package struct IncidentTable: Equatable, Sendable {
     /// Forgets the runs from `end` on, and moves later times to `time`.
     mutating func rewind(to end: Sequence, at time: Timestamp) {
         func forgetting(_ original: Incident) -> Incident {
-            var incident: Incident = Incident(
+            var incident = Incident(
                 id: original.id, key: original.key, monitorName: original.monitorName,
                 cause: original.cause, openedAt: min(original.openedAt, time))
             incident.announcedAt = original.announcedAt.map { min($0, time) }

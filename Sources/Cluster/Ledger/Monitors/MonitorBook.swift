@@ -31,7 +31,7 @@ package struct MonitorBook: Equatable, Sendable {
 
     /// In ascending order of names.
     package internal(set) var monitors: [MonitorRow] = []
-    package internal(set) var incidents: IncidentTable = IncidentTable()
+    package internal(set) var incidents: IncidentTable = .init()
     var dismissals: [DismissalKey: Dismissal] = [:]
     /// Counts the commands and reports that were applied.
     package internal(set) var revision: UInt64 = 0
@@ -87,7 +87,7 @@ package struct MonitorBook: Equatable, Sendable {
     /// Returns the messages that it causes. A change of an unknown monitor does nothing.
     mutating func apply(_ change: MonitorChange, at time: Timestamp) -> [MailOrder] {
         revision += 1
-        var notices: NoticeBatch = NoticeBatch()
+        var notices = NoticeBatch()
         switch change {
         case .create(let definition): create(definition, at: time)
         case .update(let definition): update(definition, at: time)
@@ -106,7 +106,7 @@ package struct MonitorBook: Equatable, Sendable {
     private mutating func create(_ definition: MonitorDefinition, at time: Timestamp) {
         guard offset(of: definition.name) == nil else { return }
         monitorCount += 1
-        let row: MonitorRow = MonitorRow(
+        let row = MonitorRow(
             id: monitorCount, definition: definition, createdAt: time, changedAt: time,
             checkedThrough: time)
         monitors.insert(row, at: monitors.partitionPoint { $0.name < definition.name })
@@ -144,7 +144,7 @@ package struct MonitorBook: Equatable, Sendable {
     }
 
     private mutating func add(_ new: Dismissal, at time: Timestamp) {
-        let key: DismissalKey = DismissalKey(script: new.script, problem: new.problem)
+        let key = DismissalKey(script: new.script, problem: new.problem)
         var dismissal: Dismissal = new
         dismissal.through = max(new.through, dismissals[key]?.through ?? .zero)
         dismissal.dismissedAt = time
@@ -174,7 +174,7 @@ package struct MonitorBook: Equatable, Sendable {
         guard isNews(report) else { return ([], false) }
         revision += 1
         position = max(position ?? .zero, report.position)
-        var notices: NoticeBatch = NoticeBatch()
+        var notices = NoticeBatch()
         var isFull: Bool = false
         for transition in report.transitions {
             switch transition {
@@ -184,7 +184,7 @@ package struct MonitorBook: Equatable, Sendable {
                 announce(key, at: time, &notices)
             case .announce(let key): announce(key, at: time, &notices)
             case .close(let key, let ending, let run):
-                let closure: Incident.Closure = Incident.Closure(
+                let closure = Incident.Closure(
                     time: time, ending: ending, run: run)
                 guard let incident = incidents.close(key, closure), let row = monitor(key.monitor),
                     incident.announcedAt != nil, !row.isMuted(at: time)

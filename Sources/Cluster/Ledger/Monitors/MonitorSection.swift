@@ -39,7 +39,7 @@ extension MonitorBook {
         }
         monitorCount = try cursor.counter(bytes)
         for _ in 0..<(try cursor.integer(bytes, as: UInt32.self)) {
-            let row: MonitorRow = MonitorRow(
+            let row = MonitorRow(
                 id: try cursor.integer(bytes), definition: try MonitorDefinition(&cursor, bytes),
                 createdAt: try cursor.time(bytes), changedAt: try cursor.time(bytes),
                 checkedThrough: try cursor.time(bytes), mutedUntil: try cursor.optionalTime(bytes))

@@ -16,7 +16,7 @@ struct NoticeBatch {
         let offset: Int = offsetsByID[incident.id] ?? entries.count
         let wasOpened: Bool = offset < entries.count && entries[offset].item.news == .opened
         let rule: MonitorRule = row.definition.rule
-        let item: IncidentNotice.Item = IncidentNotice.Item(
+        let item = IncidentNotice.Item(
             news == .closed && wasOpened ? .passed : news, incident,
             includesNotes: row.definition.delivery.includesNotes,
             isOfHost: rule.grouping == .host
@@ -30,7 +30,7 @@ struct NoticeBatch {
     }
 
     mutating func addTest(of row: MonitorRow, at time: Timestamp) {
-        let incident: Incident = Incident(
+        let incident = Incident(
             id: 0, key: IncidentKey(monitor: row.id, problem: .failing, subject: 0),
             monitorName: row.name, cause: IncidentCause(run: nil), openedAt: time)
         add(.test, incident, of: row)
@@ -41,7 +41,7 @@ struct NoticeBatch {
         var items: [Route: [IncidentNotice.Item]] = [:]
         for (item, delivery) in entries {
             for target in delivery.targets {
-                let route: Route = Route(
+                let route = Route(
                     target: target, sender: ChatTarget(target) == nil ? delivery.sender : "")
                 if items[route] == nil { routes.append(route) }
                 items[route, default: []].append(item)

@@ -1,5 +1,6 @@
 package import Bytes
-package import Records
+import Records
+package import Times
 
 // Invariants:
 // - aggregates of consecutive parts of the log, merged in that order, give the same figures wherever the log
@@ -21,7 +22,7 @@ package struct Aggregate: Sendable {
     private static let ungrouped: Int = 0
 
     package let grouping: Grouping
-    package private(set) var table: SumTable = SumTable()
+    package private(set) var table: SumTable = .init()
     package private(set) var runCount: UInt32 = 0
     /// One for each of the grouping's attributes.
     package private(set) var values: [ValueGroups]
@@ -111,7 +112,7 @@ package struct Aggregate: Sendable {
 
     @inline(never)
     private mutating func cell(of value: Int, in bucket: Int) -> Int {
-        let cell: Cell = Cell(value: UInt32(value), bucket: UInt32(bucket))
+        let cell = Cell(value: UInt32(value), bucket: UInt32(bucket))
         if let known = cells[cell] { return Int(known) }
         let group: Int = table.addGroup()
         cells[cell] = UInt32(group)
@@ -141,14 +142,14 @@ package struct Aggregate: Sendable {
         let parts: [Int] =
             values.first.map { first in (0..<first.count).map(first.group(at:)) }
             ?? Array(buckets.values)
-        var total: SumTable = SumTable()
+        var total = SumTable()
         let all: Int = total.addGroup()
         var budget: UInt32 = runCount
         var bytes: [UInt8] = []
         for group in parts + [Self.ungrouped] {
             bytes.removeAll(keepingCapacity: true)
             table.append(group, to: &bytes)
-            var cursor: ByteCursor = ByteCursor(0..<bytes.count)
+            var cursor = ByteCursor(0..<bytes.count)
             do throws(ByteDefect) {
                 try total.merge(into: all, budget: &budget, &cursor, bytes.span)
             } catch {
@@ -164,7 +165,7 @@ package struct Aggregate: Sendable {
         bytes.append(littleEndian: runCount)
         table.append(Self.ungrouped, to: &bytes)
         // Cells name their value and their bucket by the order in which those are written.
-        var ordinals: [UInt32] = [UInt32](repeating: 0, count: table.count)
+        var ordinals = [UInt32](repeating: 0, count: table.count)
         var written: UInt32 = 0
         for attribute in values {
             bytes.append(littleEndian: UInt32(attribute.count))
@@ -195,7 +196,7 @@ package struct Aggregate: Sendable {
     /// is one if both together have 2³² runs or more.
     package mutating func merge(_ bytes: Span<UInt8>) throws(ByteDefect) {
         precondition(!isBasic, "an aggregate on top of \(runCount) runs of older sums")
-        var cursor: ByteCursor = ByteCursor(0..<bytes.count)
+        var cursor = ByteCursor(0..<bytes.count)
         let added: UInt32 = try cursor.integer(bytes)
         guard added <= .max - runCount else { throw ByteDefect(offset: 0) }
         runCount += added
@@ -216,7 +217,7 @@ package struct Aggregate: Sendable {
         var bucketGroups: [Int] = []
         var budget: UInt32 = grouped
         for _ in 0..<(try cursor.integer(bytes, as: UInt32.self)) {
-            let key: Int = Int(try cursor.integer(bytes, as: Int64.self))
+            let key = Int(try cursor.integer(bytes, as: Int64.self))
             guard TimeBuckets.keys.contains(key) else {
                 throw ByteDefect(offset: cursor.offset - 8)
             }
@@ -226,8 +227,8 @@ package struct Aggregate: Sendable {
         }
         var budgets: [UInt32] = values.map { _ in grouped }
         for _ in 0..<(try cursor.integer(bytes, as: UInt32.self)) {
-            let value: Int = Int(try cursor.integer(bytes, as: UInt32.self))
-            let bucket: Int = Int(try cursor.integer(bytes, as: UInt32.self))
+            let value = Int(try cursor.integer(bytes, as: UInt32.self))
+            let bucket = Int(try cursor.integer(bytes, as: UInt32.self))
             guard value < valueGroups.count, bucket < bucketGroups.count else {
                 throw ByteDefect(offset: cursor.offset - 8)
             }
@@ -264,10 +265,10 @@ package struct Aggregate: Sendable {
         for (quarter, count) in sums.quarters {
             let (start, isBeyond): (Int64, Bool) = quarter.multipliedReportingOverflow(
                 by: EventSums.quarterMicroseconds)
-            let time: Timestamp = Timestamp(
+            let time = Timestamp(
                 microseconds: isBeyond ? quarter.signum() * .max : start)
             let group: Int = group(ofBucket: units.bucket(at: time).key)
-            var sum: RunSum = RunSum()
+            var sum = RunSum()
             sum.count = UInt32(clamping: count)
             table.add(sum, to: group)
         }

@@ -22,7 +22,7 @@ struct DurationHistograms: Sendable {
     private static let pageCount: Int = 58
     private static let directoryBytes: Int = 256
 
-    private var buffer: [UInt8] = [UInt8](repeating: 0, count: blockBytes)
+    private var buffer: [UInt8] = .init(repeating: 0, count: blockBytes)
 
     var heldBytes: Int { buffer.capacity }
 
@@ -78,7 +78,7 @@ struct DurationHistograms: Sendable {
             if run.duration != CountedRun.running {
                 let bin: Int = Self.bin(of: run.duration)
                 let start: Int = Int(sums[group].histogram) &* Self.blockBytes
-                let count: Int = Int(sums[group].finished)
+                let count = Int(sums[group].finished)
                 if count > Self.listLimit {
                     let page: Handle = unsafe raw.unsafeLoadUnaligned(
                         fromByteOffset: start &+ 4 &* (bin &>> 7), as: Handle.self
@@ -149,7 +149,7 @@ struct DurationHistograms: Sendable {
 
     @inline(never)
     private mutating func allocate(_ byteCount: Int) -> Handle {
-        let handle: Handle = Handle(buffer.count / Self.blockBytes)
+        let handle = Handle(buffer.count / Self.blockBytes)
         buffer.append(contentsOf: repeatElement(0, count: byteCount))
         return handle
     }
@@ -232,7 +232,7 @@ struct DurationHistograms: Sendable {
         guard added > Self.listLimit else {
             let first: Int = try cursor.take(2 * added).lowerBound
             for index in 0..<added {
-                let bin: Int = Int(bytes.littleEndian(UInt16.self, at: first + 2 * index))
+                let bin = Int(bytes.littleEndian(UInt16.self, at: first + 2 * index))
                 guard bin < Self.pageCount * Self.binsPerPage else {
                     throw ByteDefect(offset: first + 2 * index)
                 }

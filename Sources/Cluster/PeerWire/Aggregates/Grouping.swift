@@ -1,5 +1,6 @@
 import Bytes
 package import Records
+package import Times
 
 /// What an `Aggregate` groups runs by: the options of a slice in the form `aggregate`.
 package struct Grouping: Equatable, Sendable {

@@ -56,7 +56,7 @@ package struct RunSum: Equatable, Sendable {
     package internal(set) var microseconds: UInt128 = 0
     package internal(set) var longest: UInt64 = 0
     /// The lowest sequence among the longest runs.
-    package internal(set) var longestAt: Sequence = Sequence(.max)
+    package internal(set) var longestAt: Sequence = .init(.max)
     private var earliest: Int64 = .max
     private var latest: Int64 = .min
     package internal(set) var count: UInt32 = 0

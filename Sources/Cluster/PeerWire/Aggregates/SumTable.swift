@@ -4,7 +4,7 @@ import Records
 /// Sums with their histograms, by a dense index.
 package struct SumTable: Sendable {
     private var sums: [RunSum] = []
-    private var histograms: DurationHistograms = DurationHistograms()
+    private var histograms: DurationHistograms = .init()
 
     var count: Int { sums.count }
     var heldBytes: Int { sums.capacity * MemoryLayout<RunSum>.stride + histograms.heldBytes }
@@ -16,7 +16,7 @@ package struct SumTable: Sendable {
     package func percentile(_ percent: Int, of group: Int) -> UInt64? {
         let sum: RunSum = sums[group]
         guard sum.histogram != 0 else { return nil }
-        let count: Int = Int(sum.finished)
+        let count = Int(sum.finished)
         let rank: Int = max((count * percent + 99) / 100, 1)
         guard rank < count else { return sum.longest }
         let bin: Int = histograms.bin(atRank: rank, in: sum.histogram, count: count)
@@ -67,7 +67,7 @@ package struct SumTable: Sendable {
     mutating func merge(
         into group: Int?, budget: inout UInt32, _ cursor: inout ByteCursor, _ bytes: Span<UInt8>
     ) throws(ByteDefect) {
-        let added: RunSum = try RunSum(&cursor, bytes)
+        let added = try RunSum(&cursor, bytes)
         guard added.count <= budget else { throw ByteDefect(offset: cursor.offset) }
         budget -= added.count
         guard let group else {

@@ -9,7 +9,7 @@ package struct ValueGroups: Sendable {
         let group: Int
     }
 
-    private static let seed: RevisionKey.Seed = RevisionKey.Seed(0)
+    private static let seed: RevisionKey.Seed = .init(0)
 
     /// By a hash of the value. Where two have the same one, the next number is taken.
     private var indexes: [UInt64: Int32] = [:]

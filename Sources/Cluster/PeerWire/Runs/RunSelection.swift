@@ -34,9 +34,9 @@ package struct RunSelection: Equatable, Sendable {
         guard count <= Self.periodLimit else { throw ByteDefect(offset: cursor.offset - 4) }
         for _ in 0..<count {
             let high: UInt64 = try cursor.integer(bytes)
-            let series: RevisionKey = RevisionKey(high: high, low: try cursor.integer(bytes))
-            let start: Timestamp = Timestamp(microseconds: try cursor.integer(bytes))
-            let end: Timestamp = Timestamp(microseconds: try cursor.integer(bytes))
+            let series = RevisionKey(high: high, low: try cursor.integer(bytes))
+            let start = Timestamp(microseconds: try cursor.integer(bytes))
+            let end = Timestamp(microseconds: try cursor.integer(bytes))
             guard start <= end else { throw ByteDefect(offset: cursor.offset - 8) }
             periods.append(Period(series: series, starts: start..<end))
         }

@@ -20,8 +20,8 @@ package struct RunSeries: Equatable, Sendable {
 
     /// Reads the rows of a slice. `seed` is that of its `RunSelection`.
     package static func list(_ bytes: Span<UInt8>, seed: UInt64) throws(ByteDefect) -> [RunSeries] {
-        let seed: RevisionKey.Seed = RevisionKey.Seed(seed)
-        var cursor: ByteCursor = ByteCursor(0..<bytes.count)
+        let seed = RevisionKey.Seed(seed)
+        var cursor = ByteCursor(0..<bytes.count)
         var list: [RunSeries] = []
         for _ in 0..<(try cursor.integer(bytes, as: UInt32.self)) {
             list.append(try RunSeries(&cursor, bytes, seed: seed))
@@ -35,7 +35,7 @@ package struct RunSeries: Equatable, Sendable {
     ) throws(ByteDefect) {
         let name: Range<Int> = try cursor.counted(bytes)
         key = RevisionKey(bytes, name, seed: seed)
-        var values: ByteCursor = ByteCursor(name)
+        var values = ByteCursor(name)
         let application: [UInt8] = bytes.copy(try values.counted(bytes))
         let fileName: [UInt8] = bytes.copy(try values.counted(bytes))
         let scriptName: [UInt8] = bytes.copy(try values.counted(bytes))
@@ -44,7 +44,7 @@ package struct RunSeries: Equatable, Sendable {
         try values.finish()
         earlierCount = try cursor.integer(bytes)
         lastEarlierStart = Timestamp(microseconds: try cursor.integer(bytes))
-        let count: Int = Int(try cursor.integer(bytes, as: UInt32.self))
+        let count = Int(try cursor.integer(bytes, as: UInt32.self))
         runs = try Self.decodeRuns(try cursor.take(count * Self.runBytes), bytes)
     }
 

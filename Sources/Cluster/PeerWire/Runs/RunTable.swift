@@ -50,7 +50,7 @@ package struct RunTable: Sendable {
 
     /// The index of the series with this name, or `unwanted`.
     package mutating func index(ofSeries name: Span<UInt8>) -> Int32 {
-        let key: RevisionKey = RevisionKey(name, 0..<name.count, seed: seed)
+        let key = RevisionKey(name, 0..<name.count, seed: seed)
         var (first, last): (Int64, Int64) = (since, .max)
         if !periods.isEmpty {
             guard let starts = periods[key], starts.upperBound > .absent else {
@@ -59,7 +59,7 @@ package struct RunTable: Sendable {
             (first, last) = (starts.lowerBound.microseconds, starts.upperBound.microseconds - 1)
         }
         if let known = indexes[key] { return known }
-        let index: Int32 = Int32(series.count)
+        let index = Int32(series.count)
         indexes[key] = index
         series.append(
             Series(name: names.count..<names.count + name.count, first: first, last: last))
@@ -90,7 +90,7 @@ package struct RunTable: Sendable {
         bytes.reserveCapacity(bytes.count + byteCount)
         bytes.append(littleEndian: UInt32(order.count))
         // Where the next run of each series goes.
-        var offsets: [Int] = [Int](repeating: 0, count: series.count)
+        var offsets = [Int](repeating: 0, count: series.count)
         for index in order {
             let one: Series = series[Int(index)]
             bytes.append(littleEndian: UInt32(one.name.count))

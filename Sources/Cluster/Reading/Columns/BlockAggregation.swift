@@ -41,7 +41,7 @@ struct BlockAggregation: BlockConsumer {
 
     mutating func add(_ rows: Span<Int32>, of block: ColumnBlock) throws(ByteDefect) -> Int {
         let size: Int = min(Self.batchLimit, rows.count)
-        var reader: RunBatch = try RunBatch(block, size: size)
+        var reader = try RunBatch(block, size: size)
         var attributes: [Attribute] = []
         for column in columns {
             let dictionary: ValueDictionary = try block.dictionary(column)
@@ -51,8 +51,8 @@ struct BlockAggregation: BlockConsumer {
                     groups: [Int](repeating: -1, count: dictionary.count)))
             store.add(work: 50 * min(dictionary.count, rows.count))
         }
-        var numbers: [UInt64] = [UInt64](repeating: 0, count: size)
-        var groups: [Int] = [Int](repeating: 0, count: size * columns.count)
+        var numbers = [UInt64](repeating: 0, count: size)
+        var groups = [Int](repeating: 0, count: size * columns.count)
         var added: Int = 0
         while added < rows.count, added == 0 || hasRoom {
             let room: Int = store.settings.aggregateBytes + Self.slackBytes - aggregate.heldBytes
@@ -80,10 +80,10 @@ struct BlockAggregation: BlockConsumer {
         _ codes: Span<UInt64>, of attribute: inout Attribute, at index: Int, _ groups: inout [Int]
     ) {
         let width: Int = columns.count
-        let lastCode: UInt64 = UInt64(attribute.groups.count - 1)
+        let lastCode = UInt64(attribute.groups.count - 1)
         var output: MutableSpan<Int> = groups.mutableSpan
         for run in 0..<codes.count {
-            let code: Int = Int(truncatingIfNeeded: min(codes[run], lastCode))
+            let code = Int(truncatingIfNeeded: min(codes[run], lastCode))
             if attribute.groups[code] < 0 {
                 let bytes: [UInt8] = attribute.dictionary.bytes
                 attribute.groups[code] = aggregate.group(

@@ -51,7 +51,7 @@ struct RunBatch {
         var output: MutableSpan<CountedRun> = runs.mutableSpan
         let running: UInt64 = CountedRun.running
         for index in 0..<rows.count {
-            let row: Int = Int(rows[index])
+            let row = Int(rows[index])
             output[index] = CountedRun(
                 sequenceNumber: base &+ UInt64(truncatingIfNeeded: row),
                 start: IntegerColumn.microseconds(ofNumber: starts[index]),

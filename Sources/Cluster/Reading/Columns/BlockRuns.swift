@@ -62,17 +62,17 @@ struct BlockRuns: BlockConsumer {
 
     mutating func add(_ rows: Span<Int32>, of block: ColumnBlock) throws(ByteDefect) -> Int {
         let size: Int = min(Self.batchLimit, rows.count)
-        var batch: RunBatch = try RunBatch(block, size: size)
+        var batch = try RunBatch(block, size: size)
         var columns: [IntegerColumn] = []
         var dictionaries: [ValueDictionary] = []
         for column in RunTable.attributes.compactMap({ Column($0) }) {
             columns.append(try block.numbers(column))
             dictionaries.append(try block.dictionary(column))
         }
-        var cache: SeriesCache = SeriesCache(rowCount: rows.count)
-        var numbers: [UInt64] = [UInt64](repeating: 0, count: size)
-        var codes: [Codes] = [Codes](repeating: Codes(), count: size)
-        var series: [Int32] = [Int32](repeating: 0, count: size)
+        var cache = SeriesCache(rowCount: rows.count)
+        var numbers = [UInt64](repeating: 0, count: size)
+        var codes = [Codes](repeating: Codes(), count: size)
+        var series = [Int32](repeating: 0, count: size)
         var added: Int = 0
         while added < rows.count, added == 0 || hasRoom {
             let count: Int = min(size, rows.count - added)
@@ -122,7 +122,7 @@ struct BlockRuns: BlockConsumer {
         name.removeAll(keepingCapacity: true)
         for (index, dictionary) in dictionaries.enumerated() {
             let word: UInt64 = index < 2 ? codes.high : codes.low
-            let code: Int = Int(index % 2 == 0 ? word >> 32 : word & 0xFFFF_FFFF)
+            let code = Int(index % 2 == 0 ? word >> 32 : word & 0xFFFF_FFFF)
             let range: Range<Int> = dictionary.range(of: min(code, dictionary.count - 1))
             name.append(littleEndian: UInt32(range.count))
             name.append(contentsOf: dictionary.bytes[range])

@@ -62,8 +62,8 @@ final class ColumnCandidates {
             case .all: return rest
             case .none: break
             case .rows(let rows, let base):
-                let first: Int = Int(part.lowerBound.value - base)
-                let end: Int = Int(part.upperBound.value - base)
+                let first = Int(part.lowerBound.value - base)
+                let end = Int(part.upperBound.value - base)
                 guard let row = rows.first(in: first..<end, isFalling: isFalling) else { break }
                 let skipped: Range<Sequence> = rest.before(
                     Sequence(base + UInt64(row)), isFalling: isFalling)

@@ -53,7 +53,7 @@ struct ColumnCount {
             guard done == part.sequences, consumer?.hasRoom ?? true else { break }
         }
         guard rest != range else { return nil }
-        var slice: Slice = Slice(head: head)
+        var slice = Slice(head: head)
         if isFalling {
             let isLast: Bool = rest.upperBound == plan.stretch.lowerBound
             slice.head.next = isLast ? plan.whole.lowerBound : rest.upperBound
@@ -101,7 +101,7 @@ struct ColumnCount {
             let ordered: [Int32] = matches.certain.rows(isFalling: request.isFalling)
             taken = try consumer?.add(ordered.span.extracting(0..<taken), of: block) ?? taken
             if taken < found {
-                let next: Sequence = Sequence(block.base + UInt64(ordered[taken]))
+                let next = Sequence(block.base + UInt64(ordered[taken]))
                 done = range.before(next, isFalling: request.isFalling)
             }
         }
@@ -114,7 +114,7 @@ struct ColumnCount {
         guard matches.possible != matches.certain else { return nil }
         for row in matches.possible.subtracting(matches.certain).rows(isFalling: request.isFalling)
         {
-            let sequence: Sequence = Sequence(block.base + UInt64(row))
+            let sequence = Sequence(block.base + UInt64(row))
             guard let isAccepted = records.accepts(sequence, view) else { return sequence }
             if isAccepted { matches.certain.insert(Int(row)) }
         }

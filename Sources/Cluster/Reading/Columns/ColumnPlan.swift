@@ -40,7 +40,7 @@ extension ReadContext {
             let view = ColumnView(
                 archive: catalogue.archive, tables: tables, tail: tail ?? [], files: columnFiles)
         else { return nil }
-        let count: ColumnPlan.Count = ColumnPlan.Count(
+        let count = ColumnPlan.Count(
             whole: whole, stretch: stretch, hidden: ledger.retention.erasures.hidden)
         return ColumnPlan(view: view, count: tail == nil ? nil : count)
     }

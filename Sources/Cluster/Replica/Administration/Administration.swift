@@ -45,7 +45,7 @@ struct Administration {
         var ticket: ReadTicket?
         var stage = Stage.arrived
         /// Of a single erasure.
-        var coverage: CoverageCheck = CoverageCheck()
+        var coverage: CoverageCheck = .init()
         /// Of the gateway.
         var version: PeerVersion = .newest
     }

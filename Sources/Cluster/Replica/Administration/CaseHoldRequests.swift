@@ -17,7 +17,7 @@ extension ReplicatedLog {
             return known.scope == hold.scope ? nil : .objected(.exists)
         }
         if let application = hold.scope.application {
-            let slug: String = String(decoding: application.slug, as: UTF8.self)
+            let slug = String(decoding: application.slug, as: UTF8.self)
             guard ledger.directory.application(slug)?.number == application.number else {
                 return .objected(.unknownApplication)
             }
@@ -37,7 +37,7 @@ extension Administration {
         guard !isCounting, log.lastReadableIndex >= retention.cases.changedAt,
             let last = log.catalogue.header(at: log.lastReadableIndex)
         else { return nil }
-        let page: CoverageCount = CoverageCount(
+        let page = CoverageCount(
             hold.scope, in: min(from, last.nextSequence)..<last.nextSequence,
             erased: retention.erasures.hidden, tail: log.tailSegments(through: last.index))
         turn.maintenance.append(.compaction(.countCovered(page)))

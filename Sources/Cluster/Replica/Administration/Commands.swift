@@ -216,14 +216,14 @@ extension ReplicatedLog {
         case .eraseBatch: preconditionFailure("a batch is proposed as single erasures")
         case .eraseRecords(let order):
             kind = .erase
-            let entry: RecordErasureEntry = RecordErasureEntry(order, request, ledger)
+            let entry = RecordErasureEntry(order, request, ledger)
             body = entry.record
             ControlPayload.erase(entry.erasure).append(to: &payload)
         case .erase(let id, let reason):
             kind = .erase
             let mark = ledger.mark(of: id)
             body = Self.record(request.record, about: mark, naming: events(of: id, &turn))
-            var erasure: Erasure = Erasure(
+            var erasure = Erasure(
                 request: command.request, author: command.author, closedMark: mark, uniqueID: id,
                 reason: reason)
             erasure.events = listedEvents(of: id, &turn)

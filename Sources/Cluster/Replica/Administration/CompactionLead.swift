@@ -24,8 +24,8 @@ struct CompactionLead {
     /// The same for the baseline, whose failure delays neither erasures nor runs.
     private var baselineRetryAt: Instant = .zero
     private var burst = ErasureBurst()
-    private var lostOutputs: LostOutputs = LostOutputs()
-    private var lateCoverage: LateCoverage = LateCoverage()
+    private var lostOutputs: LostOutputs = .init()
+    private var lateCoverage: LateCoverage = .init()
     var scheduled = ScheduledRuns()
 
     mutating func note(_ report: CompactionReport?, of member: NodeID) { reports[member] = report }
@@ -182,7 +182,7 @@ struct CompactionLead {
                 of: run, limit: count, mergedByteLimit: mergedBytes,
                 releasedHolds: log.ledger.retention.releasedHoldEntries, log.catalogue.archive)
         else { return }
-        let expiry: ExpiryStep = ExpiryStep(
+        let expiry = ExpiryStep(
             applications: run.applications, anchors: ExpiryAnchors.sizes(log),
             mergedByteLimit: UInt32(clamping: mergedBytes))
         begin(

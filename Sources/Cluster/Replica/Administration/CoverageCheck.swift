@@ -88,7 +88,7 @@ struct CoverageCheck {
         let stored: StoredRecords.Stored
         do throws(EntryDefect) {
             let offset: Int = try log.offset(of: sequence, in: entry)
-            let head: StoredHead = try StoredHead(
+            let head = try StoredHead(
                 decoding: bytes, at: offset, end: entry.header.bodyRange.upperBound)
             switch head.resource {
             case .auditEvent:

@@ -26,7 +26,7 @@ struct ErasureProgress {
     /// Why a unique_id was not erased, by its offset.
     private var refusals: [Int: ErasureResults.Outcome] = [:]
     /// Of the next unique_id.
-    private var coverage: CoverageCheck = CoverageCheck()
+    private var coverage: CoverageCheck = .init()
     /// The newest entry that was proposed for the batch.
     private(set) var lastEntry: LogIndex?
 
@@ -73,7 +73,7 @@ struct ErasureProgress {
             else { break }
         }
         if !proposed.isEmpty, let lastEntry {
-            let open: ErasureBatch = ErasureBatch(uniqueIDs: Array(proposed), reason: batch.reason)
+            let open = ErasureBatch(uniqueIDs: Array(proposed), reason: batch.reason)
             log.openCommand = (lastEntry, .eraseBatch(open))
         }
         return isReadable
@@ -98,7 +98,7 @@ struct ErasureProgress {
     ) -> Bool {
         let id: [UInt8] = batch.uniqueIDs[offset]
         guard !proposed.contains(id) else { return true }
-        let single: CommandRequest = CommandRequest(
+        let single = CommandRequest(
             id: request.id, record: request.record,
             command: DirectoryCommand(
                 request: ErasureBatch.request, author: request.command.author,

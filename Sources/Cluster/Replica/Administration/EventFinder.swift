@@ -32,7 +32,7 @@ struct EventFinder {
             let last = log.catalogue.header(at: log.lastReadableIndex), next < last.nextSequence
         else { return }
         state = .waiting
-        let search: EventSearch = EventSearch(
+        let search = EventSearch(
             purpose, from: next, erased: log.ledger.retention.erasures.hidden,
             tail: log.tailSegments(through: last.index))
         turn.maintenance.append(.compaction(.findEvent(search)))
@@ -58,7 +58,7 @@ struct OldestEventWatch {
     private static let erasurePauseNanoseconds: UInt64 = 1_000_000_000
 
     private(set) var oldest: RetentionStatus.OldestEvent = .unknown
-    private var finder: EventFinder = EventFinder(.oldest, from: .zero)
+    private var finder: EventFinder = .init(.oldest, from: .zero)
     /// The newest compaction when the search began.
     private var basis: LogIndex = .zero
     private var retryAt: Instant = .zero

@@ -71,7 +71,7 @@ struct LateCoverage {
         _ turn: inout Turn
     ) throws(EntryDefect) {
         let bytes: Span<UInt8> = entry.bytes.span
-        var records: StoredRecords = StoredRecords(entry.header, at: 0)
+        var records = StoredRecords(entry.header, at: 0)
         while let stored = try records.next(bytes) {
             guard records.sequence >= next, case .record(let record) = stored,
                 record.revision != Revision(1)

@@ -16,7 +16,7 @@ struct ScheduledRuns {
     /// Two periods let the bound catch up after a downtime.
     static let catchUpPeriods: Int = 2
 
-    private var history: RunHistory = RunHistory()
+    private var history: RunHistory = .init()
     /// Searches the spared segments for a run that is due, up to the log's end at that moment.
     private var check: (finder: EventFinder, end: Sequence, after: RunResult?)?
 
@@ -56,9 +56,9 @@ struct ScheduledRuns {
         RecordEncoder.appendAdministration(
             action: "compactions/create", subject: "", details: Array(details.utf8),
             application: "", writtenBy: "schedule", to: &record)
-        let request: Identifier = Identifier(
+        let request = Identifier(
             high: RunHistory.requestPrefix, low: log.catalogue.lastIndex.next.value)
-        let command: DirectoryCommand = DirectoryCommand(
+        let command = DirectoryCommand(
             request: request, author: TokenID(0), change: .compact(order))
         return log.propose(CommandRequest(id: 0, record: record, command: command), &turn)
     }
@@ -95,7 +95,7 @@ struct ScheduledRuns {
         }
         let last: RunResult? = log.ledger.retention.lastResult
         if check == nil || check?.after != last {
-            let finder: EventFinder = EventFinder(
+            let finder = EventFinder(
                 schedule.order.policy == .latest ? .revised : .expired,
                 from: log.firstSparedSequence)
             check = (finder, log.ledger.nextSequence, last)
@@ -139,7 +139,7 @@ struct ScheduledRuns {
     /// nil without a schedule. Only a leader knows more than its settings.
     func status(_ log: ReplicatedLog) -> RetentionStatus.Schedule? {
         guard let schedule = log.activeSchedule else { return nil }
-        var status: RetentionStatus.Schedule = RetentionStatus.Schedule(
+        var status = RetentionStatus.Schedule(
             order: schedule.order, periodMicroseconds: schedule.periodMicroseconds)
         status.setAt = schedule.setAt
         status.suspension = schedule.suspension

@@ -38,7 +38,7 @@ struct Archive {
     var refusedUntil: Instant = .zero
     var scrub: Scrub
     var compression: CompressionSchedule
-    var columns: ColumnSchedule = ColumnSchedule()
+    var columns: ColumnSchedule = .init()
     var compacting = Compacting()
     /// The step of a merge or purge of index tables that the maintainer is at, or will be.
     private var indexTask: MaintenanceTask?

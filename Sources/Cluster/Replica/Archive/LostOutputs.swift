@@ -64,7 +64,7 @@ struct UndoneCompactions {
 
     /// nil for any other entry.
     init?(_ entry: Entry) {
-        var cursor: ByteCursor = ByteCursor(entry.header.bodyRange)
+        var cursor = ByteCursor(entry.header.bodyRange)
         let payload: ControlPayload? = try? ControlPayload(
             entry.header.kind, &cursor, entry.bytes.span)
         guard case .compactAbandoned(let kept, .outputsLost)? = payload else { return nil }

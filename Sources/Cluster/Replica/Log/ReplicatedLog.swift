@@ -36,8 +36,8 @@ struct ReplicatedLog {
     var speakers = Speakers()
     /// What is known of the room on the disks of this node and its peers.
     var disks = DiskWatch()
-    var storedSizes: StoredSizes = StoredSizes()
-    var placement: Placement = Placement()
+    var storedSizes: StoredSizes = .init()
+    var placement: Placement = .init()
 
     var cache = EntryCache()
     /// The entry that was read back last: answers about one often come in a row.

@@ -187,7 +187,7 @@ extension ReplicatedLog {
             (next, offset) = (lastRecord.sequence, lastRecord.offset)
         }
         while next < sequence {
-            let head: StoredHead = try StoredHead(
+            let head = try StoredHead(
                 decoding: bytes, at: offset, end: header.bodyRange.upperBound)
             guard next.advanced(by: head.sequenceCount) <= sequence else { break }
             offset = head.range.upperBound

@@ -21,7 +21,7 @@ package struct StoredSizes: Sendable {
     func isMeasured(_ segment: SegmentDescriptor) -> Bool { rows[segment.digest] != nil }
 
     mutating func note(_ byteCount: Int, of segment: SegmentDescriptor) {
-        let row: Row = Row(byteCount: byteCount, savedByteCount: segment.byteCount - byteCount)
+        let row = Row(byteCount: byteCount, savedByteCount: segment.byteCount - byteCount)
         let old: Row? = rows.updateValue(row, forKey: segment.digest)
         savedByteCount += row.savedByteCount - (old?.savedByteCount ?? 0)
     }

@@ -69,7 +69,7 @@ struct HandoverPolicy {
         let targets: [Candidate]
     }
 
-    private(set) var counts: HandoverCounts = HandoverCounts()
+    private(set) var counts: HandoverCounts = .init()
     /// Since when each cause has held without interruption.
     private var onsets: [Cause: Instant] = [:]
     private var lastObservation: (term: Term, time: Instant)?

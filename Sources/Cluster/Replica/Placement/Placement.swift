@@ -37,11 +37,11 @@ struct Placement {
         var unreachedSince: Instant?
     }
 
-    var gateways: GatewayCensus = GatewayCensus()
-    var clocks: PeerClocks = PeerClocks()
-    var policy: HandoverPolicy = HandoverPolicy()
+    var gateways: GatewayCensus = .init()
+    var clocks: PeerClocks = .init()
+    var policy: HandoverPolicy = .init()
     /// As last reported.
-    private(set) var own: LeaderFitness = LeaderFitness()
+    private(set) var own: LeaderFitness = .init()
     private(set) var nextReport: Instant = .zero
     /// Those with a current report.
     private var peers: [Peer] = []
@@ -200,7 +200,7 @@ extension Replica {
     }
 
     private func fitness(isClockWrong: Bool, now: Instant) -> LeaderFitness {
-        var fitness: LeaderFitness = LeaderFitness(
+        var fitness = LeaderFitness(
             gateways: UInt16(clamping: log.placement.gateways.count(now: now)))
         fitness.hasOlderGateways = clients.contains { $0.version < .v6 }
         fitness.isClockWrong = isClockWrong
@@ -216,7 +216,7 @@ extension Replica {
 
     private func reportFitness(_ turn: inout Turn) {
         for peer in log.peers where log.speakers.version(of: peer) >= .v6 {
-            let report: FitnessReport = FitnessReport(
+            let report = FitnessReport(
                 fitness: log.placement.own, clock: turn.wall, sentAt: turn.now,
                 echo: log.placement.peer(peer)?.report.sentAt ?? .zero)
             turn.send(to: .peer(peer)) { bytes in

@@ -59,7 +59,7 @@ extension Replica {
         if isForAll {
             probes.idleDeadline = turn.now.advanced(byNanoseconds: ProbeSchedule.idleNanoseconds)
         }
-        let request: Probe = Probe(nonce: probes.nonce, sentAt: turn.now, body: .request)
+        let request = Probe(nonce: probes.nonce, sentAt: turn.now, body: .request)
         for peer in log.peers where (isForAll || peer == leader) && isProbed(peer) {
             send(request, to: peer, &turn)
         }

@@ -8,7 +8,7 @@ import TreeFiles
 /// into parts and derives the growth. Nothing is remembered, so a restart changes neither.
 package struct SpaceSurvey: Sendable {
     package struct Result: Equatable, Sendable {
-        package var usage: SpaceUsage = SpaceUsage()
+        package var usage: SpaceUsage = .init()
         /// What new entries add, before a compaction removes any; 0 if unknown.
         package var bytesPerDay: UInt64 = 0
     }
@@ -34,7 +34,7 @@ package struct SpaceSurvey: Sendable {
 
     /// `files` are allocated bytes by name.
     package func result(files: [String: UInt64], directoryBytes: UInt64) -> Result {
-        var result: Result = Result(usage: usage(of: files))
+        var result = Result(usage: usage(of: files))
         result.usage.otherBytes &+= directoryBytes
         let (first, start): (Int, Timestamp?) = period()
         guard let start, seconds(since: start) >= Self.minimumSeconds else { return result }
@@ -45,7 +45,7 @@ package struct SpaceSurvey: Sendable {
     }
 
     private func usage(of files: [String: UInt64]) -> SpaceUsage {
-        var usage: SpaceUsage = SpaceUsage()
+        var usage = SpaceUsage()
         usage.fileCount = UInt64(files.count)
         for (name, bytes) in files {
             if name == FileName.spare {

@@ -27,7 +27,7 @@ struct ReplacedEvents {
         let new = try SegmentEvents(
             FetchedFiles.name(of: fetched), byteCount: fetched.byteCount, on: disk,
             hashesStoredBytes: true)
-        var all: Alterations = Alterations()
+        var all = Alterations()
         for own in owns {
             let file: String = own?.file ?? FileName.segment(fetched.firstIndex)
             guard let byteCount = try disk.byteCount(of: file) else { continue }
@@ -53,10 +53,10 @@ struct ReplacedEvents {
     ) -> Alterations {
         var differences: ArraySlice<NodeComparison.Difference> =
             NodeComparison(found: old.nodes, known: new.nodes).differences[...]
-        var alterations: Alterations = Alterations()
+        var alterations = Alterations()
         var differingEnd: UInt64 = 0
         for right in new.events where right.node.end <= end {
-            let sequence: Sequence = Sequence(right.node.first)
+            let sequence = Sequence(right.node.first)
             if let difference = differences.first, difference.leaves.lowerBound == sequence.value {
                 differences.removeFirst()
                 differingEnd = difference.leaves.upperBound

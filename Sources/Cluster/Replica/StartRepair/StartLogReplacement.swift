@@ -84,7 +84,7 @@ package struct StartLogReplacement<D: Disk>: StartRepair {
         speakers.note(hello)
         guard kind == .fetched else { return }
         do {
-            var reply: Fetched = try Fetched(payload, bytes)
+            var reply = try Fetched(payload, bytes)
             // Nobody will have a pruned tile later, so the fetcher must not ask again.
             if case .searching = phase, reply.isExpired {
                 reply = Fetched(id: reply.id, outcome: .found)

@@ -44,7 +44,7 @@ package struct PublishedLog: Sendable {
     {
         var end: UInt64 = try stored(source).prunedBound()
         if case .leafEntries = item { end = max(end, item.leaves.upperBound) }
-        let width: UInt64 = UInt64(TreeHash.tileWidth)
+        let width = UInt64(TreeHash.tileWidth)
         return (end + width - 1) / width * width
     }
 

@@ -13,7 +13,7 @@ extension RunEvent {
     func json(_ options: CollectOptions, id: String) -> [UInt8] {
         var text: [UInt8] = []
         text.reserveCapacity(512)
-        var object: JSONObjectWriter = JSONObjectWriter(to: &text)
+        var object = JSONObjectWriter(to: &text)
         object.member("unique_id", id, to: &text)
         object.member("script_name", scriptName, to: &text)
         object.member("host_name", host, to: &text)
@@ -31,7 +31,7 @@ extension RunEvent {
     }
 
     private func appendNote(_ options: CollectOptions, to text: inout [UInt8]) {
-        var note: JSONObjectWriter = JSONObjectWriter(to: &text)
+        var note = JSONObjectWriter(to: &text)
         if let ending = run.ending, hasFailed(options) {
             note.member("outcome", "failed", to: &text)
             if let code = run.lastCode {
@@ -68,10 +68,10 @@ extension RunEvent {
     }
 
     private func appendSteps(to text: inout [UInt8]) {
-        var array: JSONArrayWriter = JSONArrayWriter(to: &text)
+        var array = JSONArrayWriter(to: &text)
         for step in run.steps {
             array.element(to: &text)
-            var object: JSONObjectWriter = JSONObjectWriter(to: &text)
+            var object = JSONObjectWriter(to: &text)
             object.member("code", Int64(step.code), to: &text)
             object.member("count", Int64(step.count), to: &text)
             object.member("file", step.file, to: &text)
@@ -137,7 +137,7 @@ extension RunEvent {
 /// An object in a JSON text.
 private struct StoredObject {
     private let bytes: [UInt8]
-    private var document: JSONDocument = JSONDocument()
+    private var document: JSONDocument = .init()
     private var node: Int = 0
 
     init?(_ bytes: [UInt8]) {

@@ -23,7 +23,7 @@ package struct RunEvent: Equatable, Sendable {
     var openedFile: String?
     /// A file that is known in any other way.
     var otherFile: String?
-    var due: NextDue = NextDue()
+    var due: NextDue = .init()
     package internal(set) var dueWarning: DueWarning?
     /// Whether no later read will emit it again, unless lines come very late.
     package internal(set) var isFinal: Bool = false

@@ -117,9 +117,9 @@ struct LineReader {
     }
 
     private func codeUnit(at index: Int) -> UInt16 {
-        let first: UInt16 = UInt16(buffer[index])
+        let first = UInt16(buffer[index])
         guard unit == 2 else { return first }
-        let second: UInt16 = UInt16(buffer[index + 1])
+        let second = UInt16(buffer[index + 1])
         return isBigEndian ? first << 8 | second : second << 8 | first
     }
 

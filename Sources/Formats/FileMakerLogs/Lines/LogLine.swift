@@ -18,7 +18,7 @@ struct LogLine {
     private let columns: TextScanner
 
     init(_ bytes: [UInt8], _ range: Range<Int>) {
-        var text: TextScanner = TextScanner(bytes, range)
+        var text = TextScanner(bytes, range)
         text.trim()
         if text.take(prefix: Self.byteOrderMark) { text.trim() }
         isUnicode = UTF8Validation.firstDefect(bytes.span, in: text.start..<text.end) == nil

@@ -140,7 +140,7 @@ enum MessageParser {
             part.trim()
             return part.text(cutTo: CollectLimits.stepTextBytes)
         }
-        var step: StepError = StepError(file: text(location.start..<fileEnd))
+        var step = StepError(file: text(location.start..<fileEnd))
         let rest: TextScanner = location.part((fileEnd + colon.count)..<location.end)
         var before: TextScanner = rest
         var scriptEnd: Int = rest.lastIndex(of: colon) ?? rest.end

@@ -16,7 +16,7 @@ final class EntryStream {
     private var head: Int = 0
     /// Complete once all entries have been taken.
     private(set) var position: LogPosition
-    private(set) var report: LineReport = LineReport()
+    private(set) var report: LineReport = .init()
     private(set) var firstNewEntry: LogEntry?
 
     init(_ plan: ReadPlan, from position: LogPosition, after kept: [LogEntry]) {
@@ -87,7 +87,7 @@ final class EntryStream {
         guard !line.text.isEmpty else { return }
         guard let time = line.time else { return readWithoutTime(line) }
         report.lines += 1
-        var entry: LogEntry = LogEntry(log: plan.log, time: time.time, offset: time.offset)
+        var entry = LogEntry(log: plan.log, time: time.time, offset: time.offset)
         entry.isNew = true
         entry.followsJump = time.time < (lastTime ?? time.time) - CollectLimits.disorderMilliseconds
         let result: MessageParser.Result = line.parse(into: &entry)

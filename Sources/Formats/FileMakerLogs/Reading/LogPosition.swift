@@ -6,7 +6,7 @@ struct FileCursor {
     /// How many bytes before the position are compared.
     private static let tailBytes: Int = 256
 
-    var position: LinePosition = LinePosition()
+    var position: LinePosition = .init()
     private var checksum: Int = 0
     /// The times of its first line, and of the last one that was read.
     var firstTime: Int?

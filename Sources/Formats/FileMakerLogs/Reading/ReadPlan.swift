@@ -10,7 +10,7 @@ struct ReadPlan {
 
     struct Part {
         let file: LogFile
-        var cursor: FileCursor = FileCursor()
+        var cursor: FileCursor = .init()
     }
 
     private struct Candidate {
@@ -105,7 +105,7 @@ struct ReadPlan {
     }
 
     private static func firstTime(in file: LogFile, from position: LinePosition) throws -> Int? {
-        var reader: LineReader = try LineReader(file, from: position)
+        var reader = try LineReader(file, from: position)
         for _ in 0..<probedLines {
             guard let line = try reader.next() else { break }
             if case .text(let range) = line, let time = LogLine(reader.text, range).time {
@@ -117,8 +117,8 @@ struct ReadPlan {
 
     private static func lastTime(in file: LogFile) throws -> Int? {
         // An even offset, for UTF-16.
-        let start: LinePosition = LinePosition(offset: max(file.size - probedBytes, 0) & ~1)
-        var reader: LineReader = try LineReader(file, from: start)
+        let start = LinePosition(offset: max(file.size - probedBytes, 0) & ~1)
+        var reader = try LineReader(file, from: start)
         var last: Int?
         while let line = try reader.next() {
             if case .text(let range) = line {

@@ -59,8 +59,8 @@ package struct UnmatchedLines: Equatable, Sendable {
 
 /// What one read of the logs found, apart from runs.
 package struct ReadReport: Equatable, Sendable {
-    package var lines: LineReport = LineReport()
-    package var unmatched: UnmatchedLines = UnmatchedLines()
+    package var lines: LineReport = .init()
+    package var unmatched: UnmatchedLines = .init()
     /// Whether this or an earlier read has understood a line about a schedule or a run.
     package var knowsSchedules: Bool = false
     /// Names of schedules that have a due time, but no run to announce it. Sorted.

@@ -10,9 +10,9 @@ struct RunAssembler {
     /// A 146 line belongs to a run that starts within this time.
     private static let requestMilliseconds: Int = 60_000
 
-    var schedules: ScheduleTable = ScheduleTable()
-    var sessions: SessionTable = SessionTable()
-    private var clock: ServerClock = ServerClock()
+    var schedules: ScheduleTable = .init()
+    var sessions: SessionTable = .init()
+    private var clock: ServerClock = .init()
     /// The most recent one comes first.
     private var hosts: [String] = []
     /// The time of the last entry.
@@ -20,9 +20,9 @@ struct RunAssembler {
     private(set) var hasRuns: Bool = false
 
     /// Not stored: the caller sets the options, and takes the results.
-    var options: CollectOptions = CollectOptions()
+    var options: CollectOptions = .init()
     var retired: [RunEvent] = []
-    var unmatched: UnmatchedLines = UnmatchedLines()
+    var unmatched: UnmatchedLines = .init()
 
     /// The runs that later lines may still change.
     var liveEvents: [RunEvent] {
@@ -36,7 +36,7 @@ struct RunAssembler {
             hosts = [entry.host] + hosts.filter { $0 != entry.host }.prefix(Self.hostLimit - 1)
         }
         for session in sessions.retire(at: entry.time) { retire(session.event, by: entry) }
-        let key: RunKey = RunKey(host: entry.host, name: entry.name)
+        let key = RunKey(host: entry.host, name: entry.name)
         switch entry.id {
         case MessageID.other: break
         case MessageID.gap, MessageID.serverStarted, MessageID.serverStopped,
@@ -90,7 +90,7 @@ struct RunAssembler {
         if let due = old.announcement { clock.learnDateOrder(from: due, start: entry) }
         if old.isRunning { old.run?.end(.lost, by: entry) }
         retire(event(of: old), by: entry)
-        var new: Schedule = Schedule(key: old.key, names: old.names, firstNames: old.firstNames)
+        var new = Schedule(key: old.key, names: old.names, firstNames: old.firstNames)
         let isByHand: Bool = abs(entry.time - old.requestedAt) <= Self.requestMilliseconds
         new.run = Run(start: entry.time, startedBy: isByHand ? old.requestedBy : nil)
         if let due = old.announcement,
@@ -234,7 +234,7 @@ struct RunAssembler {
     private mutating func addStepError(_ entry: LogEntry) {
         guard let step = entry.step else { return }
         for host in entry.host.isEmpty ? hosts : [entry.host] {
-            let key: RunKey = RunKey(host: host, name: entry.name)
+            let key = RunKey(host: host, name: entry.name)
             if let index = schedules.index(of: key),
                 schedules[index].run?.covers(entry.time) == true
             {
@@ -258,7 +258,7 @@ struct RunAssembler {
 
     private func event(of schedule: Schedule) -> RunEvent? {
         guard let run = schedule.run else { return nil }
-        var event: RunEvent = RunEvent(
+        var event = RunEvent(
             key: schedule.key, isScheduled: true, run: run, script: schedule.names.script,
             openedFile: schedule.names.openedFile, otherFile: schedule.names.stepFile)
         event.due = NextDue(disabledBy: schedule.disabledBy, changedAt: schedule.dueChangedAt)

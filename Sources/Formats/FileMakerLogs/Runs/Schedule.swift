@@ -18,11 +18,11 @@ struct ScheduleNames: Hashable {
 
 /// One schedule, with its last run.
 struct Schedule {
-    var key: RunKey = RunKey()
+    var key: RunKey = .init()
     /// The latest names.
-    var names: ScheduleNames = ScheduleNames()
+    var names: ScheduleNames = .init()
     /// The earliest names, which also go to the runs before their lines.
-    var firstNames: ScheduleNames = ScheduleNames()
+    var firstNames: ScheduleNames = .init()
     var run: Run?
     /// Whether it had a run before `run`.
     var hasEarlierRuns: Bool = false

@@ -1,4 +1,5 @@
 import Records
+import Times
 
 /// A 126 line: when a schedule is due next, by the server's clock.
 struct Announcement: Equatable {
@@ -37,7 +38,7 @@ struct ServerClock {
         if let last = stretches.indices.last, stretches[last].offset == entry.offset {
             stretches[last].last = max(stretches[last].last, entry.time)
         } else {
-            let stretch: Stretch = Stretch(
+            let stretch = Stretch(
                 first: entry.time, last: entry.time, offset: entry.offset)
             stretches = stretches.suffix(Self.stretchLimit - 1) + [stretch]
         }
@@ -85,7 +86,7 @@ struct ServerClock {
     func moment(of announcement: Announcement, _ options: CollectOptions) -> Moment? {
         guard let local = localTime(of: announcement, options) else { return nil }
         if let zone = options.zone ?? options.likelyZones.first(where: { fits($0, announcement) }) {
-            let shown: CivilTime = CivilTime(Timestamp(milliseconds: local))
+            let shown = CivilTime(Timestamp(milliseconds: local))
             return Moment(time: zone.moments(showing: shown).last.milliseconds, isByOffset: false)
         }
         var best: (distance: Int, time: Int) = (.max, local - announcement.offset * 1_000)

@@ -1,7 +1,7 @@
 /// A session of the script engine that belongs to no schedule.
 struct Session {
-    var key: RunKey = RunKey()
-    var run: Run = Run()
+    var key: RunKey = .init()
+    var run: Run = .init()
     /// Whether its 638 line was seen. Otherwise its start is unknown, and it gives no run.
     var hasStart: Bool = false
     var file: String?

@@ -5,7 +5,7 @@ package struct CollectorState {
     private static let format: [UInt8] = Array("daybook collect filemaker 1\n".utf8)
 
     package var collector: LogCollector
-    package var sent: SentRuns = SentRuns()
+    package var sent: SentRuns = .init()
     /// The name of the cluster's log that has the runs; nil if no gateway has named it.
     package var logName: String?
 
@@ -19,7 +19,7 @@ package struct CollectorState {
                 == bytes.span.littleEndian(UInt32.self, at: end)
         else { return nil }
         self.init(collector: collector)
-        var coder: StateCoder = StateCoder(decoding: Array(bytes[Self.format.count..<end]))
+        var coder = StateCoder(decoding: Array(bytes[Self.format.count..<end]))
         code(with: &coder)
         guard coder.isComplete else { return nil }
     }

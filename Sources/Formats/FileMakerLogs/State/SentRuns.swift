@@ -32,7 +32,7 @@ package struct RunPost: Sendable {
     ) -> (post: RunPost, isNew: Bool)? {
         guard let stored = RunEvent(stored: row) else { return nil }
         let merged: [UInt8] = event.merged(with: stored, options).json(options, id: id)
-        let post: RunPost = RunPost(
+        let post = RunPost(
             event: event, id: id, expectedRevision: revision, content: merged, digest: digest,
             isEnriched: merged != event.json(options, id: id))
         return (post, merged != stored.json(options, id: id))

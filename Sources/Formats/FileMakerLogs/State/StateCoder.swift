@@ -49,7 +49,7 @@ struct StateCoder {
     /// Zigzag and LEB128, as in Protocol Buffers. `range` contains 0.
     fileprivate mutating func code(_ number: inout Int, in range: ClosedRange<Int>) {
         guard isDecoding else {
-            var rest: UInt = UInt(bitPattern: (number << 1) ^ (number >> 63))
+            var rest = UInt(bitPattern: (number << 1) ^ (number >> 63))
             while rest >= 0x80 {
                 bytes.append(UInt8(rest & 0x7F) | 0x80)
                 rest >>= 7

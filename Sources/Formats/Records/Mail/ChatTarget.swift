@@ -12,7 +12,7 @@ package struct ChatTarget: Equatable, Sendable {
     package init?(_ recipient: String) {
         guard let colon = recipient.firstIndex(of: ":") else { return nil }
         let slug: Substring = recipient[..<colon]
-        let name: String = String(recipient[recipient.index(after: colon)...])
+        let name = String(recipient[recipient.index(after: colon)...])
         guard let kind = Sink.Kind.allCases.first(where: { $0.hasSecretURL && $0.slug == slug }),
             Self.isName(name)
         else { return nil }

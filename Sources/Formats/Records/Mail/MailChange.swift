@@ -326,14 +326,14 @@ package enum MailChange: Equatable, Sendable {
         case 8: self = .eraseHosts(notifications: try RecordErasure.numbers(&cursor, bytes))
         case 30:
             let rule: String = try cursor.text(bytes)
-            let sequence: Sequence = Sequence(try cursor.integer(bytes))
+            let sequence = Sequence(try cursor.integer(bytes))
             self = .throttled(rule: rule, sequence: sequence, reason: try cursor.text(bytes))
         case 31:
             let rule: String = try cursor.text(bytes)
             self = .watchesDropped(rule: rule, count: try cursor.integer(bytes))
         case 32:
             let rule: String = try cursor.text(bytes)
-            let sequence: Sequence = Sequence(try cursor.integer(bytes))
+            let sequence = Sequence(try cursor.integer(bytes))
             self = .notWatched(rule: rule, sequence: sequence, reason: try cursor.text(bytes))
         case 20:
             let isRepaired: Bool = try cursor.integer(bytes, as: UInt8.self) != 0

@@ -70,9 +70,9 @@ package struct MonitorRule: Equatable, Sendable {
         package init(rawValue: UInt8) { self.rawValue = rawValue }
 
         /// Runs that are open for much longer than usual.
-        package static let hung: Checks = Checks(rawValue: 1)
+        package static let hung: Checks = .init(rawValue: 1)
         /// Scripts that take much longer than they did.
-        package static let slower: Checks = Checks(rawValue: 2)
+        package static let slower: Checks = .init(rawValue: 2)
     }
 
     /// Times in the queries are read by its conventions. Empty for an administrator's token.
@@ -185,6 +185,6 @@ package struct MonitorDefinition: Equatable, Sendable {
         if case .cron(let expression, let zone) = rule.schedule { texts += [expression, zone] }
         return ChatTarget.isName(name) && delivery.targets.count <= MonitorLimits.targets
             && texts.allSatisfy { $0.utf8.count <= MonitorLimits.textBytes }
-            && max(rule.query.utf8.count, rule.failedQuery.utf8.count) <= EventQuery.byteLimit
+            && max(rule.query.utf8.count, rule.failedQuery.utf8.count) <= QueryLimits.bytes
     }
 }

@@ -27,9 +27,9 @@ extension ByteCursor {
 
     /// A time within the years 1 to 9999, or nil for `Timestamp.absent`. So sums with it cannot overflow.
     package mutating func optionalTime(_ bytes: Span<UInt8>) throws(ByteDefect) -> Timestamp? {
-        let time: Timestamp = Timestamp(microseconds: try integer(bytes))
+        let time = Timestamp(microseconds: try integer(bytes))
         guard time != .absent else { return nil }
-        guard TimeBuckets.keys.contains(Int(time.microseconds / 1_000_000)) else {
+        guard Timestamp.calendarSeconds.contains(Int(time.microseconds / 1_000_000)) else {
             throw ByteDefect(offset: offset - 8)
         }
         return time

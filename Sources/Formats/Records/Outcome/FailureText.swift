@@ -6,7 +6,7 @@ enum FailureText {
 
     /// `text`: the content of a JSON string, with its escapes.
     static func reportsFailure(_ text: Span<UInt8>, _ vocabulary: OutcomeVocabulary) -> Bool {
-        var tokenizer: TextTokenizer = TextTokenizer(vocabulary)
+        var tokenizer = TextTokenizer(vocabulary)
         var previous: TextToken.Kind = .word
         var reach: Int = 0
         while let token = tokenizer.next(text) {

@@ -20,7 +20,7 @@ struct NotesScanner {
 
     /// nil if no note decides.
     static func decision(of notes: Span<UInt8>) -> OutcomeDecision? {
-        var scanner: NotesScanner = NotesScanner()
+        var scanner = NotesScanner()
         return scanner.scan(notes)
     }
 
@@ -106,7 +106,7 @@ struct NotesScanner {
     private mutating func readKeyword(
         _ bytes: Span<UInt8>, isName: Bool
     ) -> OutcomeVocabulary.Keyword? {
-        var key: WordKey = WordKey()
+        var key = WordKey()
         while let character = nextInString(bytes) {
             if isName, character == 0x5F { continue }
             guard let letter = WordKey.letter(ascii: character) else {
@@ -124,7 +124,7 @@ struct NotesScanner {
     private mutating func scanText(_ bytes: Span<UInt8>) {
         let start: Int = offset
         var end: Int = offset
-        var stems: StemFilter.Search = StemFilter.Search()
+        var stems = StemFilter.Search()
         let masks: [UInt64] = vocabulary.stems.masks
         let starts: UInt64 = vocabulary.stems.starts
         var hasUnicodeEscape: Bool = false

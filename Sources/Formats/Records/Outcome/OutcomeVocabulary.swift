@@ -9,7 +9,7 @@ final class OutcomeVocabulary: Sendable {
         case failed, badStatus
     }
 
-    static let shared: OutcomeVocabulary = OutcomeVocabulary()
+    static let shared: OutcomeVocabulary = .init()
 
     private static let keywordLists: [(Keyword, String)] = [
         (.outcomeName, "outcome"), (.statusName, "status result level"), (.successName, "success"),
@@ -76,7 +76,7 @@ final class OutcomeVocabulary: Sendable {
         for (kind, list) in Self.wordLists {
             for word in list.split(separator: " ") {
                 for length in 1..<word.count where word.utf8.count > word.count {
-                    let prefix: WordKey = WordKey(word.prefix(length))
+                    let prefix = WordKey(word.prefix(length))
                     words[prefix] = words[prefix] ?? .prefix
                 }
                 words[WordKey(word)] = kind

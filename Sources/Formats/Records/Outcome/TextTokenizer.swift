@@ -65,7 +65,7 @@ struct TextTokenizer {
     }
 
     private mutating func readWord(from first: UInt8, _ text: Span<UInt8>) -> TextToken.Kind {
-        var key: WordKey = WordKey()
+        var key = WordKey()
         key.append(letter: first)
         var end: Int = offset
         while end < text.count {
@@ -98,7 +98,7 @@ struct TextTokenizer {
     /// These scripts have no spaces: the longest word of the vocabulary is taken, or else one character.
     private mutating func readCJKWord(from first: UInt32, _ text: Span<UInt8>) -> TextToken.Kind {
         var found: TextToken.Kind = .word
-        var key: WordKey = WordKey()
+        var key = WordKey()
         var (character, end): (UInt32, Int) = (first, offset)
         while Self.isCJK(character) {
             key.append(cjk: character)
@@ -151,7 +151,7 @@ struct TextTokenizer {
         }
         let length: Int = max((~first).leadingZeroBitCount, 1)
         let end: Int = min(offset + length, text.count)
-        var character: UInt32 = UInt32(first & (0xFF >> length))
+        var character = UInt32(first & (0xFF >> length))
         for index in (offset + 1)..<end { character = character << 6 | UInt32(text[index] & 0x3F) }
         offset = end
         return character

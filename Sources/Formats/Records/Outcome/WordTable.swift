@@ -58,8 +58,8 @@ struct WordTable<Value: Sendable>: Sendable {
 
     /// The slot that has the key, or the free one that would get it.
     private func slot(of key: WordKey) -> Int {
-        let folded: UInt64 = UInt64(truncatingIfNeeded: key.bits ^ key.bits >> 64)
-        var slot: Int = Int((folded &* 0x9E37_79B9_7F4A_7C15) >> (64 - Self.slotBits))
+        let folded = UInt64(truncatingIfNeeded: key.bits ^ key.bits >> 64)
+        var slot = Int((folded &* 0x9E37_79B9_7F4A_7C15) >> (64 - Self.slotBits))
         while slots[slot].value != nil, slots[slot].key != key {
             slot = (slot + 1) & (slots.count - 1)
         }

@@ -47,7 +47,7 @@ extension QueryExpression {
 
     /// Reads an expression, and refuses one that is larger than a query within its limits can be.
     package init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
-        var decoder: QueryDecoder = QueryDecoder(cursor: cursor)
+        var decoder = QueryDecoder(cursor: cursor)
         self = try decoder.expression(bytes, depth: 1)
         cursor = decoder.cursor
     }
@@ -110,13 +110,13 @@ extension QueryTerm {
 
 private struct QueryDecoder {
     /// Filters that exist only as terms, such as `outcome`, come on top of a query's own.
-    private static let termLimit: Int = EventQuery.termLimit + 16
+    private static let termLimit: Int = QueryLimits.terms + 16
     /// An operator has two operands or more, and each node may be negated.
     private static let nodeLimit: Int = 4 * termLimit
     /// Each level of parentheses holds an OR of ANDs of negations.
-    private static let depthLimit: Int = 4 * EventQuery.nestingLimit
+    private static let depthLimit: Int = 4 * QueryLimits.nesting
     /// Of all values, and a byte for each. A pasted JSON member is searched in three spellings.
-    private static let valueByteLimit: Int = 4 * EventQuery.byteLimit
+    private static let valueByteLimit: Int = 4 * QueryLimits.bytes
 
     var cursor: ByteCursor
     private var termCount: Int = 0
@@ -158,8 +158,8 @@ private struct QueryDecoder {
             guard first <= last else { throw defect }
             return .duration(first...last)
         case .started, .recorded:
-            let first: Timestamp = Timestamp(microseconds: try cursor.integer(bytes))
-            let last: Timestamp = Timestamp(microseconds: try cursor.integer(bytes))
+            let first = Timestamp(microseconds: try cursor.integer(bytes))
+            let last = Timestamp(microseconds: try cursor.integer(bytes))
             guard first <= last else { throw defect }
             return tag == .started ? .started(first...last) : .recorded(first...last)
         case .outcome: return .outcome(try code(bytes))

@@ -113,7 +113,9 @@ package enum QueryComparison: UInt8, CaseIterable, Sendable {
     }
 
     /// The values that compare so with all of `operand`; nil if there are none.
-    func range<Value: FixedWidthInteger>(_ operand: ClosedRange<Value>) -> ClosedRange<Value>? {
+    package func range<Value: FixedWidthInteger>(_ operand: ClosedRange<Value>) -> ClosedRange<
+        Value
+    >? {
         let (first, last): (Value, Value) = (operand.lowerBound, operand.upperBound)
         switch self {
         case .less: return first == Value.min ? nil : Value.min...(first - 1)
@@ -126,14 +128,16 @@ package enum QueryComparison: UInt8, CaseIterable, Sendable {
 
 extension QueryExpression {
     /// These take nil for an empty range, which no event is in.
-    static func duration(_ microseconds: ClosedRange<UInt64>?) -> QueryExpression {
+    package static func duration(_ microseconds: ClosedRange<UInt64>?) -> QueryExpression {
         microseconds.map { .term(.duration($0)) } ?? .any([])
     }
 
-    static func time(_ microseconds: ClosedRange<Int64>?, isRecorded: Bool) -> QueryExpression {
+    package static func time(_ microseconds: ClosedRange<Int64>?, isRecorded: Bool)
+        -> QueryExpression
+    {
         guard let microseconds else { return .any([]) }
-        let first: Timestamp = Timestamp(microseconds: microseconds.lowerBound)
-        let last: Timestamp = Timestamp(microseconds: microseconds.upperBound)
+        let first = Timestamp(microseconds: microseconds.lowerBound)
+        let last = Timestamp(microseconds: microseconds.upperBound)
         return .term(isRecorded ? .recorded(first...last) : .started(first...last))
     }
 }

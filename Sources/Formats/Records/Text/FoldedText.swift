@@ -35,7 +35,7 @@ package enum FoldedText {
         guard offset < folded.count, (0xC0...0xF7).contains(folded[offset]) else { return false }
         let length: Int = (~folded[offset]).leadingZeroBitCount
         guard offset + length <= folded.count else { return false }
-        var scalar: UInt32 = UInt32(folded[offset] & (0x7F >> length))
+        var scalar = UInt32(folded[offset] & (0x7F >> length))
         for index in 1..<length { scalar = scalar << 6 | UInt32(folded[offset + index] & 0x3F) }
         return LetterFolding.table.belongsToLast(scalar)
     }

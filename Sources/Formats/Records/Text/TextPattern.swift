@@ -53,7 +53,7 @@ package struct TextPattern: Equatable, Sendable {
     /// `hasEscapes`: the range is the content of a JSON string.
     func matches(_ range: Range<Int>, of bytes: Span<UInt8>, hasEscapes: Bool) -> Bool {
         guard !ends.isEmpty else { return isOpenAtStart || range.isEmpty }
-        var progress: Progress = Progress()
+        var progress = Progress()
         var offset: Int = range.lowerBound
         while offset < range.upperBound {
             if TextFolding.isPlain(bytes[offset], hasEscapes: hasEscapes) {

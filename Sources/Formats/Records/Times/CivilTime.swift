@@ -22,13 +22,13 @@ package struct CivilTime: Equatable, Sendable {
     /// The time in UTC that `timestamp` names.
     package init(_ timestamp: Timestamp) {
         let days = timestamp.microseconds.flooringDivision(by: Self.microsecondsPerDay)
-        let rest: UInt64 = UInt64(timestamp.microseconds - days * Self.microsecondsPerDay)
+        let rest = UInt64(timestamp.microseconds - days * Self.microsecondsPerDay)
         // Days to civil: H. Hinnant, "chrono-Compatible Low-Level Date Algorithms" (2014): years
         // begin in March, so that the leap day is the last one.
         let shifted = Int(days) + 719_468
         let era = (shifted >= 0 ? shifted : shifted - 146_096) / 146_097
         // Unsigned from here on, which makes each division one multiplication.
-        let dayOfEra: UInt32 = UInt32(shifted - era * 146_097)
+        let dayOfEra = UInt32(shifted - era * 146_097)
         let yearOfEra: UInt32 =
             (dayOfEra &- dayOfEra / 1_460 &+ dayOfEra / 36_524 &- dayOfEra / 146_096) / 365
         let dayOfYear: UInt32 = dayOfEra &- (365 &* yearOfEra &+ yearOfEra / 4 &- yearOfEra / 100)
@@ -36,7 +36,7 @@ package struct CivilTime: Equatable, Sendable {
         day = Int(dayOfYear &- (153 &* shiftedMonth &+ 2) / 5) + 1
         month = Int(shiftedMonth) + (shiftedMonth < 10 ? 3 : -9)
         year = Int(yearOfEra) + era * 400 + (month <= 2 ? 1 : 0)
-        let seconds: UInt32 = UInt32(rest / 1_000_000)
+        let seconds = UInt32(rest / 1_000_000)
         hour = Int(seconds / 3_600)
         minute = Int(seconds / 60 % 60)
         second = Int(seconds % 60)
@@ -79,6 +79,11 @@ package struct CivilTime: Equatable, Sendable {
         default: 31
         }
     }
+}
+
+extension Timestamp {
+    /// The years 1 to 9999, in seconds since 1970.
+    package static let calendarSeconds: Range<Int> = -62_135_596_800..<253_402_300_800
 }
 
 extension Int64 {
@@ -154,7 +159,7 @@ package enum RFC3339 {
 
     /// Writes two digits.
     private static func put(_ value: Int, at place: Int, in text: inout InlineArray<27, UInt8>) {
-        let number: UInt8 = UInt8(truncatingIfNeeded: value)
+        let number = UInt8(truncatingIfNeeded: value)
         text[place] = UInt8(ascii: "0") &+ number / 10
         text[place + 1] = UInt8(ascii: "0") &+ number % 10
     }

@@ -2,7 +2,6 @@ import Bytes
 
 /// Times that mean the same in every application, so that a verifier can recompute them.
 package enum ExactTime {
-    private static let reading: TimeReading = TimeReading()
     /// `0` stands for a digit, and `T` also for `t` and a space.
     private static let dateAndTime: [UInt8] = Array("0000-00-00T00:00:00".utf8)
     private static let offset: [UInt8] = Array("00:00".utf8)
@@ -17,7 +16,11 @@ package enum ExactTime {
         case UInt8(ascii: "+"), UInt8(ascii: "-"): guard matches(zone, offset) else { return nil }
         default: return nil
         }
-        return try? reading.moment(try WrittenTime(text.span, 0..<text.count))
+        guard let time = try? WrittenTime(text.span, 0..<text.count),
+            let civil = try? time.civil(.yearFirst)
+        else { return nil }
+        let moment: Timestamp = civil.timestamp(secondsAhead: time.secondsAheadOfUTC ?? 0)
+        return CivilTime.writable.contains(moment) ? moment : nil
     }
 
     /// Midnight in UTC of a date that is written `YYYY-MM-DD`; nil for any other text.

@@ -4,24 +4,24 @@ import Bytes
 /// open.
 package struct WrittenTime: Sendable {
     /// Three numbers, whose order the separator, the digits and the conventions tell.
-    struct Date {
-        var first = 0
-        var second = 0
+    package struct Date {
+        package var first = 0
+        package var second = 0
         var third = 0
         var firstDigits = 0
         var thirdDigits = 0
-        var separator = UInt8(ascii: "-")
+        package var separator = UInt8(ascii: "-")
 
-        var isYearFirst: Bool { firstDigits == 4 }
+        package var isYearFirst: Bool { firstDigits == 4 }
         /// The year has two digits.
-        var isShort: Bool { firstDigits <= 2 && thirdDigits <= 2 }
+        package var isShort: Bool { firstDigits <= 2 && thirdDigits <= 2 }
     }
 
-    let date: Date
+    package let date: Date
     /// Its day is not set.
     private(set) var clock = CivilTime(year: 1, month: 1, day: 1)
     /// nil for the time of a clock on the wall.
-    private(set) var secondsAheadOfUTC: Int?
+    package private(set) var secondsAheadOfUTC: Int?
     package var namesZone: Bool { secondsAheadOfUTC != nil }
     /// Whether another application may read another moment in it.
     package var dependsOnConventions: Bool { !namesZone || !date.isYearFirst }
@@ -225,5 +225,29 @@ private struct TimeScanner {
         }
         guard digits != 0, digits != 3, hours < 24, minutes < 60 else { throw .offset }
         return (hours * 60 + minutes) * (isAhead ? 60 : -60)
+    }
+}
+
+extension WrittenTime {
+    /// What the clock showed, the date read in this order.
+    package func civil(_ order: TimeConventions.DateOrder) throws(TimeDefect) -> CivilTime {
+        var time = clock
+        var yearDigits = date.thirdDigits
+        switch order {
+        case .monthFirst: (time.month, time.day, time.year) = (date.first, date.second, date.third)
+        case .dayFirst: (time.day, time.month, time.year) = (date.first, date.second, date.third)
+        case .yearFirst:
+            (time.year, time.month, time.day) = (date.first, date.second, date.third)
+            yearDigits = date.firstDigits
+        }
+        guard yearDigits != 1 else { throw .year(time.year) }
+        // As POSIX reads the years of strptime.
+        if yearDigits == 2 { time.year += time.year < 69 ? 2_000 : 1_900 }
+        guard time.year > 0 else { throw .year(0) }
+        guard (1...12).contains(time.month) else { throw .month(time.month) }
+        guard (1...CivilTime.days(in: time.month, of: time.year)).contains(time.day) else {
+            throw .day(time.day, month: time.month, year: time.year)
+        }
+        return time
     }
 }

@@ -112,7 +112,7 @@ package enum ChatEncoder {
         _ event: AlertedEvent, id: String, cluster: Identifier, console: String?
     ) -> [UInt8] {
         var body: [UInt8] = []
-        var object: JSONObjectWriter = JSONObjectWriter(to: &body)
+        var object = JSONObjectWriter(to: &body)
         object.member("id", id, to: &body)
         object.member("alert", event.rule, to: &body)
         object.member("unique_id", event.uniqueID, to: &body)

@@ -42,7 +42,7 @@ package struct ChatScheduler: Sendable {
         didSet { if names != oldValue { isDue = true } }
     }
     private var targets: [String: TargetState] = [:]
-    private var retries: MailRetryTimes = MailRetryTimes()
+    private var retries: MailRetryTimes = .init()
     /// Reports that the directory does not show yet.
     private var outcomes: [MailReport] = []
     private var nextReportAt: Instant = .zero
@@ -131,7 +131,7 @@ package struct ChatScheduler: Sendable {
     private func dueAlerts(among owed: [OwedMail], at moment: Moment) -> [OwedMail] {
         let tried: Set<UInt64> = Set(outcomes.compactMap(Self.attemptedAlert))
         let notDue: UInt32 = .max
-        var order: NoticeOrder = NoticeOrder()
+        var order = NoticeOrder()
         var due: [(rank: UInt32, mail: OwedMail)] = []
         for mail in owed {
             let isDue: Bool =
@@ -175,7 +175,7 @@ package struct ChatScheduler: Sendable {
             targets.values.count(where: { $0.attempt != nil }) < Self.attemptLimit
         else { return }
         let alerts: [OwedMail] = due.filter { $0.order.target == target }
-        let attempt: Attempt = Attempt(
+        let attempt = Attempt(
             target: target, alerts: ChatEncoder.batch(alerts, kind: target.kind))
         state.attempt = attempt
         attempts.append(attempt)
@@ -202,7 +202,7 @@ package struct ChatScheduler: Sendable {
         if let reason = outcome.reason {
             pause = max(pause, Self.failureNanoseconds)
             if case .later(_, let seconds?) = outcome {
-                let limit: UInt64 = UInt64(AlertLimits.longestPause / 1_000_000)
+                let limit = UInt64(AlertLimits.longestPause / 1_000_000)
                 let microseconds: Int = Int(min(seconds, limit)) * 1_000_000
                 pause = max(pause, UInt64(microseconds) * 1_000)
                 // First, so that it is in the log before another gateway can see a retry due.

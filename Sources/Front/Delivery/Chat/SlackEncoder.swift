@@ -19,7 +19,7 @@ enum SlackEncoder {
     /// A section has at most 10 lines of `ChatEntry.valueBytes`; Slack allows 3,000 characters.
     static func body(_ entries: [ChatEntry]) -> [UInt8] {
         var body: [UInt8] = []
-        var message: JSONObjectWriter = JSONObjectWriter(to: &body)
+        var message = JSONObjectWriter(to: &body)
         let first: String = ChatText.words(entries.first?.title ?? "").cut(toBytes: 150)
         let hasOthers: Bool = entries.count > 1 && !entries[0].isHeading
         let others: String = hasOthers ? ", and \(entries.count - 1) more" : ""
@@ -28,7 +28,7 @@ enum SlackEncoder {
         message.member("unfurl_links", false, to: &body)
         message.member("unfurl_media", false, to: &body)
         message.name("blocks", to: &body)
-        var blocks: JSONArrayWriter = JSONArrayWriter(to: &body)
+        var blocks = JSONArrayWriter(to: &body)
         for (offset, entry) in entries.enumerated() {
             if offset > 0 {
                 blocks.element(to: &body)
@@ -66,7 +66,7 @@ enum SlackEncoder {
     }
 
     static func outcome(_ head: HTTPResponseHead, _ body: [UInt8]) -> SinkOutcome {
-        let word: String = String(decoding: body.prefix(64).filter { $0 > 0x20 }, as: UTF8.self)
+        let word = String(decoding: body.prefix(64).filter { $0 > 0x20 }, as: UTF8.self)
         guard (200..<300).contains(head.status) else {
             return SinkOutcome(chat: head, detail: errorCodes.contains(word) ? " \(word)" : "")
         }

@@ -24,7 +24,7 @@ enum TeamsEncoder {
         JSONWriter.appendRaw(
             #""$schema":"http://adaptivecards.io/schemas/adaptive-card.json","#, to: &body)
         JSONWriter.appendRaw(#""type":"AdaptiveCard","version":"1.2","body":"#, to: &body)
-        var blocks: JSONArrayWriter = JSONArrayWriter(to: &body)
+        var blocks = JSONArrayWriter(to: &body)
         for entry in entries {
             blocks.element(to: &body)
             appendTitle(ChatText.inert(entry.title, limit: valueBytes), to: &body)
@@ -66,7 +66,7 @@ enum TeamsEncoder {
     /// the body.
     static func outcome(_ head: HTTPResponseHead, _ body: [UInt8]) -> SinkOutcome {
         guard (200..<300).contains(head.status) else { return SinkOutcome(chat: head) }
-        let text: String = String(decoding: body.prefix(1_024), as: UTF8.self)
+        let text = String(decoding: body.prefix(1_024), as: UTF8.self)
         if text.contains("returned HTTP error 429") {
             return .later("HTTP \(head.status) with Teams' error 429", seconds: 30)
         }

@@ -2,6 +2,7 @@ import Ledger
 import Monitoring
 import PeerWire
 import Records
+import Times
 
 /// One item of a notice in words. Clients wrote the names and notes in it: every encoder escapes them.
 struct IncidentText: Sendable {

@@ -1,12 +1,13 @@
 package import Ledger
 import Monitoring
 package import Records
+package import Times
 
 /// What the messages of one attempt need besides their notices. It has texts of events, so it lives
 /// no longer than the attempt.
 package struct NoticeContext: Sendable {
     struct Zone: Sendable {
-        static let utc: Zone = Zone(name: "UTC", rules: .utc)
+        static let utc: Zone = .init(name: "UTC", rules: .utc)
 
         let name: String
         let rules: ZoneRules

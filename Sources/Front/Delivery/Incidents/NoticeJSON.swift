@@ -8,11 +8,11 @@ import Records
 enum NoticeJSON {
     static func object(_ text: NoticeText, id: String, cluster: Identifier) -> [UInt8] {
         var body: [UInt8] = []
-        var object: JSONObjectWriter = JSONObjectWriter(to: &body)
+        var object = JSONObjectWriter(to: &body)
         object.member("id", id, to: &body)
         object.member("subject", text.subject, to: &body)
         object.name("incidents", to: &body)
-        var array: JSONArrayWriter = JSONArrayWriter(to: &body)
+        var array = JSONArrayWriter(to: &body)
         for item in text.items {
             array.element(to: &body)
             append(item, of: text, to: &body)
@@ -28,7 +28,7 @@ enum NoticeJSON {
 
     private static func append(_ item: IncidentText, of text: NoticeText, to body: inout [UInt8]) {
         let incident: Incident = item.item.incident
-        var object: JSONObjectWriter = JSONObjectWriter(to: &body)
+        var object = JSONObjectWriter(to: &body)
         object.member("news", slug(item.item.news), to: &body)
         object.member("monitor", incident.monitorName, to: &body)
         object.member("subject", item.title, to: &body)
@@ -82,7 +82,7 @@ enum NoticeJSON {
     private static func append(
         _ record: RunRecord, url: String?, hasNotes: Bool, to body: inout [UInt8]
     ) {
-        var object: JSONObjectWriter = JSONObjectWriter(to: &body)
+        var object = JSONObjectWriter(to: &body)
         object.member("sequence", record.run.sequence.value, to: &body)
         let names: [(member: StaticString, bytes: [UInt8])] = [
             ("unique_id", record.uniqueID), ("application", record.key.application),
@@ -111,7 +111,7 @@ enum NoticeJSON {
     private static func appendSeconds(_ microseconds: UInt64, to body: inout [UInt8]) {
         JSONWriter.append(microseconds / 1_000_000, to: &body)
         guard microseconds % 1_000_000 > 0 else { return }
-        let digits: String = String(1_000_000 + microseconds % 1_000_000)
+        let digits = String(1_000_000 + microseconds % 1_000_000)
         body.append(contentsOf: ".\(digits.dropFirst())".utf8)
     }
 }

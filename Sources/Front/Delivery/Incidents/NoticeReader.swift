@@ -106,7 +106,7 @@ package struct NoticeReader: Sendable {
             }
             if read.exchange == nil {
                 queryCount &+= 1
-                let exchange: ExchangeID = ExchangeID(
+                let exchange = ExchangeID(
                     UInt64(queryCount) << 32 | UInt64(Self.exchangeMark))
                 read.exchange = exchange
                 actions.append(.query(exchange, read.lookup.question(reach: .all)))
@@ -124,7 +124,7 @@ package struct NoticeReader: Sendable {
     }
 
     private static func context(of read: Read) -> NoticeContext {
-        var context: NoticeContext = NoticeContext()
+        var context = NoticeContext()
         context.isComplete =
             read.sequences.isEmpty || read.lookup.isOver && read.lookup.failure == nil
         for sequence in read.sequences { context.runs[sequence] = read.lookup[sequence] }

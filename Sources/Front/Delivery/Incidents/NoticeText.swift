@@ -89,7 +89,7 @@ struct NoticeText {
             ]
         }
         let listed: ArraySlice<IncidentText> = items.prefix(ChatEntry.limit - 1)
-        var heading: ChatEntry = ChatEntry(
+        var heading = ChatEntry(
             title: subject, fields: omitted(after: listed.count).map { [$0] } ?? [],
             links: [monitorsLink])
         heading.isHeading = true

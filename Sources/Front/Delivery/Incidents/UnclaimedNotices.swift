@@ -22,7 +22,7 @@ struct UnclaimedNotices: Sendable {
         }
         guard moment.now >= nextLookAt else { return [] }
         let late: [UInt64] = candidates.filter { book.owed($0)?.isReported == false }
-        var order: NoticeOrder = NoticeOrder()
+        var order = NoticeOrder()
         candidates = []
         for mail in book.owed where mail.notice != nil && mail.order.target == nil {
             // Nobody claims the lease for a notice that waits for an earlier one.

@@ -18,7 +18,7 @@ struct DueMail: Sendable {
     private var busy: Set<UInt64> = []
     /// Notices that wait for an earlier one.
     private var held: Set<UInt64> = []
-    private var retries: MailRetryTimes = MailRetryTimes()
+    private var retries: MailRetryTimes = .init()
 
     /// `busy`: mail whose attempt is under way, or whose outcome is not in the directory yet.
     mutating func update(_ book: MailBook, busy: Set<UInt64>, at moment: Moment) {
@@ -31,7 +31,7 @@ struct DueMail: Sendable {
         if hasChanged {
             visitCount += owed.count
             retries.observe(book, now: moment.now)
-            var order: NoticeOrder = NoticeOrder()
+            var order = NoticeOrder()
             held = []
             for mail in owed where mail.order.target == nil {
                 if order.add(mail) != nil { held.insert(mail.id) }

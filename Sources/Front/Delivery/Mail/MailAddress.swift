@@ -6,9 +6,9 @@ package import Records
 package enum MailAddress {
     /// ASCII punctuation that an atom cannot have (RFC 5322 section 3.2.3), without the dot.
     private static let specials: [UInt8] = Array("()<>[]:;@\\,\" ".utf8)
-    private static let quote: UInt8 = UInt8(ascii: "\"")
-    private static let backslash: UInt8 = UInt8(ascii: "\\")
-    private static let dot: UInt8 = UInt8(ascii: ".")
+    private static let quote: UInt8 = .init(ascii: "\"")
+    private static let backslash: UInt8 = .init(ascii: "\\")
+    private static let dot: UInt8 = .init(ascii: ".")
 
     /// Whether mail to or from the address is attempted at all.
     package static func isValid(_ address: String) -> Bool { encoded(address) != nil }
@@ -41,7 +41,7 @@ package enum MailAddress {
         let escaped: [UInt8] = parts[0].flatMap { (byte: UInt8) -> [UInt8] in
             byte == quote || byte == backslash ? [backslash, byte] : [byte]
         }
-        let local: String = String(decoding: escaped, as: UTF8.self)
+        let local = String(decoding: escaped, as: UTF8.self)
         return "\"\(local)\"@\(String(decoding: parts[1], as: UTF8.self))"
     }
 

@@ -7,7 +7,7 @@ import Records
 /// wrong. So a retry is also due once its pause has elapsed since this gateway saw the failure.
 struct MailRetryTimes: Sendable {
     /// No pause is longer than the life of a mail.
-    private static let longestMicroseconds: Int64 = Int64(MailLimits.lifetime)
+    private static let longestMicroseconds: Int64 = .init(MailLimits.lifetime)
 
     /// What scheduling needs of an owed mail. It has no texts, so reading all rows is cheap.
     struct Row: Sendable {

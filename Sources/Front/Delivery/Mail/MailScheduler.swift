@@ -66,8 +66,8 @@ package struct MailScheduler: Sendable {
     private var waits: [MailWait] = []
     private var lastReport: Instant?
     private var lease: Lease
-    private(set) var dueMail: DueMail = DueMail()
-    private var unclaimed: UnclaimedNotices = UnclaimedNotices()
+    private(set) var dueMail: DueMail = .init()
+    private var unclaimed: UnclaimedNotices = .init()
 
     /// For the leader, in this turn: first the reports, then the requests.
     package var reports: [MailReport] = []
@@ -170,7 +170,7 @@ package struct MailScheduler: Sendable {
     }
 
     private mutating func deliver(_ book: MailBook, now: Instant, wall: Timestamp) {
-        let moment: Moment = Moment(now: now, wall: wall)
+        let moment = Moment(now: now, wall: wall)
         let busy: Set<UInt64> = Set(inFlight.map(\.mail.id) + outcomes.compactMap(\.mail))
         dueMail.update(book, busy: busy, at: moment)
         let due: [OwedMail] = dueMail.first

@@ -29,7 +29,7 @@ package struct MailText: Equatable, Sendable {
                 (name.isEmpty ? "Hello,\n\n" : "Hello \(name),\n\n")
                 + "you are registered as a client now, and can log in with this e-mail address.\n"
         case .incidents(let notice):
-            let text: NoticeText = NoticeText(notice, context, console: console)
+            let text = NoticeText(notice, context, console: console)
             recipientName = ""
             tag = "daybook-incident"
             subject = MailText.oneLine(text.subject)

@@ -51,7 +51,7 @@ package struct OAuthClient: Sendable {
     /// The token in a response.
     package static func token(status: Int, body: [UInt8]) throws(MailFailure) -> Token {
         let bytes: Span<UInt8> = body.span
-        var document: JSONDocument = JSONDocument()
+        var document = JSONDocument()
         do { try document.parse(bytes) } catch { throw failure("HTTP \(status) without JSON") }
         guard document.kind(document.root) == .object else {
             throw failure("HTTP \(status) without a token")

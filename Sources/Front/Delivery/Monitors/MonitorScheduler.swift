@@ -24,7 +24,7 @@ package struct MonitorScheduler: Sendable {
 
     private let gateway: Identifier
     private var lease: Lease?
-    private var outages: OutageWatch = OutageWatch()
+    private var outages: OutageWatch = .init()
     package internal(set) var engine: MonitorEngine?
     private var exchanges: [MonitorEngine.Channel: ExchangeID] = [:]
     private var lastNumber: UInt32 = 0
@@ -81,7 +81,7 @@ package struct MonitorScheduler: Sendable {
     private mutating func takeOutput(maySend: Bool) {
         for question in engine?.questions ?? [] {
             lastNumber &+= 1
-            let exchange: ExchangeID = ExchangeID(
+            let exchange = ExchangeID(
                 UInt64(lastNumber) << 32 | UInt64(Self.exchangeMark))
             exchanges[question.channel] = exchange
             questions.append(

@@ -1,6 +1,7 @@
 import Bytes
 import JSON
 import Records
+import Times
 
 /// What a row says, for receivers that want it in parts.
 struct EventFacts {

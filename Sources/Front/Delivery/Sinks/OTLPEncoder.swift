@@ -123,10 +123,10 @@ enum OTLPEncoder {
 
     private static func rejection(inProtobuf body: [UInt8]) -> (count: UInt64, message: String) {
         var (count, message): (UInt64, String) = (0, "")
-        var reader: ProtobufReader = ProtobufReader(body[...], mayBeCut: true)
+        var reader = ProtobufReader(body[...], mayBeCut: true)
         while let field = reader.next() {
             guard field.number == 1, case .bytes(let part) = field.value else { continue }
-            var inner: ProtobufReader = ProtobufReader(part, mayBeCut: true)
+            var inner = ProtobufReader(part, mayBeCut: true)
             while let field = inner.next() {
                 switch (field.number, field.value) {
                 case (1, .integer(let number)): count = number
@@ -140,7 +140,7 @@ enum OTLPEncoder {
 
     /// Some receivers respond in JSON whatever they were sent. nil if the body is no JSON object.
     private static func rejection(inJSON body: [UInt8]) -> (count: UInt64, message: String)? {
-        var document: JSONDocument = JSONDocument()
+        var document = JSONDocument()
         let bytes: Span<UInt8> = body.span
         guard (try? document.parse(bytes)) != nil, document.kind(document.root) == .object else {
             return nil
@@ -205,7 +205,7 @@ struct ProtobufWriter {
     }
 
     mutating func append(attribute name: String, double number: Double) {
-        var value: ProtobufWriter = ProtobufWriter()
+        var value = ProtobufWriter()
         value.append(4, fixed: number.bitPattern)
         append(attribute: name, value, 6)
     }

@@ -80,9 +80,9 @@ struct SinkCursor: Sendable {
             end = bytes.lineFeed(from: end, end: bytes.count) + 1
             count += 1
         }
-        let first: Sequence = Sequence(RowSequence(bytes.extracting(offset..<firstEnd)).value)
-        let last: Sequence = Sequence(RowSequence(bytes.extracting(start..<end - 1)).value)
-        let batch: Batch = Batch(sequences: first..<last.advanced(by: 1), count: count, end: end)
+        let first = Sequence(RowSequence(bytes.extracting(offset..<firstEnd)).value)
+        let last = Sequence(RowSequence(bytes.extracting(start..<end - 1)).value)
+        let batch = Batch(sequences: first..<last.advanced(by: 1), count: count, end: end)
         return (batch, Array(rows[offset..<end]))
     }
 

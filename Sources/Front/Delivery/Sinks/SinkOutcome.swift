@@ -55,7 +55,7 @@ package enum SinkOutcome: Equatable, Sendable {
         else { return self }
         let start: Timestamp = head.value("date").flatMap(HTTPDate.timestamp) ?? time
         guard start != .absent, start < end else { return self }
-        let microseconds: UInt64 = UInt64(end.microseconds - start.microseconds)
+        let microseconds = UInt64(end.microseconds - start.microseconds)
         return .later(reason, seconds: (microseconds + 999_999) / 1_000_000)
     }
 

@@ -60,7 +60,7 @@ package struct SinkScheduler: Sendable {
 
         /// What to ask a node. `filter` has the conditions of the row.
         package func slice(filter: EventFilter) -> SliceRequest {
-            var slice: SliceRequest = SliceRequest(
+            var slice = SliceRequest(
                 from: from, until: until, form: .rows, byteLimit: SinkScheduler.readBytes,
                 filter: filter)
             slice.filter.resources = resources
@@ -84,7 +84,7 @@ package struct SinkScheduler: Sendable {
     private var isClosed: Bool = false
     private var states: [SubscriptionID: SinkState] = [:]
     private var lastNumber: UInt64 = 0
-    private var lastLook: Moment = Moment(now: .zero, wall: Timestamp(microseconds: 0))
+    private var lastLook: Moment = .init(now: .zero, wall: Timestamp(microseconds: 0))
     /// Of the directory at the last look.
     private var version: UInt64 = 0
     private var isDue: Bool = true
@@ -169,7 +169,7 @@ package struct SinkScheduler: Sendable {
         }
         guard state.lease.isMine else { return }
         for news in state.news(sink, rules: rules, now: now) {
-            let report: SinkReport = SinkReport(
+            let report = SinkReport(
                 sink: row.id, reader: gateway, round: sink.round,
                 createdAt: rules >= .v4 ? row.createdAt : nil, news)
             reports.append(.sink(report))
@@ -192,7 +192,7 @@ package struct SinkScheduler: Sendable {
                     deadline = idleReadAt
                     return
                 }
-                let others: UInt64 = UInt64(max(heldCount - 1, 0))
+                let others = UInt64(max(heldCount - 1, 0))
                 idleReadAt = now.advanced(byNanoseconds: others * Self.idleReadNanoseconds)
             }
             beginRead(&state, row, sink)
@@ -217,7 +217,7 @@ package struct SinkScheduler: Sendable {
     {
         lastNumber += 1
         // The low half of others' names is the place of a connection.
-        let exchange: ExchangeID = ExchangeID(lastNumber << 32 | UInt64(UInt32.max))
+        let exchange = ExchangeID(lastNumber << 32 | UInt64(UInt32.max))
         state.cursor.beginRead(exchange, erasedThrough: erasedThrough)
         let cursor: SinkCursor = state.cursor
         let isResend: Bool = cursor.resend != nil
@@ -251,7 +251,7 @@ package struct SinkScheduler: Sendable {
     package mutating func take(_ slice: Slice?, of exchange: ExchangeID, now: Instant) {
         guard let id = endRead(exchange), let slice else { return }
         guard slice.head.outcome == .found else {
-            let reason: String = String(decoding: slice.rows, as: UTF8.self)
+            let reason = String(decoding: slice.rows, as: UTF8.self)
             let moment: Moment = self.moment(now)
             states[id]?.fail("what is stored there is damaged: \(reason)", seconds: nil, at: moment)
             return
@@ -292,7 +292,7 @@ package struct SinkScheduler: Sendable {
 
     /// `now` with its time of day, counted from the last look.
     private func moment(_ now: Instant) -> Moment {
-        let elapsed: Int = Int(now.nanoseconds(since: lastLook.now) / 1_000)
+        let elapsed = Int(now.nanoseconds(since: lastLook.now) / 1_000)
         return Moment(now: now, wall: lastLook.wall.advanced(byMicroseconds: elapsed))
     }
 }

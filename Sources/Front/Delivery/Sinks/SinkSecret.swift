@@ -84,7 +84,7 @@ package struct SinkSecret: Equatable, Sendable {
 
     private static func validate(_ header: String, of kind: Sink.Kind) throws(Defect) {
         let name: String = name(of: header)
-        let malformed: Defect = Defect(description: "headers are lines such as Name: value")
+        let malformed = Defect(description: "headers are lines such as Name: value")
         guard !name.isEmpty, name.utf8.count < header.utf8.count else { throw malformed }
         // Files that earlier releases took stay valid.
         guard kind != .otlp else { return }

@@ -182,7 +182,7 @@ struct SinkState: Sendable {
         guard cursor.next > start else { return }
         // A wider range may have no selected event here, but a refused event was one.
         let isGone: Bool = range.cause == .refused
-        let missing: SkippedRange = SkippedRange(
+        let missing = SkippedRange(
             start..<cursor.next, cause: .refused,
             reason: "it was compacted, erased or expired, or the sink no longer selects it")
         log(.resend(start..<cursor.next, missing: isGone ? missing : nil))
@@ -206,13 +206,13 @@ struct SinkState: Sendable {
         case .later where PlantedBug.failureCountsAsDelivered.isPlanted: cursor.pass(batch)
         case .takenInPart(let reason, let rejected, _):
             if rejected < batch.count { succeed(at: moment) }
-            let range: SkippedRange = SkippedRange(
+            let range = SkippedRange(
                 batch.sequences, count: min(rejected, UInt64(batch.count)),
                 cause: batch.count == 1 ? .refused : .rejected, reason: reason)
             skip(range, batch, at: moment)
         case .refused(let reason, _)
         where batch.count == 1 || PlantedBug.refusalSkipsBatch.isPlanted:
-            let range: SkippedRange = SkippedRange(batch.sequences, cause: .refused, reason: reason)
+            let range = SkippedRange(batch.sequences, cause: .refused, reason: reason)
             skip(range, batch, at: moment)
         case .refused(_, let event):
             // Those before it first, which may come twice; then it is the first one, and stands alone.
@@ -256,7 +256,7 @@ struct SinkState: Sendable {
         guard givesUp, missing.sequences.upperBound < end else {
             return log(.resend(start..<missing.sequences.upperBound, missing: missing))
         }
-        let rest: SkippedRange = SkippedRange(
+        let rest = SkippedRange(
             missing.sequences.lowerBound..<end, count: resend.count, cause: resend.cause,
             reason: missing.reason)
         log(.resend(start..<end, missing: rest))

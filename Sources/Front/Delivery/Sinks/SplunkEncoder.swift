@@ -48,7 +48,7 @@ enum SplunkEncoder {
     }
 
     static func outcome(_ head: HTTPResponseHead, _ body: [UInt8]) -> SinkOutcome {
-        var document: JSONDocument = JSONDocument()
+        var document = JSONDocument()
         let isJSON: Bool = (try? document.parse(body.span)) != nil
         func number(_ name: StaticString) -> Int64? {
             guard isJSON, document.kind(document.root) == .object else { return nil }

@@ -73,7 +73,7 @@ enum SyslogEncoder {
     }
 
     private static func members(of row: Span<UInt8>) -> [Member]? {
-        var document: JSONDocument = JSONDocument()
+        var document = JSONDocument()
         guard (try? document.parse(row)) != nil, document.kind(document.root) == .object else {
             return nil
         }

@@ -1,6 +1,6 @@
 extension Router {
     /// The routes of all features. Lists of services and permissions follow this order.
-    package static let standard: Router = Router([
+    package static let standard: Router = .init([
         EventRoutes.all, SearchRoutes.all, ReplayRoutes.all, ReportRoutes.all, ExportRoutes.all,
         ErasureRoutes.all, TokenRoutes.all, SessionRoutes.all, UserRoutes.all,
         ApplicationRoutes.all, RoleRoutes.all, DeploymentRoutes.all, AlertRoutes.all,

@@ -47,7 +47,7 @@ package enum CommandOutcomeResponse {
                 409, "held", "It is under a legal hold, which has to be removed first.",
                 or: uniqueIDError(.notAllowed, "it is under a legal hold"))
         case .heldForCase(let name):
-            let text: String = String(decoding: name, as: UTF8.self)
+            let text = String(decoding: name, as: UTF8.self)
             return fail(
                 409, "held", CaseHoldJSON.heldDetail(name),
                 or: uniqueIDError(.notAllowed, "it is under a legal hold for case \(text)"))

@@ -12,54 +12,54 @@ struct CountedLimit: Sendable {
     /// The end of a refusal's detail.
     var explanation: String { "the limit is \(limit) \(noun); \(remedy)" }
 
-    static let activeTokens: CountedLimit = CountedLimit(
+    static let activeTokens: CountedLimit = .init(
         noun: "active tokens", limit: DirectoryLimits.activeTokens,
         remedy: "revoke unused ones with `daybook token delete ID`")
-    static let revokedTokens: CountedLimit = CountedLimit(
+    static let revokedTokens: CountedLimit = .init(
         noun: "revoked tokens", limit: DirectoryLimits.revokedTokens,
         remedy:
             "replace tokens less often; only `daybook restore` without --keep-tokens clears them"
     )
     /// The limit of a leader that runs an earlier release.
-    static let allTokens: CountedLimit = CountedLimit(
+    static let allTokens: CountedLimit = .init(
         noun: "tokens", limit: DirectoryLimits.activeTokens,
         remedy: "upgrade the nodes, because earlier releases count revoked tokens too")
-    static let users: CountedLimit = CountedLimit(
+    static let users: CountedLimit = .init(
         noun: "users", limit: DirectoryLimits.users,
         remedy: "delete unused ones with `daybook user delete EMAIL`")
-    static let sessions: CountedLimit = CountedLimit(
+    static let sessions: CountedLimit = .init(
         noun: "sessions", limit: DirectoryLimits.sessions,
         remedy: "wait until some expire, or end unused ones with the route sessions/delete")
-    static let applications: CountedLimit = CountedLimit(
+    static let applications: CountedLimit = .init(
         noun: "applications", limit: DirectoryLimits.applications,
         remedy: "delete unused ones with `daybook application delete SLUG`")
-    static let roles: CountedLimit = CountedLimit(
+    static let roles: CountedLimit = .init(
         noun: "roles", limit: DirectoryLimits.roles,
         remedy: "delete unused ones with `daybook role delete APP/ROLE`")
-    static let subscriptions: CountedLimit = CountedLimit(
+    static let subscriptions: CountedLimit = .init(
         noun: "subscriptions", limit: DirectoryLimits.subscriptions,
         remedy: "delete unused ones with DELETE /v1/subscriptions/NAME (sinks count too)")
-    static let sinks: CountedLimit = CountedLimit(
+    static let sinks: CountedLimit = .init(
         noun: "sinks", limit: DirectoryLimits.sinks,
         remedy: "delete unused ones with `daybook sink delete NAME`")
-    static let monitors: CountedLimit = CountedLimit(
+    static let monitors: CountedLimit = .init(
         noun: "monitors", limit: MonitorLimits.monitors,
         remedy: "delete unused ones with `daybook monitor delete NAME`; one monitor can cover "
             + "many scripts")
-    static let openIncidents: CountedLimit = CountedLimit(
+    static let openIncidents: CountedLimit = .init(
         noun: "open incidents", limit: MonitorLimits.openIncidents,
         remedy: "dismiss retired scripts with `daybook scripts dismiss NAME`, or narrow the "
             + "monitors, because further problems open no incident")
-    static let skippedRanges: CountedLimit = CountedLimit(
+    static let skippedRanges: CountedLimit = .init(
         noun: "skipped ranges of a sink", limit: SinkHistory.skippedLimit,
         remedy: "clear some with `daybook sink resend NAME` or `daybook sink dismiss NAME`")
-    static let holds: CountedLimit = CountedLimit(
+    static let holds: CountedLimit = .init(
         noun: "legal holds", limit: Retention.holdLimit,
         remedy: "remove those that have ended with `daybook hold delete UNIQUE_ID`")
-    static let caseHolds: CountedLimit = CountedLimit(
+    static let caseHolds: CountedLimit = .init(
         noun: "case holds", limit: CaseHold.limit,
         remedy: "release those that have ended with `daybook hold delete --case NAME`")
-    static let watchedRuns: CountedLimit = CountedLimit(
+    static let watchedRuns: CountedLimit = .init(
         noun: "watched runs", limit: MailLimits.watchedRuns,
         remedy: "post the missing stop_times, or shorten or narrow the `no stop_time` rules, "
             + "because further runs are not watched")

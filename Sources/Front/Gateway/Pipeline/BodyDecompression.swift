@@ -40,7 +40,7 @@ package final class BodyDecompression {
     }
 
     /// For a body that is not the gzip that it claims to be.
-    package static let malformed: Refusal = Refusal(
+    package static let malformed: Refusal = .init(
         .invalidEncodedParams, "The body is not whole gzip, as its Content-Encoding says it is.")
 
     /// Bytes of memory.

@@ -3,6 +3,7 @@ import Crypto
 package import HTTPWire
 import Ledger
 package import Records
+package import Times
 
 // Invariant: whatever the route, the earlier of two errors gives the response, in the order of
 // docs/reference/http-api.md.
@@ -11,16 +12,16 @@ package import Records
 package struct GatewayCore {
     package var state: GatewayState
     package var features: FeatureState
-    package var sessionUses: WaitingSessionUses = WaitingSessionUses()
-    package var readAudit: ReadAudit = ReadAudit()
-    package var console: Console = Console(files: [], settings: [:])
+    package var sessionUses: WaitingSessionUses = .init()
+    package var readAudit: ReadAudit = .init()
+    package var console: Console = .init(files: [], settings: [:])
     /// The id of the last request's token; nil without a valid one.
     package private(set) var credentialID: TokenID?
     /// Of the last request.
-    package private(set) var handling: RequestHandling = RequestHandling()
-    private var authenticator: Authenticator = Authenticator()
+    package private(set) var handling: RequestHandling = .init()
+    private var authenticator: Authenticator = .init()
     /// Lent to each request, so that its memory is reused.
-    private var parameters: ParameterSet = ParameterSet()
+    private var parameters: ParameterSet = .init()
     private var requestCount: UInt64 = 0
     private let requestPrefix: String
 
@@ -197,7 +198,7 @@ package struct GatewayCore {
             try StrictRequests.validateCompatible(
                 route, head, raw, parameters, parsedFrom: bytes, &handling)
         }
-        var query: NativeQuery = NativeQuery(emptyFor: route)
+        var query = NativeQuery(emptyFor: route)
         if isNative {
             do throws(Refusal) {
                 query = try NativeQuery(head.query, raw, of: route)
@@ -206,7 +207,7 @@ package struct GatewayCore {
                 if credential != .anonymous { throw error }
             }
         }
-        var request: Request = Request(
+        var request = Request(
             route: route, incoming: incoming, credential: credential,
             source: credentialID == nil || incoming.source.isExempt ? incoming.source : .local,
             query: query, hash: state.hash)

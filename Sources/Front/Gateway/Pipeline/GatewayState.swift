@@ -1,6 +1,7 @@
 import Crypto
 package import Ledger
 package import Records
+package import Times
 
 /// What a gateway knows: its settings, and what nodes have told it. Handlers only read it.
 package struct GatewayState {
@@ -13,7 +14,7 @@ package struct GatewayState {
     package let zones: TimeZones
     package let router: Router
     /// Reused for every digest on this loop.
-    let hash: SHA256 = SHA256()
+    let hash: SHA256 = .init()
 
     /// nil until a node has sent it.
     package var directory: Directory? {

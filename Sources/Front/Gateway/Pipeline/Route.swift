@@ -38,23 +38,23 @@ package final class Route: Sendable {
         let rawValue: UInt16
 
         /// The response comes in pieces, for as long as it takes.
-        static let streaming: Options = Options(rawValue: 1 << 0)
+        static let streaming: Options = .init(rawValue: 1 << 0)
         /// It removes something, or changes the cluster's nodes or rules.
-        static let destructive: Options = Options(rawValue: 1 << 1)
+        static let destructive: Options = .init(rawValue: 1 << 1)
         /// It needs no token where the gateway publishes the tree.
-        static let publishable: Options = Options(rawValue: 1 << 2)
+        static let publishable: Options = .init(rawValue: 1 << 2)
         /// The path parameter may contain slashes.
-        static let restOfPath: Options = Options(rawValue: 1 << 3)
+        static let restOfPath: Options = .init(rawValue: 1 << 3)
         /// It is served although no leader was heard.
-        static let servedWithoutLeader: Options = Options(rawValue: 1 << 4)
+        static let servedWithoutLeader: Options = .init(rawValue: 1 << 4)
         /// The same, but only with `stale=true`.
-        static let staleWithoutLeader: Options = Options(rawValue: 1 << 5)
+        static let staleWithoutLeader: Options = .init(rawValue: 1 << 5)
         /// Sessions need no permission: the handler shows them what is their own.
-        static let sessionsSeeOwn: Options = Options(rawValue: 1 << 6)
+        static let sessionsSeeOwn: Options = .init(rawValue: 1 << 6)
         /// With `anySession`: the permission can be granted, to act on other users.
-        static let grantable: Options = Options(rawValue: 1 << 7)
+        static let grantable: Options = .init(rawValue: 1 << 7)
         /// A 503 has the media type of a success.
-        static let unreadyLikeSuccess: Options = Options(rawValue: 1 << 8)
+        static let unreadyLikeSuccess: Options = .init(rawValue: 1 << 8)
     }
 
     package let surface: Surface

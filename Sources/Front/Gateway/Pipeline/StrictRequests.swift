@@ -54,7 +54,7 @@ enum StrictRequests {
     private static func reportUnknownParameters(
         _ route: Route, _ set: ParameterSet, _ bytes: Span<UInt8>, _ handling: inout RequestHandling
     ) throws(Refusal) {
-        var unknown: UnknownParameters = UnknownParameters()
+        var unknown = UnknownParameters()
         unknown.find(in: set, bytes, of: route)
         unknown.find(in: set.query, of: route)
         guard !unknown.isEmpty else { return }

@@ -98,7 +98,7 @@ struct UnknownParameters {
         }
         // `?dbk_app_…` is a token without its `token=`. Any that begins before the cut ends in here.
         let redacted: [UInt8] = TokenRedaction.redact(Array(name.prefix(4 * Self.nameBytes)))
-        let text: String = String(decoding: redacted, as: UTF8.self)
+        let text = String(decoding: redacted, as: UTF8.self)
         entries.append(
             Entry(
                 name: text.cut(toBytes: Self.nameBytes), isCut: redacted.count > Self.nameBytes,

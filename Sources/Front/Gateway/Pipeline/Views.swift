@@ -26,7 +26,7 @@ extension RequestedViews {
             faults.append(ParameterFault(name.text, .wrongType, "a string: none, summary or full"))
         case .text(let range):
             guard !range.isEmpty else { break }
-            let slug: String = String(decoding: set.text[range], as: UTF8.self)
+            let slug = String(decoding: set.text[range], as: UTF8.self)
             if let detail = ViewDetail(rawValue: slug) { return detail }
             faults.append(ParameterFault(name.text, .unrecognized, "none, summary or full"))
         }
@@ -62,7 +62,7 @@ package struct Views: Sendable, Equatable {
             let row = state.directory?.application(credential.application)
         else { return }
         JSONWriter.appendRaw(",\"application\":", to: &bytes)
-        var object: JSONObjectWriter = JSONObjectWriter(to: &bytes)
+        var object = JSONObjectWriter(to: &bytes)
         object.member("id", UInt64(row.number), to: &bytes)
         object.member("slug", row.slug, to: &bytes)
         object.member("name", row.name, to: &bytes)

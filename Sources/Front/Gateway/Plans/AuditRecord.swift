@@ -17,7 +17,7 @@ enum AuditRecord {
     /// A JSON object of texts, in this order.
     static func details(_ members: KeyValuePairs<String, String>) -> [UInt8] {
         var json: [UInt8] = []
-        var object: JSONObjectWriter = JSONObjectWriter(to: &json)
+        var object = JSONObjectWriter(to: &json)
         for (name, value) in members {
             object.name(name, to: &json)
             JSONWriter.append(value, to: &json)

@@ -7,7 +7,7 @@ package import Records
 /// Records who read events and what they asked for. The administrative event is in the log before the
 /// response begins.
 package struct ReadAudit {
-    private var recordedBackups: RecordedBackups = RecordedBackups()
+    private var recordedBackups: RecordedBackups = .init()
 
     /// Records a read, then continues with `plan`. `uniqueID` is that of the one event asked for, or
     /// empty. The record holds its mark, which says nothing once the event is erased.

@@ -15,7 +15,7 @@ struct FailureStreak {
         guard count >= Int(moment.plan.rule.failures),
             runs.contains(where: { moment.isNews(failure: $0) })
         else { return }
-        var cause: IncidentCause = IncidentCause(run: runs.first?.sequence)
+        var cause = IncidentCause(run: runs.first?.sequence)
         cause.count = UInt32(clamping: count)
         cause.usualMicroseconds = usual.usualMicroseconds()
         journal.open(key, cause, moment.time)

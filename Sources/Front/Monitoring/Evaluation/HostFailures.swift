@@ -42,7 +42,7 @@ struct HostFailures: Sendable {
             let key: IncidentKey = jobs[host].key(.failing, moment)
             var own: [TrackedRun] = jobs[host].runs.failures
             if isPooled, pool.isEmpty, run?.counted.hasSucceeded == true { own = [] }
-            let streak: FailureStreak = FailureStreak(
+            let streak = FailureStreak(
                 runs: own, count: max(own.count, isPooled ? pool.count : 0))
             if journal[key] != nil {
                 streak.review(key, after: run, isSettled: isSettled, moment, &journal)

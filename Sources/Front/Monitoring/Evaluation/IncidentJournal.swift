@@ -62,7 +62,7 @@ struct IncidentJournal: Sendable {
     // MARK: Transitions
 
     mutating func open(_ key: IncidentKey, _ cause: IncidentCause, _ time: EvaluationTime) {
-        var change: Change = Change(
+        var change = Change(
             monitor: key.monitor, transition: .open(key, cause), checked: time.logged)
         if entries.count < MonitorLimits.openIncidents {
             entries[key] = Entry(cause: cause, openedAt: time.now)
@@ -133,7 +133,7 @@ struct IncidentJournal: Sendable {
         transitions += checked.sorted { $0.key < $1.key }.map {
             .checked(monitor: $0.key, through: $0.value)
         }
-        let report: MonitorReport = MonitorReport(
+        let report = MonitorReport(
             revision: revision, position: count == queue.count ? position : fallback,
             transitions: transitions)
         flight = (report, count)

@@ -1,5 +1,6 @@
 import PeerWire
 import Records
+import Times
 
 /// What is usual for a job. Learning it reads all its runs, so it is learned again only after a
 /// sixteenth of them has changed, after some hours, and before it opens an incident.
@@ -51,7 +52,7 @@ struct JobBaseline: Sendable {
     {
         guard let found = Slowdown(runs, now: now) else { return nil }
         let slow: [CountedRun] = found.hosts.compactMap { runs[$0].last(where: found.isSlow) }
-        var cause: IncidentCause = IncidentCause(run: slow.max { $0.precedes($1) }?.sequence)
+        var cause = IncidentCause(run: slow.max { $0.precedes($1) }?.sequence)
         (cause.usualMicroseconds, cause.recentMicroseconds) = (found.usual, found.recent)
         return cause
     }

@@ -34,13 +34,13 @@ struct LiveMonitors: Sendable {
 
     /// Memory of all monitors. Beyond it the largest is stopped.
     static let byteLimit: Int = 256 << 20
-    static let memoryFault: MonitorFault = MonitorFault(
+    static let memoryFault: MonitorFault = .init(
         "all monitors together have more than 256 MiB of runs, and this one has most")
     /// Runs that are applied between two measurements of the memory.
     private static let runsPerMeasurement: Int = 100_000
 
     private(set) var states: [UInt64: MonitorState] = [:]
-    private var index: FilterIndex = FilterIndex()
+    private var index: FilterIndex = .init()
     /// By `TrackedRun.id`. A run's stop has to end its watch even if the monitor does not select it.
     private var watches: [UInt64: [Watch]] = [:]
     private var event: Event?
@@ -177,11 +177,11 @@ struct LiveMonitors: Sendable {
         _ event: inout Event, _ item: SliceRecords.Item, in bytes: Span<UInt8>, _ plan: MonitorPlan
     ) -> SelectedRun {
         let record: RecordView = item.record
-        let key: ScriptKey = ScriptKey(record, in: bytes)
+        let key = ScriptKey(record, in: bytes)
         let script: UInt64 = event.scriptMark ?? key.mark()
         let host: UInt64 = event.hostMark ?? key.mark(host: bytes.copy(record.hostName))
         (event.scriptMark, event.hostMark) = (script, host)
-        var run: TrackedRun = TrackedRun(
+        var run = TrackedRun(
             counted: plan.run(of: item, in: bytes),
             id: event.id, script: script, host: host, recordedAt: item.recordedAt)
         if record.suppressesAlerts { run.suppressedAt = item.recordedAt }

@@ -106,8 +106,8 @@ struct LoadQueue: Sendable {
     /// Selects at least the runs of all plans.
     private static func union(_ plans: [MonitorPlan]) -> QueryExpression {
         let bytes: Int = plans.reduce(0) { $0 + $1.rule.query.utf8.count }
-        guard bytes <= EventQuery.byteLimit, plans.allSatisfy({ !$0.query.terms.isEmpty }),
-            plans.reduce(0, { $0 + $1.query.terms.count }) <= EventQuery.termLimit / 4
+        guard bytes <= QueryLimits.bytes, plans.allSatisfy({ !$0.query.terms.isEmpty }),
+            plans.reduce(0, { $0 + $1.query.terms.count }) <= QueryLimits.terms / 4
         else { return .all([]) }
         return .any(plans.map(\.query))
     }

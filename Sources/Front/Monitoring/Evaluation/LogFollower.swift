@@ -66,9 +66,9 @@ struct LogFollower: Sendable {
         guard askedAt == nil, batch == nil, pollAt <= moment.now else { return nil }
         askedAt = moment.wall
         pollAt = moment.now.advanced(byNanoseconds: Self.pollNanoseconds)
-        var filter: EventFilter = EventFilter()
+        var filter = EventFilter()
         (filter.resources, filter.recordedSince) = (.all, soughtTime)
-        var request: SliceRequest = SliceRequest(
+        var request = SliceRequest(
             from: cursor, until: nil, form: .records, byteLimit: Self.sliceBytes, filter: filter)
         if soughtTime != nil { request.matchLimit = 1 }
         return request

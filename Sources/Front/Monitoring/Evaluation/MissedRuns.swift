@@ -1,4 +1,5 @@
 import Records
+import Times
 
 /// The due times that follow a job's last run, counted as far as the clock has come.
 struct MissedRuns: Sendable {
@@ -47,7 +48,7 @@ struct MissedRuns: Sendable {
         let learned: Int? = pattern.map { $0.graceSeconds * MonitorPeriod.second }
         let grace: Int = plan.graceMicroseconds ?? learned ?? MonitorPeriod.defaultGrace
         if let due = run.nextDue, due > run.start {
-            let period: Int = Int(clamping: due.microseconds &- run.start.microseconds)
+            let period = Int(clamping: due.microseconds &- run.start.microseconds)
             self.init(first: due, .every(microseconds: period), grace: grace)
         } else if let pattern, let due = pattern.nextDue(afterRunAt: run.start) {
             // A history that was imported without alerts may just end there.

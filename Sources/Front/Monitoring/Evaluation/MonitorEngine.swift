@@ -31,11 +31,11 @@ package struct MonitorEngine: Sendable {
     private var changedAt: [UInt64: Timestamp] = [:]
     private var hasRules: Bool = false
     private var follower: LogFollower
-    var loads: LoadQueue = LoadQueue()
-    private var live: LiveMonitors = LiveMonitors()
+    var loads: LoadQueue = .init()
+    private var live: LiveMonitors = .init()
     private var journal: IncidentJournal
-    private var reminders: IncidentReminders = IncidentReminders()
-    private var faults: MonitorFaults = MonitorFaults()
+    private var reminders: IncidentReminders = .init()
+    private var faults: MonitorFaults = .init()
     private var reloads: ReloadSchedule
     /// A command may have changed what is dismissed.
     private var mustJudgeAll: Bool = false
@@ -162,7 +162,7 @@ package struct MonitorEngine: Sendable {
 
     private mutating func request(_ row: MonitorRow, from: Sequence?) {
         do throws(MonitorFault) {
-            let plan: MonitorPlan = try MonitorPlan(row.definition.rule, environment)
+            let plan = try MonitorPlan(row.definition.rule, environment)
             loads.add(
                 LoadQueue.Request(
                     id: row.id, plan: plan, changedAt: row.changedAt, from: from,
@@ -209,7 +209,7 @@ package struct MonitorEngine: Sendable {
             return true
         }
         // The log's time stands ahead after a leader's clock has jumped.
-        let time: EvaluationTime = EvaluationTime(
+        let time = EvaluationTime(
             now: min(item.recordedAt, moment.wall), wall: moment.wall, logged: item.recordedAt,
             resumedAt: resumedAt)
         return live.apply(item, in: bytes.span, time, environment, book, &journal, work: &work)

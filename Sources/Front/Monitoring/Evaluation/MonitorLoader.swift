@@ -56,7 +56,7 @@ struct MonitorLoader: Sendable {
     private(set) var before: Sequence?
     private var step: Step = .runs
     private var reader: HistoryReader
-    private var loaded: LoadedRuns = LoadedRuns()
+    private var loaded: LoadedRuns = .init()
     /// Runs whose records are left to read, in descending order.
     private var unread: [Sequence] = []
     /// Runs whose records have been asked for.
@@ -93,7 +93,7 @@ struct MonitorLoader: Sendable {
     }
 
     func question(reach: EventReach) -> SliceRequest {
-        var filter: EventFilter = EventFilter()
+        var filter = EventFilter()
         filter.reach = reach
         switch step {
         case .runs:
@@ -105,14 +105,14 @@ struct MonitorLoader: Sendable {
             return reader.question(filter)
         case .records:
             let named: [Sequence] = unread.suffix(SliceRequest.nameLimit).reversed()
-            var request: SliceRequest = SliceRequest(
+            var request = SliceRequest(
                 from: named.first ?? .zero, until: named.last?.advanced(by: 1), form: .records,
                 byteLimit: Self.sliceBytes, filter: filter)
             request.named = named
             return request
         case .stops:
             filter.uniqueID = revised.last?.uniqueID
-            var request: SliceRequest = SliceRequest(
+            var request = SliceRequest(
                 from: .zero, until: revised.last?.until, form: .records, byteLimit: Self.sliceBytes,
                 filter: filter)
             (request.isFalling, request.matchLimit) = (true, 64)

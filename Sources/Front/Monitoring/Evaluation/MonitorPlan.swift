@@ -1,5 +1,7 @@
 import PeerWire
+import Queries
 package import Records
+package import Times
 
 /// What monitors need to know of the cluster and the machine, apart from their rules.
 package struct MonitorEnvironment: Sendable {
@@ -55,10 +57,10 @@ package final class MonitorPlan: Sendable {
     package init(_ rule: MonitorRule, _ environment: MonitorEnvironment) throws(MonitorFault) {
         let application: ApplicationRow? = environment.application(rule.application)
         let conventions: TimeConventions = application?.times ?? TimeConventions()
-        let times: TimeReading = TimeReading(conventions, zones: environment.zones)
+        let times = TimeReading(conventions, zones: environment.zones)
         let query: QueryExpression = try Self.parse(rule.query, as: "query", times)
         let failed: QueryExpression = try Self.parse(rule.failedQuery, as: "failed_query", times)
-        var filter: EventFilter = EventFilter()
+        var filter = EventFilter()
         filter.reach = EventReach(
             auditEvents: rule.reach, administration: rule.reach, of: application)
         filter.require(query)
@@ -126,8 +128,8 @@ package final class MonitorPlan: Sendable {
 
     /// Whether a node takes both queries in one filter.
     var mayJoinQueries: Bool {
-        rule.query.utf8.count + rule.failedQuery.utf8.count <= EventQuery.byteLimit
-            && query.terms.count + (failedQuery?.terms.count ?? 0) <= EventQuery.termLimit
+        rule.query.utf8.count + rule.failedQuery.utf8.count <= QueryLimits.bytes
+            && query.terms.count + (failedQuery?.terms.count ?? 0) <= QueryLimits.terms
     }
 
     // MARK: Matching
@@ -160,7 +162,7 @@ package final class MonitorPlan: Sendable {
         query.result { Self.result(of: $0, key, host) } ?? true
     }
 
-    private static let nobody: ScriptKey = ScriptKey(application: [], fileName: [], scriptName: [])
+    private static let nobody: ScriptKey = .init(application: [], fileName: [], scriptName: [])
 
     /// nil if the term tests more than these names.
     private static func result(of term: QueryTerm, _ key: ScriptKey, _ host: [UInt8]) -> Bool? {

@@ -39,7 +39,7 @@ package struct MonitorRehearsal: Sendable {
     private struct Part: Sendable {
         let hosts: [Host]
         var state: MonitorState
-        var journal: IncidentJournal = IncidentJournal(MonitorBook())
+        var journal: IncidentJournal = .init(MonitorBook())
         /// Last first.
         var steps: [Step]
         /// Until when its runs are known.
@@ -57,7 +57,7 @@ package struct MonitorRehearsal: Sendable {
     private let environment: MonitorEnvironment
     private let now: Timestamp
     private let start: Timestamp
-    private let book: MonitorBook = MonitorBook()
+    private let book: MonitorBook = .init()
     private var loader: MonitorLoader?
     private var end: Sequence = .zero
     /// The histories of the parts that are left, last first.
@@ -143,7 +143,7 @@ package struct MonitorRehearsal: Sendable {
 
     private mutating func nextPart(work: inout Int) -> Part? {
         guard let histories = parts.popLast() else { return nil }
-        var state: MonitorState = MonitorState(id: 1, plan, changedAt: start, next: .zero)
+        var state = MonitorState(id: 1, plan, changedAt: start, next: .zero)
         state.isNew = true
         var (hosts, steps): ([Host], [Step]) = ([], [])
         // With too many runs it ends early. Leaving some out instead would look like misses.
@@ -156,7 +156,7 @@ package struct MonitorRehearsal: Sendable {
             byMicroseconds: Int(share * Double(Self.days * MonitorPeriod.day)))
         if end < now { isComplete = false }
         for history in histories {
-            var earlier: ScriptHistory = ScriptHistory(key: history.key, hosts: [])
+            var earlier = ScriptHistory(key: history.key, hosts: [])
             let countBefore: Int = runCount
             for host in history.hosts {
                 let old: [CountedRun] = Array(host.runs.prefix { $0.startedAt < start })
@@ -202,7 +202,7 @@ package struct MonitorRehearsal: Sendable {
                 part.steps.last.map { Timestamp(microseconds: $0.time) } ?? part.end
             let wake: Timestamp = max(part.state.wakeAt, start)
             let clock: Timestamp = min(wake, next)
-            let time: EvaluationTime = EvaluationTime(now: clock, wall: clock, logged: clock)
+            let time = EvaluationTime(now: clock, wall: clock, logged: clock)
             if wake <= next {
                 var unlimited: Int = .max
                 _ = part.state.judge(
@@ -229,7 +229,7 @@ package struct MonitorRehearsal: Sendable {
         if !step.isStop, counted.duration != CountedRun.running {
             (counted.duration, counted.isFailed) = (CountedRun.running, false)
         }
-        let run: TrackedRun = TrackedRun(
+        let run = TrackedRun(
             counted: counted, id: counted.sequence.value &+ 1, script: host.script, host: host.mark,
             recordedAt: Timestamp(microseconds: step.time),
             nextDue: Int(step.run) == host.history.runs.count - 1 ? host.history.nextDue : nil)
@@ -243,7 +243,7 @@ package struct MonitorRehearsal: Sendable {
         // A part does not know whether other scripts were running before its own first run.
         guard isWhole || key.subject != 0 || hosts.isEmpty else { return }
         incidentCounts[key.problem, default: 0] += 1
-        let example: Example = Example(
+        let example = Example(
             problem: key.problem, time: time,
             scriptName: isWhole ? nil : hosts.first?.key.scriptName,
             hostName: isWhole ? nil : hosts.first { $0.mark == key.subject }?.history.hostName)

@@ -1,6 +1,7 @@
 import Ledger
 import PeerWire
 import Records
+import Times
 
 // Invariant: an event that was recorded until `quietThrough` is stored and causes nothing, because it
 // is older than the rule or its transitions have been made.
@@ -80,7 +81,7 @@ struct MonitorState: Sendable {
     ) -> Int {
         let offset: Int = offsets[subject] ?? jobs.count
         guard offset == jobs.count || jobs[offset].duties.isEmpty else { return offset }
-        let job: MonitoredJob = MonitoredJob(subject: subject, duties: duties, zone: zone(), plan)
+        let job = MonitoredJob(subject: subject, duties: duties, zone: zone(), plan)
         if offset == jobs.count { jobs.append(job) } else { jobs[offset] = job }
         offsets[subject] = offset
         wakeAt = .absent

@@ -1,6 +1,7 @@
 import Ledger
 import PeerWire
 import Records
+import Times
 
 // Invariants:
 // - judging twice at one moment changes nothing the second time
@@ -56,12 +57,12 @@ struct MonitoredJob: Sendable {
         let rawValue: UInt8
 
         /// Failures and durations.
-        static let results: Duties = Duties(rawValue: 1)
-        static let schedule: Duties = Duties(rawValue: 2)
+        static let results: Duties = .init(rawValue: 1)
+        static let schedule: Duties = .init(rawValue: 2)
         /// Expects runs only while no script of its monitor does.
-        static let standIn: Duties = Duties(rawValue: 4)
+        static let standIn: Duties = .init(rawValue: 4)
         /// One host of a script, whose failures `HostFailures` judges.
-        static let host: Duties = Duties(rawValue: 8)
+        static let host: Duties = .init(rawValue: 8)
     }
 
     /// An event that is posted late is often followed by the next one: a stop, or a later run.
@@ -72,7 +73,7 @@ struct MonitoredJob: Sendable {
     /// Of its pattern; nil if it has none to learn.
     private let zone: ZoneRules?
     var runs: JobRuns
-    private var baseline: JobBaseline = JobBaseline()
+    private var baseline: JobBaseline = .init()
     private var missed: MissedRuns?
     private var isMissedOutdated: Bool = true
     /// When the run that started last was recorded.
@@ -87,7 +88,7 @@ struct MonitoredJob: Sendable {
         self.duties = duties
         self.zone = duties.contains(.schedule) && plan.rule.schedule == .observed ? zone : nil
         let learns: Bool = duties.contains(.results) && !plan.rule.checks.isEmpty
-        let history: JobHistory = JobHistory(tellsHostsApart: plan.rule.grouping != .whole)
+        let history = JobHistory(tellsHostsApart: plan.rule.grouping != .whole)
         runs = JobRuns(
             history: learns || self.zone != nil ? history : nil, failures: Int(plan.rule.failures))
     }
@@ -206,7 +207,7 @@ struct MonitoredJob: Sendable {
             duties.contains(.results) && moment.plan.rule.failures > 0
             && !moment.plan.judgesHostFailures
         let failures: [TrackedRun] = isCounted ? runs.failures : []
-        let streak: FailureStreak = FailureStreak(runs: failures, count: failures.count)
+        let streak = FailureStreak(runs: failures, count: failures.count)
         if journal[key] != nil {
             streak.review(key, after: run, isSettled: isSettled, moment, &journal)
         } else {
@@ -221,7 +222,7 @@ struct MonitoredJob: Sendable {
         let newest: TrackedRun? = lastScheduledRun
         if isMissedOutdated { (missed, isMissedOutdated) = (expectation(newest, moment), false) }
         let isDismissed: Bool = newest.map { moment.isDismissed(.overdue, $0) } ?? false
-        let misses: Int = Int(moment.plan.rule.misses)
+        let misses = Int(moment.plan.rule.misses)
         if let incident = journal[key] {
             let now: Timestamp = closingTime(incident, moment)
             var counted: MissedRuns? = missed
@@ -250,7 +251,7 @@ struct MonitoredJob: Sendable {
         let retiredAt: Timestamp = deadline.advanced(byMicroseconds: MonitorPeriod.retirement)
         guard moment.plan.hasExplicitSchedule || moment.now <= retiredAt
         else { return }
-        var cause: IncidentCause = IncidentCause(run: newest?.sequence)
+        var cause = IncidentCause(run: newest?.sequence)
         (cause.dueAt, cause.count) = (missed.first, UInt32(missed.count))
         cause.usualMicroseconds = runs.usualMicroseconds()
         journal.open(key, cause, moment.time)
@@ -319,7 +320,7 @@ struct MonitoredJob: Sendable {
                 wake(at: opensAt)
                 continue
             }
-            var cause: IncidentCause = IncidentCause(run: open.sequence)
+            var cause = IncidentCause(run: open.sequence)
             (cause.usualMicroseconds, cause.limitMicroseconds) = (runs.usualMicroseconds(), limit)
             journal.open(key, cause, moment.time)
             return wake(at: moment.now.advanced(byMicroseconds: MonitorPeriod.hour))
@@ -394,7 +395,7 @@ struct MonitoredJob: Sendable {
         if isTooLong, moment.isReportable(last),
             isFirstLook || isNews && run?.sequence == last.sequence
         {
-            var cause: IncidentCause = IncidentCause(run: last.sequence)
+            var cause = IncidentCause(run: last.sequence)
             cause.usualMicroseconds = runs.usualMicroseconds(without: last.sequence)
             cause.limitMicroseconds = limit
             journal.open(key, cause, moment.time)

@@ -35,7 +35,7 @@ package struct HistoryReader: Sendable {
     private let window: HistoryWindow
     private var step: Step = .runs
     private var passCount: Int = 1
-    private var selection: RunSelection = RunSelection()
+    private var selection: RunSelection = .init()
     /// The sequences that the current pass has yet to read.
     private var from: Sequence = .zero
     private var until: Sequence?
@@ -43,7 +43,7 @@ package struct HistoryReader: Sendable {
     private var series: SeriesCollection
     /// The last run of each series, and whether it mentions `next_due`.
     private var lastRuns: [Sequence: Bool] = [:]
-    private var lookup: RunLookup = RunLookup([])
+    private var lookup: RunLookup = .init([])
     /// Why it is over without a result.
     package private(set) var failure: String?
     /// False if a limit or `stop` has cut the histories.
@@ -88,7 +88,7 @@ package struct HistoryReader: Sendable {
         wanted.resources = .auditEvents
         wanted.since = max(wanted.since ?? .absent, plausible.lowerBound)
         wanted.untilTime = min(wanted.untilTime ?? latest, latest, plausible.upperBound)
-        var request: SliceRequest = SliceRequest(
+        var request = SliceRequest(
             from: from, until: until, form: .runs, byteLimit: Self.sliceBytes, filter: wanted)
         request.isFalling = true
         request.runs = selection
@@ -173,7 +173,7 @@ package struct HistoryReader: Sendable {
                 one.runs.isEmpty
                 ? Double(2 * window.microseconds)
                 : 2 * known * Double(missing) / Double(one.runs.count)
-            let distance: Int = Int(min(max(estimate, 0), 1e18))
+            let distance = Int(min(max(estimate, 0), 1e18))
             since = min(since, one.lastEarlierStart.advanced(byMicroseconds: -distance))
         }
         return since < one.since && plausible.lowerBound < one.since ? since..<one.since : nil

@@ -26,9 +26,9 @@ package struct RunLookup: Sendable {
 
     package func question(reach: EventReach) -> SliceRequest {
         let named: [Sequence] = Array(rest.prefix(SliceRequest.nameLimit))
-        var filter: EventFilter = EventFilter()
+        var filter = EventFilter()
         filter.reach = reach
-        var request: SliceRequest = SliceRequest(
+        var request = SliceRequest(
             from: named.first ?? .zero, until: named.last?.advanced(by: 1) ?? .zero, form: .records,
             byteLimit: Self.sliceBytes, filter: filter)
         request.named = named
@@ -48,7 +48,7 @@ package struct RunLookup: Sendable {
                 failure = "A node sent malformed records."
                 return
             }
-            let record: RunRecord = RunRecord(view, in: rows.span, sequence: place.sequence)
+            let record = RunRecord(view, in: rows.span, sequence: place.sequence)
             records[place.sequence] = record
             heldBytes += record.heldBytes
             offset = view.range.upperBound

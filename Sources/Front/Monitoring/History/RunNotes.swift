@@ -26,7 +26,7 @@ struct RunNotes {
     private let notes: [Int]
 
     init(_ bytes: [UInt8]) {
-        var document: JSONDocument = JSONDocument()
+        var document = JSONDocument()
         var notes: [Int] = []
         if (try? document.parse(bytes.span)) != nil, document.kind(document.root) == .array {
             var next: Int? = document.firstChild(of: document.root)

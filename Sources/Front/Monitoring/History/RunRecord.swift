@@ -18,8 +18,8 @@ package struct RunRecord: Equatable, Sendable {
     package let notesExcerpt: String
 
     package init(_ record: RecordView, in bytes: Span<UInt8>, sequence: Sequence) {
-        let decision: OutcomeDecision = OutcomeDecision(of: record, in: bytes)
-        let notes: RunNotes = RunNotes(bytes.copy(record.notes ?? 0..<0))
+        let decision = OutcomeDecision(of: record, in: bytes)
+        let notes = RunNotes(bytes.copy(record.notes ?? 0..<0))
         key = ScriptKey(record, in: bytes)
         hostName = bytes.copy(record.hostName)
         uniqueID = bytes.copy(record.uniqueID)

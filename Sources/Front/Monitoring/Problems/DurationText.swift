@@ -2,7 +2,7 @@
 package enum DurationText {
     /// "250 ms", "4.5 s", "45 s", "3 min 20 s", "2 h 5 min", "3 d 4 h". What is left out is cut off.
     package static func text(microseconds: UInt64) -> String {
-        let seconds: Int = Int(microseconds / 1_000_000)
+        let seconds = Int(microseconds / 1_000_000)
         let tenths: UInt64 = microseconds / 100_000 % 10
         switch seconds {
         case 0 where microseconds == 0: return "0 s"

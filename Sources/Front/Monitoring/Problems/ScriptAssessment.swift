@@ -1,5 +1,6 @@
 import PeerWire
 package import Records
+package import Times
 
 // Invariants:
 // - runs that start after `now` neither cause nor hide a problem
@@ -25,11 +26,11 @@ package struct ScriptAssessment: Sendable {
         let runs: [ArraySlice<CountedRun>] = history.hosts.map {
             $0.runs[...].started(from: .absent, before: end)
         }
-        let durations: UsualDurations = UsualDurations(runs, now: now)
+        let durations = UsualDurations(runs, now: now)
         schedules = runs.map { ObservedSchedule($0, zone: zone) }
         (medianMicroseconds, p95Microseconds) = (durations.median, durations.p95)
         hungAfterMicroseconds = durations.hungAfter
-        let checks: ProblemChecks = ProblemChecks(
+        let checks = ProblemChecks(
             hosts: history.hosts, runs: runs, schedules: schedules, durations: durations, now: now)
         findings =
             checks.failing() + runs.indices.compactMap(checks.overdue)
@@ -148,7 +149,7 @@ private struct ProblemChecks {
     }
 
     private func cause(_ run: CountedRun) -> IncidentCause {
-        var cause: IncidentCause = IncidentCause(run: run.sequence)
+        var cause = IncidentCause(run: run.sequence)
         cause.usualMicroseconds = durations.median ?? 0
         return cause
     }

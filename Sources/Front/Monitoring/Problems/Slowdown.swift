@@ -88,7 +88,7 @@ struct Slowdown {
     private static func holdsOnTheSameHosts(_ samples: [Sample]) -> Bool {
         guard samples.count > 1 else { return isBeyondChance(samples[0]) }
         let unit: UInt64 = 1 << 20
-        var relative: Sample = Sample()
+        var relative = Sample()
         for var sample in samples where !sample.recent.isEmpty {
             guard let median = sample.earlier.percentile(50) else { continue }
             func scaled(_ duration: UInt64) -> UInt64 {
@@ -144,7 +144,7 @@ struct Slowdown {
 
     /// To the base 2, within 0.01.
     private static func logarithm(_ microseconds: UInt64) -> Double {
-        let value: Double = Double(max(microseconds, 1_000))
+        let value = Double(max(microseconds, 1_000))
         let fraction: Double = value.significand - 1
         return Double(value.exponent) + fraction + 0.346 * fraction * (1 - fraction)
     }

@@ -1,5 +1,6 @@
 package import PeerWire
 package import Records
+package import Times
 
 // Invariants:
 // - it depends on the runs and the zone only, not on the present time

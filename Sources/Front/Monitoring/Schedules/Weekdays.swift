@@ -1,8 +1,8 @@
 /// A set of the days of the week. Sunday is 0, as in cron.
 struct Weekdays: Equatable, Sendable {
-    static let all: Weekdays = Weekdays(bits: 0x7F)
+    static let all: Weekdays = .init(bits: 0x7F)
     /// Monday to Friday.
-    static let workdays: Weekdays = Weekdays(bits: 0x3E)
+    static let workdays: Weekdays = .init(bits: 0x3E)
     static let names: [String] = [
         "Sunday", "Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday",
     ]

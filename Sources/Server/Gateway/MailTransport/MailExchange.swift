@@ -19,13 +19,13 @@ enum MailExchange {
     ) -> Outcome {
         var path: Substring = delivery.endpoint.target[...]
         while path.hasSuffix("/") { path = path.dropLast() }
-        let request: CurlPost = CurlPost(
+        let request = CurlPost(
             target: "\(path)/messages/send",
             headers: [
                 "User-Agent: daybook", "Content-Type: application/json", "Connection: close",
             ],
             body: body, responseLimit: answerBytes)
-        let timeouts: CurlTimeouts = CurlTimeouts(
+        let timeouts = CurlTimeouts(
             sendNanoseconds: sendingNanoseconds, responseNanoseconds: nanoseconds)
         do throws(CurlError) {
             // A new client: on a kept connection libcurl may repeat a request, and so the mail.

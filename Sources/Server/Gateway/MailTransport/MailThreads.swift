@@ -37,7 +37,7 @@ final class MailThreads: Sendable {
     private static func run(_ job: Job, _ delivery: MailDelivery) -> Result {
         let failure: MailFailure?
         do throws(MailFailure) {
-            let letter: MailLetter = try MailLetter(
+            let letter = try MailLetter(
                 name: job.name, recipient: job.attempt.mail.order.recipient, text: job.text,
                 rules: job.rules, from: job.attempt.mail.notice?.sender ?? "")
             switch delivery.way {

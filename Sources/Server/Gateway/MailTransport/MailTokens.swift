@@ -28,7 +28,7 @@ package final class MailTokens: Sendable {
         let now: UInt64 = Clock.monotonicNanoseconds()
         if let known = cached.withLock({ $0 }), now < known.expiry { return known.token }
         let token: OAuthClient.Token = try fetch()
-        let fresh: Cached = Cached(
+        let fresh = Cached(
             token: token.value, expiry: now + token.reuseSeconds * 1_000_000_000)
         cached.withLock { $0 = fresh }
         return token.value
@@ -42,13 +42,13 @@ package final class MailTokens: Sendable {
     }
 
     private func fetch() throws(MailFailure) -> OAuthClient.Token {
-        let request: CurlPost = CurlPost(
+        let request = CurlPost(
             target: endpoint.target,
             headers: [
                 "User-Agent: daybook", "Content-Type: application/x-www-form-urlencoded",
                 "Accept: application/json",
             ], body: client.requestBody, responseLimit: OAuthClient.responseBytes)
-        let timeouts: CurlTimeouts = CurlTimeouts(
+        let timeouts = CurlTimeouts(
             sendNanoseconds: Self.timeoutNanoseconds, responseNanoseconds: Self.timeoutNanoseconds)
         let response: OutboundClient.Response
         do throws(CurlError) {

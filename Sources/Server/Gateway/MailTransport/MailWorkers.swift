@@ -41,7 +41,7 @@ struct MailWorkers {
         let order: MailOrder = attempt.mail.order
         var user: UserRow?
         if case .welcome(let id) = order.subject { user = directory.user(id) }
-        let job: MailThreads.Job = MailThreads.Job(
+        let job = MailThreads.Job(
             attempt: attempt, name: Mandrill.name(of: attempt.mail.id, cluster: cluster),
             text: MailText(order, user: user, console: state.settings.consoleURL, context: context),
             rules: directory.mail.rules, thread: thread)

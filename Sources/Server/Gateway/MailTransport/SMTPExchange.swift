@@ -13,15 +13,15 @@ enum SMTPExchange {
         _ letter: MailLetter, by delivery: MailDelivery, _ encryption: SMTPEncryption,
         _ login: MailLogin?
     ) -> MailFailure? {
-        var mail: CurlMail = CurlMail(
+        var mail = CurlMail(
             domain: letter.domain, sender: letter.sender, recipient: letter.recipient,
             message: letter.message(at: Timestamp(microseconds: Clock.wallMicroseconds())))
         mail.startTLS = encryption == .opportunistic ? .ifOffered : .required
         do throws(MailFailure) { mail.login = try resolve(login) } catch { return error }
-        var dialogue: SMTPDialogue = SMTPDialogue(
+        var dialogue = SMTPDialogue(
             encryption: encryption, mechanisms: mail.login?.mechanisms ?? [],
             needsUTF8: letter.needsUTF8)
-        let timeouts: CurlTimeouts = CurlTimeouts(
+        let timeouts = CurlTimeouts(
             sendNanoseconds: sendingNanoseconds,
             responseNanoseconds: MailScheduler.attemptNanoseconds)
         var transferError: String?

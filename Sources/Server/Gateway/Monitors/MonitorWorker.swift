@@ -17,7 +17,7 @@ struct MonitorWorker {
     fileprivate var version: UInt64?
     /// Whether this gateway holds the lease and has caught up with the log.
     fileprivate(set) var isCurrent: Bool = false
-    fileprivate(set) var metrics: MonitorMetrics = MonitorMetrics()
+    fileprivate(set) var metrics: MonitorMetrics = .init()
 
     init(gateway: Identifier) { scheduler = MonitorScheduler(gateway: gateway) }
 

@@ -112,7 +112,7 @@ extension GatewayServer {
             return inbox.put(.alerted(ChatWorkers.Result(attempt: attempt, outcome: nil)))
         }
         if notices.hasRuns { chat.readAfter[attempt.target.name] = cluster.erasedThrough }
-        let context: ChatWorkers.Context = ChatWorkers.Context(
+        let context = ChatWorkers.Context(
             client: SecretURLClient(delivery: delivery, version: configuration.version),
             cluster: clusterName, console: core.state.settings.consoleURL, notices: notices)
         chat.start(attempt, context) { inbox.put(.alerted($0)) }

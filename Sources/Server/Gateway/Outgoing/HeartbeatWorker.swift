@@ -29,7 +29,7 @@ extension Heartbeat {
 extension GatewayServer {
     func advanceHeartbeat(now: Instant) {
         guard heartbeat?.isDue(now: now) == true, !isStopping else { return }
-        var health: Heartbeat.Health = Heartbeat.Health()
+        var health = Heartbeat.Health()
         health.hasLeader = cluster.leader != nil
         health.heardAt = core.state.heardAt
         health.areDisksFull = ClusterStatus.disksAreFull(cluster.nodes)
@@ -46,7 +46,7 @@ extension GatewayServer {
         guard let name = configuration.heartbeat?.name, let delivery = configuration.sinks else {
             return noteHeartbeat(failure: "this gateway has no --sink-secrets")
         }
-        let client: SecretURLClient = SecretURLClient(
+        let client = SecretURLClient(
             delivery: delivery, version: configuration.version)
         let inbox: Mailbox<Message> = inbox
         do throws(SystemError) {

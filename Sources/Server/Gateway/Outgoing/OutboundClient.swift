@@ -21,7 +21,7 @@ final class OutboundClient {
     private static let routeNanoseconds: UInt64 = 30_000_000_000
 
     private let settings: OutboundSettings
-    private let session: CurlSession = CurlSession()
+    private let session: CurlSession = .init()
     private var known: KnownRoute?
 
     init(_ settings: OutboundSettings) { self.settings = settings }
@@ -40,7 +40,7 @@ final class OutboundClient {
             let route: CurlRoute = try route(to: address, requiresTLS: address.isSecure, &timeouts)
             let response: CurlResponse = try session.post(
                 request, on: route, timeouts: timeouts, shouldSend: shouldSend)
-            var head: HTTPResponseHead = HTTPResponseHead(status: response.status)
+            var head = HTTPResponseHead(status: response.status)
             head.headers = response.headers
             return Response(head: head, body: response.body, bodyEnd: response.bodyEnd)
         } catch {

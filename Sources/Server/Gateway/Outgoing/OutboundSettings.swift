@@ -39,7 +39,7 @@ package struct OutboundSettings: Sendable {
     package var reach: SinkReach?
     /// The flag that mends an error of this kind. Its message names it.
     package var flags: [CurlError.Kind: String] = [.proxyLogin: "--outbound-proxy-login-file"]
-    var names: AddressBook = AddressBook()
+    var names: AddressBook = .init()
 
     package init() {}
 
@@ -61,7 +61,7 @@ package struct OutboundSettings: Sendable {
             addresses = try allowedAddresses(of: address, timeoutNanoseconds)
         }
         let port: UInt16 = address.authority.split(separator: ":").last.flatMap { UInt16($0) } ?? 0
-        var route: CurlRoute = CurlRoute(
+        var route = CurlRoute(
             scheme: address.scheme.rawValue, host: address.host, port: port, addresses: addresses)
         route.isProxied = proxy != nil
         route.proxyCredentials = proxy?.credentials

@@ -32,11 +32,11 @@ struct SecretURLClient: Sendable {
         guard let url = secret.url else { return .failed("its secret file has no URL") }
         let request: SinkRequest = makeRequest(secret)
         let hasAgent: Bool = request.headers.contains { $0.lowercased().hasPrefix("user-agent:") }
-        let post: CurlPost = CurlPost(
+        let post = CurlPost(
             target: url.target.isEmpty ? "/" : url.target,
             headers: (hasAgent ? [] : ["User-Agent: daybook/\(version)"]) + request.headers,
             body: request.body, responseLimit: Self.responseBytes)
-        let timeouts: CurlTimeouts = CurlTimeouts(
+        let timeouts = CurlTimeouts(
             sendNanoseconds: ChatScheduler.sendNanoseconds,
             responseNanoseconds: ChatScheduler.responseNanoseconds)
         do throws(CurlError) {

@@ -14,7 +14,7 @@ struct SinkClient: ~Copyable {
     private let client: OutboundClient
     /// For the sink as it was last.
     private var form: (of: Sink, form: SinkEncoder)?
-    private var syslog: SyslogClient = SyslogClient()
+    private var syslog: SyslogClient = .init()
 
     init(_ delivery: SinkDelivery, cluster: Identifier, version: String) {
         self.delivery = delivery
@@ -57,11 +57,11 @@ struct SinkClient: ~Copyable {
         _ encoder: SinkEncoder, _ isCurrent: () -> Bool
     ) throws(CurlError) -> SinkOutcome? {
         let hasAgent: Bool = request.headers.contains { $0.lowercased().hasPrefix("user-agent:") }
-        let post: CurlPost = CurlPost(
+        let post = CurlPost(
             target: encoder.target(address),
             headers: (hasAgent ? [] : ["User-Agent: daybook/\(version)"]) + request.headers,
             body: request.body, responseLimit: Self.responseBytes)
-        let timeouts: CurlTimeouts = CurlTimeouts(
+        let timeouts = CurlTimeouts(
             sendNanoseconds: SinkScheduler.sendingNanoseconds,
             responseNanoseconds: SinkScheduler.answerNanoseconds)
         let response: OutboundClient.Response

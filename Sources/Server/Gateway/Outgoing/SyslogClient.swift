@@ -6,7 +6,7 @@ import Linux
 /// Syslog has no acknowledgement. A batch counts as delivered if the peer stays silent, and closes
 /// the connection in order after this side did (RFC 5425 section 4.4).
 struct SyslogClient {
-    private var linger: SyslogLinger = SyslogLinger()
+    private var linger: SyslogLinger = .init()
 
     /// Returns nil, and sends nothing, if `isCurrent` says no once the connection is there.
     mutating func send(

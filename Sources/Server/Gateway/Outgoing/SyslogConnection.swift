@@ -46,7 +46,7 @@ struct SyslogConnection: ~Copyable {
         _ address: SocketAddress, of service: ServiceAddress, _ delivery: SinkDelivery,
         until deadline: UInt64
     ) throws -> SyslogConnection {
-        let connection: SyslogConnection = SyslogConnection(
+        let connection = SyslogConnection(
             socket: try socket(to: address, of: service, delivery), poller: try Poller(),
             isSecure: service.isSecure)
         try connection.poller.register(connection.socket.descriptor, token: 0, interest: .write)
@@ -97,7 +97,7 @@ struct SyslogConnection: ~Copyable {
     /// Closes this side, and waits until the peer has acknowledged every byte and closed too.
     func finish(until deadline: UInt64) throws {
         guard try socket.shutdownWrite() else { throw closedEarly }
-        let timeout: SyslogError = SyslogError(
+        let timeout = SyslogError(
             description: "the receiver did not close the connection in time")
         guard try wait(for: [], until: deadline) else {
             _ = try hasClosed()

@@ -25,7 +25,7 @@ package struct Witness: Sendable {
 struct WitnessPost {
     typealias Outcome = WitnessTracker.Outcome
 
-    private static let timeouts: CurlTimeouts = CurlTimeouts(
+    private static let timeouts: CurlTimeouts = .init(
         sendNanoseconds: 8_000_000_000, responseNanoseconds: 15_000_000_000)
     private static let answerBytes = 16 * 1_024
     /// The low half of exchanges of this kind; others have the place of a connection there.
@@ -85,13 +85,13 @@ struct WitnessPost {
         let address = witness.address
         let path =
             address.target.hasSuffix("/") ? String(address.target.dropLast()) : address.target
-        let request: CurlPost = CurlPost(
+        let request = CurlPost(
             target: "\(path)/add-checkpoint",
             headers: ["Connection: close", "User-Agent: daybook/\(version)"], body: body,
             responseLimit: answerBytes)
         let response: OutboundClient.Response = try OutboundClient(witness.outbound).post(
             request, to: address, timeouts: timeouts)
-        let text: String = String(decoding: response.body, as: UTF8.self)
+        let text = String(decoding: response.body, as: UTF8.self)
         let lines: [String] = text.split(separator: "\n").map(String.init)
         let isSize: Bool =
             response.head.value("content-type")?.hasPrefix("text/x.tlog.size") ?? false

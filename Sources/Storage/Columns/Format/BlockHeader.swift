@@ -94,7 +94,7 @@ struct BlockHeader: Equatable, Sendable {
     /// By `Column`.
     var layouts: [IntegerLayout] = []
     /// Of the folded unique_ids.
-    var idBytes: ByteSet = ByteSet()
+    var idBytes: ByteSet = .init()
     var pages: [NotesPage] = []
     var sections: [Section] = []
 
@@ -108,7 +108,7 @@ struct BlockHeader: Equatable, Sendable {
     /// `offset` is where its sections begin in the file, and moves to their end.
     init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>, offset: inout Int) throws(ByteDefect) {
         let first: UInt64 = try cursor.counter(bytes)
-        let count: Int = Int(try cursor.integer(bytes, as: UInt32.self))
+        let count = Int(try cursor.integer(bytes, as: UInt32.self))
         guard count > 0, Int(first & 63) + count <= Self.rowLimit else {
             throw ByteDefect(offset: cursor.offset)
         }
@@ -119,8 +119,8 @@ struct BlockHeader: Equatable, Sendable {
             pages.append(try nextPage(&cursor, bytes))
         }
         for number in 0..<SectionNumber.page(pages.count) {
-            let storedCount: Int = Int(try cursor.integer(bytes, as: UInt32.self))
-            let byteCount: Int = Int(try cursor.integer(bytes, as: UInt32.self))
+            let storedCount = Int(try cursor.integer(bytes, as: UInt32.self))
+            let byteCount = Int(try cursor.integer(bytes, as: UInt32.self))
             guard isValid(byteCount: byteCount, ofSection: number), byteCount <= Section.byteLimit,
                 storedCount <= byteCount + byteCount / 128 + 128
             else { throw ByteDefect(offset: cursor.offset) }
@@ -135,9 +135,9 @@ struct BlockHeader: Equatable, Sendable {
     private func nextPage(
         _ cursor: inout ByteCursor, _ bytes: Span<UInt8>
     ) throws(ByteDefect) -> NotesPage {
-        let first: Int = Int(try cursor.integer(bytes, as: UInt16.self))
-        let count: Int = Int(try cursor.integer(bytes, as: UInt16.self))
-        let filterBytes: Int = Int(try cursor.integer(bytes, as: UInt16.self))
+        let first = Int(try cursor.integer(bytes, as: UInt16.self))
+        let count = Int(try cursor.integer(bytes, as: UInt16.self))
+        let filterBytes = Int(try cursor.integer(bytes, as: UInt16.self))
         guard first >= pages.last?.rows.upperBound ?? 0, count > 0, first + count <= rowCount,
             GramFilter.byteCounts.contains(filterBytes), filterBytes.nonzeroBitCount == 1
         else { throw ByteDefect(offset: cursor.offset) }

@@ -76,7 +76,7 @@ struct ColumnDirectory: Equatable, Sendable {
             let footer = try? disk.read(file, at: size - footerBytes, count: footerBytes),
             footer.count == footerBytes, footer.span.littleEndian(UInt64.self, at: 8) == magic
         else { return nil }
-        let count: Int = Int(footer.span.littleEndian(UInt32.self, at: 0))
+        let count = Int(footer.span.littleEndian(UInt32.self, at: 0))
         let start: Int = size - footerBytes - count
         guard count <= Section.byteLimit, start >= 0,
             let bytes = try? disk.read(file, at: start, count: count),
@@ -92,7 +92,7 @@ struct ColumnDirectory: Equatable, Sendable {
     private init(
         _ bytes: Span<UInt8>, sequences: Range<Sequence>, sectionBytes: Int
     ) throws(ByteDefect) {
-        var cursor: ByteCursor = ByteCursor(0..<bytes.count)
+        var cursor = ByteCursor(0..<bytes.count)
         for version in Self.versions {
             guard try cursor.integer(bytes, as: UInt32.self) == version else {
                 throw ByteDefect(offset: cursor.offset)
@@ -107,7 +107,7 @@ struct ColumnDirectory: Equatable, Sendable {
         var offset: Int = 0
         var next: Sequence = sequences.lowerBound
         for _ in 0..<(try cursor.integer(bytes, as: UInt32.self)) {
-            let block: BlockHeader = try BlockHeader(&cursor, bytes, offset: &offset)
+            let block = try BlockHeader(&cursor, bytes, offset: &offset)
             guard next <= block.sequences.lowerBound,
                 block.sequences.upperBound <= sequences.upperBound
             else { throw ByteDefect(offset: cursor.offset) }

@@ -9,7 +9,7 @@ enum GramFilter {
     static func make(of text: Span<UInt8>) -> [UInt8] {
         var byteCount: Int = byteCounts.lowerBound
         while byteCount < min(text.count / 2, byteCounts.upperBound) { byteCount *= 2 }
-        var words: [UInt64] = [UInt64](repeating: 0, count: byteCount / 8)
+        var words = [UInt64](repeating: 0, count: byteCount / 8)
         insertGrams(of: text, into: &words)
         while words.count > 1 {
             let half: Int = words.count / 2

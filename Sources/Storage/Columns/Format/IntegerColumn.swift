@@ -46,7 +46,7 @@ struct IntegerLayout: Equatable, Sendable {
     /// upper bytes change slowly, and compress well so. Rows without a value get the minimum.
     func planes(of values: [UInt64], at rows: [Int32], rowCount: Int) -> [UInt8] {
         let width: Int = width
-        var planes: [UInt8] = [UInt8](repeating: 0, count: width * rowCount)
+        var planes = [UInt8](repeating: 0, count: width * rowCount)
         do {
             var span: MutableSpan<UInt8> = planes.mutableSpan
             for index in 0..<values.count {
@@ -66,7 +66,7 @@ struct IntegerLayout: Equatable, Sendable {
         let width: Int = width
         guard width > 1 else { return planes }
         let rowCount: Int = planes.count / width
-        var packed: [UInt8] = [UInt8](repeating: 0, count: planes.count)
+        var packed = [UInt8](repeating: 0, count: planes.count)
         do {
             var span: MutableSpan<UInt8> = packed.mutableSpan
             for plane in 0..<width {
@@ -106,7 +106,7 @@ package struct IntegerColumn {
 
     /// The rows whose number is an index at which `accepted` is true.
     func select(_ rows: RowSet, accepted: [Bool]) -> RowSet {
-        let count: UInt64 = UInt64(accepted.count)
+        let count = UInt64(accepted.count)
         return select(rows) { $0 < count && accepted[Int(truncatingIfNeeded: $0)] }
     }
 

@@ -65,7 +65,7 @@ package struct RowSet: Equatable, Sendable {
 
     /// All rows, in ascending order or if `isFalling` in descending order.
     package func rows(isFalling: Bool) -> [Int32] {
-        var rows: [Int32] = [Int32](repeating: 0, count: count)
+        var rows = [Int32](repeating: 0, count: count)
         do {
             var span: MutableSpan<Int32> = rows.mutableSpan
             var next: Int = 0

@@ -16,11 +16,11 @@ package struct ValueDictionary {
 
     static func isValid(_ bytes: Span<UInt8>) -> Bool {
         guard bytes.count >= 8 else { return false }
-        let count: Int = Int(bytes.littleEndian(UInt32.self, at: 0))
+        let count = Int(bytes.littleEndian(UInt32.self, at: 0))
         guard count > 0, count < bytes.count / 4 else { return false }
         var previous: Int = 0
         for code in 0..<count {
-            let end: Int = Int(bytes.littleEndian(UInt32.self, at: 4 + 4 * code))
+            let end = Int(bytes.littleEndian(UInt32.self, at: 4 + 4 * code))
             guard previous <= end, end - previous <= Limits.longStringBytes else { return false }
             previous = end
         }
@@ -53,7 +53,7 @@ struct DictionaryBuilder {
         {
             return UInt64(lastCode)
         }
-        let key: RevisionKey = RevisionKey(value, 0..<value.count, seed: seed)
+        let key = RevisionKey(value, 0..<value.count, seed: seed)
         if let known = codes[key] {
             lastCode = Int(known)
         } else {

@@ -32,7 +32,7 @@ package struct BlockFilter {
         block.cache.work += 4 * rows.words.count
         switch condition {
         case .all(let operands):
-            var result: RowMatches = RowMatches(exactly: rows)
+            var result = RowMatches(exactly: rows)
             for operand in operands {
                 let next: RowMatches = try evaluate(operand, result.possible, block, until: limit)
                 result = RowMatches(
@@ -40,7 +40,7 @@ package struct BlockFilter {
             }
             return result
         case .any(let operands):
-            var result: RowMatches = RowMatches(exactly: rows.cleared)
+            var result = RowMatches(exactly: rows.cleared)
             for operand in operands {
                 let next: RowMatches = try evaluate(
                     operand, rows.subtracting(result.certain), block, until: limit)
@@ -87,7 +87,7 @@ extension ColumnBlock {
     ) throws(ByteDefect) -> RowSet {
         let dictionary: ValueDictionary = try dictionary(column)
         let bytes: [UInt8] = dictionary.bytes
-        var accepted: [Bool] = [Bool](repeating: false, count: dictionary.count)
+        var accepted = [Bool](repeating: false, count: dictionary.count)
         for code in 1..<dictionary.count {
             accepted[code] = test(bytes.span.extracting(dictionary.range(of: code)))
         }
@@ -101,7 +101,7 @@ extension ColumnBlock {
         _ rows: RowSet, for text: [UInt8], _ hashes: [Int]
     ) throws(ByteDefect) -> RowMatches {
         let filters: [UInt8] = hashes.isEmpty ? [] : try section(SectionNumber.filters)
-        var found: RowMatches = RowMatches(exactly: rows.cleared)
+        var found = RowMatches(exactly: rows.cleared)
         for (index, page) in header.pages.enumerated() {
             cache.work += 64 + hashes.count
             guard rows.first(in: page.rows, isFalling: false) != nil,

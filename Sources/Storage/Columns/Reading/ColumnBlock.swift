@@ -70,7 +70,7 @@ package struct ColumnBlock {
         let flags: [UInt8] = try section(SectionNumber.flags)
         let bytes: Span<UInt8> = flags.span
         let count: Int = RowSet.wordCount(rowCount: header.rowCount)
-        var words: [UInt64] = [UInt64](repeating: 0, count: count)
+        var words = [UInt64](repeating: 0, count: count)
         do {
             var span: MutableSpan<UInt64> = words.mutableSpan
             let start: Int = flag.rawValue * count
@@ -86,7 +86,7 @@ package struct ColumnBlock {
         var superseded: RowSet = try rows(with: .superseded)
         guard end < sequences.upperBound else { return superseded }
         let later: [Int32] = rows(of: end..<sequences.upperBound).map { Int32($0) }
-        var distances: [UInt64] = [UInt64](repeating: 0, count: later.count)
+        var distances = [UInt64](repeating: 0, count: later.count)
         try numbers(.link).gather(later.span, into: &distances)
         for (row, distance) in zip(later, distances) where distance > 0 && distance <= UInt64(row) {
             superseded.remove(Int(row) - Int(distance))

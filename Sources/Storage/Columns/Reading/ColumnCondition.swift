@@ -30,7 +30,7 @@ indirect enum ColumnCondition {
                 foreignOwner: owner[0] == 0 ? nil : number,
                 application: owner.extracting(3..<owner.count))
         }
-        let condition: ColumnCondition = ColumnCondition(expression: filter.expression)
+        let condition = ColumnCondition(expression: filter.expression)
         self = reach.auditEvents == .all ? condition : .all([isReached, condition])
     }
 
@@ -101,7 +101,7 @@ indirect enum ColumnCondition {
 
     private static func id(_ text: [UInt8]) -> ColumnCondition {
         let folded: [UInt8] = FoldedText.bytes(of: text)
-        let hash: UInt64 = UInt64(CRC32C.checksum(folded.span))
+        let hash = UInt64(CRC32C.checksum(folded.span))
         return .candidate(.all([.idBytes(ByteSet(folded)), .range(.idHash, hash...hash)]))
     }
 

@@ -17,7 +17,7 @@ package final class ColumnStore {
     package let settings: ColumnSettings
     private let cache: SectionCache
     private let segments: SegmentColumns
-    private var links: FarLinks = FarLinks()
+    private var links: FarLinks = .init()
     /// Of the blocks that `links` was loaded from. Whether a link leaves its block depends on them.
     private var layoutVersion: UInt64 = 0
     private var manifestVersion: UInt64 = 0

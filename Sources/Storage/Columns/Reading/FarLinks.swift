@@ -27,7 +27,7 @@ struct SequencePages {
         var index: Int = 0
         while index < rows.words.count {
             let number: UInt64 = base >> 6 + UInt64(index)
-            let first: Int = Int(number & 63)
+            let first = Int(number & 63)
             let count: Int = min(Self.wordsPerPage - first, rows.words.count - index)
             if let page = pages[number >> 6] {
                 for offset in 0..<count { rows.words[index + offset] |= page[first + offset] }
@@ -60,7 +60,7 @@ struct FarLinks {
     struct Damage: Error { let block: Range<Sequence> }
 
     private(set) var loaded: Range<Sequence>?
-    private var targets: SequencePages = SequencePages()
+    private var targets: SequencePages = .init()
 
     var heldBytes: Int { targets.heldBytes }
 

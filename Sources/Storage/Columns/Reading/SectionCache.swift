@@ -18,15 +18,15 @@ final class SectionCache {
     private static let overheadBytes: Int = 96
 
     let disk: any Disk
-    let zstd: Zstandard = Zstandard()
+    let zstd: Zstandard = .init()
     private(set) var byteCount: Int = 0
     /// Of the current slice, in the units of `ColumnSettings.sliceWork`.
     var work: Int = 0
-    var statistics: ColumnStatistics = ColumnStatistics()
+    var statistics: ColumnStatistics = .init()
     var byteLimit: Int { didSet { _ = makeRoom(for: 0, isPage: false) } }
     private var columns: [Held] = []
     private var pages: [Held] = []
-    private var random: RandomSource = RandomSource(seed: 1)
+    private var random: RandomSource = .init(seed: 1)
 
     init(disk: any Disk, byteLimit: Int) {
         self.disk = disk
@@ -52,7 +52,7 @@ final class SectionCache {
 
     /// Keeps the section if there is room.
     func offer(_ bytes: [UInt8], number: Int, of sections: DecodedSections) {
-        let held: Held = Held(
+        let held = Held(
             sections: sections, number: number, byteCount: bytes.capacity + Self.overheadBytes)
         let isPage: Bool = number >= SectionNumber.page(0)
         guard held.byteCount <= byteLimit, makeRoom(for: held.byteCount, isPage: isPage) else {

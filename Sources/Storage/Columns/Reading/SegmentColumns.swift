@@ -90,7 +90,7 @@ final class SegmentColumns {
                     sequences: segment.firstSequence..<segment.nextSequence, blocks: file.blocks)
             }
             guard view.files.missingCount <= settings.missingSegments else { return nil }
-            let source: SegmentEntrySource = SegmentEntrySource(segment)
+            let source = SegmentEntrySource(segment)
             return encode(source, to: end, view, earlier: [], workLimit).map { blocks($0, source) }
         }
         var earlier: [MemorySegment] = []
@@ -127,7 +127,7 @@ final class SegmentColumns {
             return nil
         }
         let storage: ColumnBlock.Storage = .file(segment.columns)
-        let file: OpenFile = OpenFile(
+        let file = OpenFile(
             segment: segment, directory: directory,
             blocks: directory.blocks.map { ColumnBlock($0, in: storage, cache) })
         files[segment.digest] = file

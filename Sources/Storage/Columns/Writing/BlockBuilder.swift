@@ -29,8 +29,8 @@ struct BlockBuilder {
     private var sequences: Range<Sequence>
     /// The rows of whole events, and their numbers in each column before `link`.
     private var eventRows: [Int32] = []
-    private var numbers: [[UInt64]] = [[UInt64]](repeating: [], count: Column.link.rawValue)
-    private var dictionaries: [DictionaryBuilder] = [DictionaryBuilder](
+    private var numbers: [[UInt64]] = .init(repeating: [], count: Column.link.rawValue)
+    private var dictionaries: [DictionaryBuilder] = .init(
         repeating: DictionaryBuilder(), count: Column.dictionaryCount)
     /// Row 0 has no link, and makes 0 the minimum, which all other rows without one get.
     private var linkRows: [Int32] = [0]
@@ -38,8 +38,8 @@ struct BlockBuilder {
     private var farLinks: [UInt8] = []
     /// For each 64 rows, a word of each `RowFlag`.
     private var flags: [UInt64] = []
-    private var notes: NotesBuilder = NotesBuilder()
-    private var idBytes: ByteSet = ByteSet()
+    private var notes: NotesBuilder = .init()
+    private var idBytes: ByteSet = .init()
     private var scratch: [UInt8] = []
 
     private static let flagCount: Int = RowFlag.allCases.count
@@ -66,7 +66,7 @@ struct BlockBuilder {
     /// Begins the row of `sequence`, whose unique_id has its previous revision at `previous`.
     mutating func link(_ sequence: Sequence, to previous: Sequence?) {
         sequences = sequences.lowerBound..<sequence.advanced(by: 1)
-        let row: Int = Int(sequence.value - base)
+        let row = Int(sequence.value - base)
         while flags.count <= (row >> 6) * Self.flagCount {
             flags.append(contentsOf: repeatElement(0, count: Self.flagCount))
         }
@@ -83,7 +83,7 @@ struct BlockBuilder {
 
     /// Fills the row that was begun last.
     mutating func append(_ record: RecordView, in bytes: Span<UInt8>, recordedAt: Timestamp) {
-        let row: Int = Int(sequences.upperBound.value - 1 - base)
+        let row = Int(sequences.upperBound.value - 1 - base)
         eventRows.append(Int32(row))
         set(.event, row)
         append(record.scriptName, of: bytes, to: .scriptName)
@@ -154,10 +154,10 @@ struct BlockBuilder {
 
     /// The block so far. More rows may follow.
     func encode(_ zstd: Zstandard) -> EncodedBlock {
-        var block: EncodedBlock = EncodedBlock(header: BlockHeader(sequences: sequences))
+        var block = EncodedBlock(header: BlockHeader(sequences: sequences))
         let rowCount: Int = block.header.rowCount
         for (column, values) in zip(Column.allCases, numbers + [linkDistances]) {
-            let layout: IntegerLayout = IntegerLayout(of: values)
+            let layout = IntegerLayout(of: values)
             block.header.layouts.append(layout)
             let rows: [Int32] = column == .link ? linkRows : eventRows
             block.append(section: layout.planes(of: values, at: rows, rowCount: rowCount), zstd)

@@ -58,9 +58,9 @@ package struct ColumnFile<D: Disk> {
     }
 
     private func writeBlocks(_ tables: IndexTables, blockRows: Int) throws(ColumnFileError) -> Int {
-        var encoder: SegmentEncoder = SegmentEncoder(
+        var encoder = SegmentEncoder(
             first: segment.firstSequence, rowLimit: blockRows, zstd: Zstandard())
-        var directory: ColumnDirectory = ColumnDirectory(digest: segment.digest)
+        var directory = ColumnDirectory(digest: segment.digest)
         var linked: Set<Int> = []
         var offset: Int = 0
         var walk: SegmentWalk<D>

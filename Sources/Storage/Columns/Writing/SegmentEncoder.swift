@@ -42,7 +42,7 @@ struct SegmentEncoder {
         _ header: EntryHeader, in bytes: Span<UInt8>, at start: Int, _ tables: IndexTables,
         findPrevious: (RevisionKey, Sequence) throws(IndexFailure) -> Sequence?
     ) throws(Failure) {
-        var records: StoredRecords = StoredRecords(header, at: start)
+        var records = StoredRecords(header, at: start)
         while true {
             let stored: StoredRecords.Stored?
             do { stored = try records.next(bytes) } catch { throw .entry(error) }

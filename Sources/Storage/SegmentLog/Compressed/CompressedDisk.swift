@@ -40,7 +40,7 @@ package final class CompressedDisk<Files: StoredFiles>: Disk {
     }
 
     package let files: Files
-    private let zstd: Zstandard = Zstandard()
+    private let zstd: Zstandard = .init()
     private var known: [String: Known] = [:]
     /// The most recently used one last.
     private var chunks: [(name: String, number: Int, bytes: [UInt8])] = []
@@ -151,7 +151,7 @@ package final class CompressedDisk<Files: StoredFiles>: Disk {
             let (layout, isCertain) = try layout(of: name, status)
             next = try files.status(of: name)
             guard layout == nil ? next?.number == status.number : next == status else { continue }
-            let file: Known = Known(status: status, layout: layout)
+            let file = Known(status: status, layout: layout)
             if known.count == Self.keptFileLimit { clearCache() }
             if isCertain { known[name] = file }
             return file
@@ -173,7 +173,7 @@ package final class CompressedDisk<Files: StoredFiles>: Disk {
             if header?.storedByteCount != status.byteCount { header = nil }
         }
         guard let header else { return (nil, false) }
-        let layout: CompressedLayout = try CompressedLayout(header, of: name, on: files)
+        let layout = try CompressedLayout(header, of: name, on: files)
         return (layout, !layout.frames.isEmpty)
     }
 

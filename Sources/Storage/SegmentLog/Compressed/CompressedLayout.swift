@@ -68,7 +68,7 @@ struct CompressedLayout: Equatable {
         var frames: [Frame] = []
         var offset: Int = copyBytes
         for row in stride(from: 0, to: table.count, by: rowBytes) {
-            let length: Int = Int(table.span.littleEndian(UInt32.self, at: row))
+            let length = Int(table.span.littleEndian(UInt32.self, at: row))
             guard (1...frameByteLimit).contains(length) else { return nil }
             let checksum: UInt32 = table.span.littleEndian(at: row + 4)
             frames.append(Frame(range: offset..<(offset + length), checksum: checksum))

@@ -2,7 +2,7 @@ import Compression
 
 /// Counts the bytes that a segment would take on the disk after compression, and writes nothing.
 package struct CompressedSize {
-    private let zstd: Zstandard = Zstandard()
+    private let zstd: Zstandard = .init()
     /// The start of a chunk that is not whole yet.
     private var pending: [UInt8] = []
     private var byteCount: Int = 0

@@ -24,7 +24,7 @@ package struct SegmentCompression<D: Disk> {
     private let segment: SegmentDescriptor
     private let file: String
     private let temporary: String
-    private let zstd: Zstandard = Zstandard()
+    private let zstd: Zstandard = .init()
 
     /// `file` is the segment's own by default.
     package init(of segment: SegmentDescriptor, in file: String? = nil, on disk: D) {
@@ -63,7 +63,7 @@ package struct SegmentCompression<D: Disk> {
         guard let last = frames.last, last.range.upperBound + copyBytes < segment.byteCount else {
             return .stored(byteCount: segment.byteCount)
         }
-        let layout: CompressedLayout = CompressedLayout(
+        let layout = CompressedLayout(
             byteCount: segment.byteCount, frames: frames)
         for copy in layout.copies {
             try disk.writeUnsynced([copy.bytes], to: temporary, at: copy.offset)
@@ -78,7 +78,7 @@ package struct SegmentCompression<D: Disk> {
 
     /// nil if the segment does not have its digest.
     private func writeFrames() throws(DiskError) -> [CompressedLayout.Frame]? {
-        var hasher: ChunkHasher = ChunkHasher()
+        var hasher = ChunkHasher()
         var frames: [CompressedLayout.Frame] = []
         var batch: [UInt8] = []
         var offset: Int = CompressedLayout.copyBytes(for: segment.byteCount)

@@ -36,8 +36,8 @@ extension CurlSession {
             .replacing(Self.pinnedName, with: route.isProxied ? "the proxy" : route.host)
         switch CurlCode(rawValue: code) {
         case .couldNotConnect:
-            let cause: Int32 = Int32(clamping: number(.systemError))
-            let error: SystemError = SystemError(call: "connect to \(peer)", code: cause)
+            let cause = Int32(clamping: number(.systemError))
+            let error = SystemError(call: "connect to \(peer)", code: cause)
             return CurlError(cause == 0 ? "cannot connect to \(peer)" : "\(error)")
         case .unsupportedProtocol: return CurlError("the answer is not HTTP/1")
         case .timedOut: return transfer.timeoutError

@@ -56,7 +56,7 @@ package struct CurlResponse: Sendable {
         var value: Substring.UTF8View = line.utf8[colon...].dropFirst()
         while value.first == 0x20 || value.first == 0x09 { value = value.dropFirst() }
         while value.last == 0x20 || value.last == 0x09 { value = value.dropLast() }
-        let name: String = String(decoding: line.utf8[..<colon], as: UTF8.self)
+        let name = String(decoding: line.utf8[..<colon], as: UTF8.self)
         return (name.lowercased(), String(decoding: value, as: UTF8.self))
     }
 }
@@ -76,7 +76,7 @@ extension CurlSession {
         // CURL_HTTP_VERSION_1_1.
         try set(.httpVersion, 2)
         try setHeaders(request.headers, host: route.authority(route.host))
-        let transfer: CurlTransfer = CurlTransfer(timeouts)
+        let transfer = CurlTransfer(timeouts)
         transfer.postedBytes = request.body.count
         transfer.bodyLimit = request.responseLimit
         let code: Int32 = perform(transfer, body: request.body) { _ in shouldSend() }
@@ -84,7 +84,7 @@ extension CurlSession {
         guard var response = CurlResponse(lines: transfer.lines) else {
             if isWhole, !request.body.isEmpty { transfer.markSent() }
             guard code == 0 else { throw error(code, of: transfer, on: route) }
-            var error: CurlError = CurlError("the connection was closed before an answer came")
+            var error = CurlError("the connection was closed before an answer came")
             error.wasSent = transfer.wasSent
             throw error
         }

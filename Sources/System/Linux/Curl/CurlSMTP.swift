@@ -56,7 +56,7 @@ extension CurlSession {
             try set(.sslVerifyPeer, 0)
             try set(.sslVerifyHost, 0)
         }
-        let transfer: CurlTransfer = CurlTransfer(timeouts)
+        let transfer = CurlTransfer(timeouts)
         transfer.upload = mail.message
         transfer.acceptsLine = acceptsReply
         // Waiting for the reply to QUIT must not delay the result.

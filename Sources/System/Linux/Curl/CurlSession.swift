@@ -157,7 +157,7 @@ internal import CCurl
 
     /// libcurl's words for the last transfer's error.
     func details(of code: Int32) -> String {
-        let details: String = unsafe String(cString: daybook_curl_error_details(handle))
+        let details = unsafe String(cString: daybook_curl_error_details(handle))
         return details.isEmpty ? Self.text(of: code) : details
     }
 

@@ -78,7 +78,7 @@ final class CurlTransfer {
         }
         var content: ArraySlice<UInt8> = bytes[...]
         while content.last == 0x0A || content.last == 0x0D { content.removeLast() }
-        let line: String = String(decoding: content, as: UTF8.self)
+        let line = String(decoding: content, as: UTF8.self)
         lines.append(line)
         let isAccepted: Bool = acceptsLine(bytes)
         if !isAccepted || wasSent && isFinalLine(line) {

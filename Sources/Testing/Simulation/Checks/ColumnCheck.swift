@@ -19,9 +19,9 @@ struct ColumnCheck {
     /// Compares a drawn count. Returns false if damaged segments or tables prevented that.
     func check(_ random: inout RandomSource, now: Instant) throws(Violation) -> Bool {
         let end: UInt64 = replica.ledger.nextSequence.value
-        var filter: EventFilter = EventFilter()
+        var filter = EventFilter()
         filter.newestBefore = random.chance(60) ? .greatest : Sequence(random.below(end + 1))
-        var request: SliceRequest = SliceRequest(
+        var request = SliceRequest(
             from: random.chance(60) ? .zero : Sequence(random.below(end + 1)), until: Sequence(end),
             form: .count, byteLimit: .max, filter: filter)
         request.isFalling = random.chance(50)
@@ -54,11 +54,11 @@ struct ColumnCheck {
 
     private func read(_ request: SliceRequest, from source: any EntrySource, now: Instant) -> Slice?
     {
-        var reads: PendingReads = PendingReads()
+        var reads = PendingReads()
         reads.add(Query(id: 0, consistency: .stale, subject: .slice(request)), from: ClientID(0))
         var context: ReadContext = replica.readContext(now: now)
         var jobs: [ReadJob] = []
-        var leaf: Leaf = Leaf(hash: SHA256())
+        var leaf = Leaf(hash: SHA256())
         var frame: [UInt8] = []
         do {
             _ = try reads.begin(&context, patienceNanoseconds: 0, into: &jobs) { _ in true }
@@ -94,7 +94,7 @@ extension Simulation {
                 node.disk.lose(file)
             }
         }
-        let check: ColumnCheck = ColumnCheck(
+        let check = ColumnCheck(
             replica: process.replica, source: process.source, disk: node.disk)
         let before: Int? = process.source.columns?.statistics.filteredBlocks
         if try check.check(&random, now: now),

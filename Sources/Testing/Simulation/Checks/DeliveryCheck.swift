@@ -110,7 +110,7 @@ struct DeliveryCheck {
             accounts[index].selections.append(Selection(accounts[index].row))
             if let address = update.address { byAddress[address] = index }
         case .resume(let sequence):
-            let from: Int = Int(sequence.value)
+            let from = Int(sequence.value)
             guard from <= accounts[index].position else {
                 reached.append(.sinkResumedAhead)
                 accounts[index].passedUntil = max(accounts[index].passedUntil, from)
@@ -133,7 +133,7 @@ struct DeliveryCheck {
             throw Violation("nobody created the sink \(row.name)")
         }
         var account: Account = accounts[index]
-        let position: Int = Int(row.position.value)
+        let position = Int(row.position.value)
         guard (account.position...events.count).contains(position) else {
             throw Violation("\(row.name) moves from \(account.position) to \(position) by itself")
         }
@@ -144,7 +144,7 @@ struct DeliveryCheck {
         var missing: [Int] = []
         for sequence in account.missing + Array(account.position..<position)
         where !account.accepted.contains(sequence) && account.owes(events[sequence]) {
-            let own: Sequence = Sequence(UInt64(sequence))
+            let own = Sequence(UInt64(sequence))
             let range: SkippedRange? = sink.history.skipped.first { $0.sequences.contains(own) }
             if let range, try explains(range.cause, sequence, in: account) {
                 missing.append(sequence)

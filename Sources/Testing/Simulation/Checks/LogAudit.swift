@@ -58,7 +58,7 @@ package struct LogAudit {
     private var checkpoint: TreeRoot?
     /// What was taken away by the end of the log.
     package var retention = RetentionModel()
-    package private(set) var removals: RemovalCheck = RemovalCheck()
+    package private(set) var removals: RemovalCheck = .init()
 
     package init() {}
 
@@ -130,7 +130,7 @@ package struct LogAudit {
         }
         runs.append(run)
         isPruned = true
-        let row: Row = Row(
+        let row = Row(
             uniqueID: [], revision: .zero, digest: [], salt: .unknown, leafHash: .zero,
             recordedAt: run.lastRecordedAt, draft: [], isAdministration: false, isPruned: true,
             remains: .expired)
@@ -233,7 +233,7 @@ package struct LogAudit {
                 records, of: header.index,
                 isVoid: retention.doneCount == doneCount, model: retention, rows: rows)
         case .checkpoint:
-            let payload: ControlPayload = try ControlPayload(.checkpoint, &cursor, bytes)
+            let payload = try ControlPayload(.checkpoint, &cursor, bytes)
             if case .anchor = payload { break }
             guard case .checkpoint(let size, let root) = payload, size <= UInt64(rows.count)
             else { throw Violation("entry \(header.index) is no checkpoint") }

@@ -19,7 +19,7 @@ struct RemainsCheck {
         for (sequence, row) in found.rows.enumerated() {
             try check(row, at: sequence, of: node)
         }
-        var hash: TreeHash = TreeHash()
+        var hash = TreeHash()
         for subtree in found.runs.flatMap(\.subtrees) {
             let leaves: [Digest] = log.rows[Int(subtree.first.value)...].prefix(subtree.count)
                 .map(\.leafHash)

@@ -47,7 +47,7 @@ package struct RemovalCheck {
     private static func bitmaps(
         _ sequences: Range<Sequence>, remains: (Int) -> LogAudit.Remains
     ) -> RemovalBitmaps {
-        var bitmaps: RemovalBitmaps = RemovalBitmaps(sequences)
+        var bitmaps = RemovalBitmaps(sequences)
         for value in sequences.lowerBound.value..<sequences.upperBound.value {
             switch remains(Int(value)) {
             case .whole: break

@@ -39,7 +39,7 @@ package struct RetentionModel {
     private(set) var compacted: Set<Int> = []
     /// Those of which nobody can tell any more who wrote them.
     private(set) var anonymous: Set<Int> = []
-    private(set) var expiry: ExpiryModel = ExpiryModel()
+    private(set) var expiry: ExpiryModel = .init()
     /// The unique_ids that a hold's command names, which may be in a segment after the bound.
     private(set) var named: Set<[UInt8]> = []
     /// Situations that the log went through.
@@ -55,7 +55,7 @@ package struct RetentionModel {
     private var lastSeal = LogIndex.zero
     private var version: UInt32 = 0
     private var held: Set<[UInt8]> = []
-    private(set) var cases: CaseHoldModel = CaseHoldModel()
+    private(set) var cases: CaseHoldModel = .init()
     private var run: Run?
     private var highestBound = Int64.min
     /// What `highestBound` returns to if the run under way is abandoned.
@@ -309,7 +309,7 @@ package struct RetentionModel {
         // A step also takes the previous one's last output, to merge more into it.
         let first: Int = ranges.map { Int($0.first.value) }.reduce(sequences.lowerBound, min)
         let erased: [[UInt8]: Erased] = erased
-        let step: ExpiryModel.Step = ExpiryModel.Step(
+        let step = ExpiryModel.Step(
             compaction: open.compaction, sequences: first..<sequences.upperBound, ranges: ranges,
             isErased: { erased[$0] != nil }, isHeld: { open.held.contains(rows[$0].uniqueID) })
         let count: Int = expiry.expired.count

@@ -26,7 +26,7 @@ package struct CrashSuite: Sendable {
     }
 
     /// Expiries of a whole node: likewise one seed in a hundred.
-    package static let expiry: CrashSuite = CrashSuite(name: "expiry") { seed in
+    package static let expiry: CrashSuite = .init(name: "expiry") { seed in
         guard seed.isMultiple(of: 100) else { return CrashCounts() }
         var explorer = CrashExplorer(ExpiryCrashScript(seed: seed), seed: seed, variants: 2)
         try explorer.explore()

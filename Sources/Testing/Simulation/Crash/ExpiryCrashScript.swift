@@ -36,7 +36,7 @@ package struct ExpiryCrashScript: CrashScript {
     private let settings: ReplicaSettings
 
     package init(seed: UInt64) {
-        var random: RandomSource = RandomSource(seed: seed)
+        var random = RandomSource(seed: seed)
         var note: Int = 0
         func posts(_ count: Int) -> [Step] {
             (0..<count).map { _ in
@@ -46,7 +46,7 @@ package struct ExpiryCrashScript: CrashScript {
         }
         prepared = posts(2) + [.post(Self.held, note: 0), .hold] + posts(3 + random.below(4))
         steps = [.expire] + posts(2) + [.expire]
-        var settings: ReplicaSettings = ReplicaSettings()
+        var settings = ReplicaSettings()
         settings.log = LogSettings(segmentBytes: 2_048)
         settings.compactionSegments = 1 + random.below(3)
         settings.columns = ColumnSettings()
@@ -55,8 +55,8 @@ package struct ExpiryCrashScript: CrashScript {
 
     package func run(on disk: SimulatedDisk, begin: () -> Void) throws -> Run {
         try LoneNode.found(on: disk, settings: settings)
-        var node: LoneNode = try LoneNode(on: disk, settings: settings)
-        var run: Run = Run()
+        var node = try LoneNode(on: disk, settings: settings)
+        var run = Run()
         for (place, step) in (prepared + steps).enumerated() {
             if place == prepared.count { begin() }
             do {
@@ -100,7 +100,7 @@ package struct ExpiryCrashScript: CrashScript {
     /// The tree's files have the root that the archive alone gives.
     private func checkTree(of node: LoneNode) throws {
         let archive: Manifest = node.replica.catalogue.archive
-        let disk: SimulatedDisk = SimulatedDisk(copying: node.disk)
+        let disk = SimulatedDisk(copying: node.disk)
         var roots: [TreeRoot] = []
         for var tree in [try EventTree(on: disk, SHA256()), EventTree(SHA256())] {
             if !roots.isEmpty { try disk.remove(disk.names.filter { $0.hasPrefix("tree") }) }
@@ -132,7 +132,7 @@ package struct ExpiryCrashScript: CrashScript {
     }
 
     package func goOn(_ disk: SimulatedDisk, random: inout RandomSource) throws -> Found {
-        var node: LoneNode = try LoneNode(on: disk, settings: settings)
+        var node = try LoneNode(on: disk, settings: settings)
         try node.post("later", note: 1_000 + random.below(1_000))
         return try found(by: node)
     }

@@ -40,8 +40,8 @@ extension LoneNode {
         guard names.filter({ $0.split(separator: ".").contains("columns") }) == expected else {
             throw Violation("the column files among \(names) are not \(expected)")
         }
-        var random: RandomSource = RandomSource(seed: UInt64(disk.operationCount))
-        let check: ColumnCheck = ColumnCheck(
+        var random = RandomSource(seed: UInt64(disk.operationCount))
+        let check = ColumnCheck(
             replica: replica, source: ArchiveSource(disk: disk, columns: settings), disk: disk)
         guard try check.check(&random, now: .zero) else { throw Violation("a count fails") }
     }

@@ -56,8 +56,8 @@ extension Simulation {
         node.disk.flipBit(bit, of: place.file)
         // Both lengths raised alike are exactly what a cut write of a longer entry leaves.
         guard let bytes: [UInt8] = node.disk.contents(of: place.file) else { return }
-        let whole: Int = Int(bytes.span.littleEndian(UInt32.self, at: place.offset + 4))
-        let body: Int = Int(bytes.span.littleEndian(UInt32.self, at: place.offset + 48))
+        let whole = Int(bytes.span.littleEndian(UInt32.self, at: place.offset + 4))
+        let body = Int(bytes.span.littleEndian(UInt32.self, at: place.offset + 48))
         guard whole > place.byteCount, whole == EntryHeader.paddedSize(bodyByteCount: body)
         else { return }
         node.disk.flipBit(bit, of: place.file)

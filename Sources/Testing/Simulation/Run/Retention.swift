@@ -47,10 +47,10 @@ extension Simulation {
         let since: Timestamp = Timestamp(
             microseconds: Self.wallAtStart + Int64(now.nanoseconds / 1_000) - 4_000_000
         ).advanced(byMicroseconds: workload.random.below(6_000_000))
-        let application: HoldScope.Application = HoldScope.Application(
+        let application = HoldScope.Application(
             slug: Array("planoorder".utf8), number: 2)
         let scripts: [String?] = [nil, nil, "simulated", "simulated", "another"]
-        let scope: HoldScope = HoldScope(
+        let scope = HoldScope(
             application: workload.random.chance(50) ? application : nil,
             scriptName: workload.random.pick(scripts).map { Array($0.utf8) },
             recordedSince: workload.random.chance(90) ? since : nil,
@@ -72,7 +72,7 @@ extension Simulation {
 
     private func drawExpiry(sealsFirst: Bool) -> CompactionOrder {
         let kept: UInt64 = 1 + workload.random.below(6_000_000)
-        let shorter: ApplicationPeriod = ApplicationPeriod(
+        let shorter = ApplicationPeriod(
             slug: "planoorder", number: 2, microseconds: workload.random.below(kept))
         return CompactionOrder(
             policy: .expire, keptMicroseconds: kept, sealsFirst: sealsFirst,

@@ -343,7 +343,7 @@ package struct SimulationOptions: Equatable, Sendable {
 extension ColumnSettings {
     /// Several blocks in the smallest segment, and every filter counts as selective.
     package static let small: ColumnSettings = {
-        var settings: ColumnSettings = ColumnSettings()
+        var settings = ColumnSettings()
         (settings.blockRows, settings.tailBlockRows) = (7, 4)
         (settings.probedRecords, settings.selectiveRatio) = (0, 0)
         return settings

@@ -17,7 +17,7 @@ extension Simulation {
     private static let idleNanoseconds: UInt64 = LeaseTerm.sinkNanoseconds + 5_000_000_000
 
     func startDelivery() {
-        let delivery: DeliveryRun = DeliveryRun(
+        let delivery = DeliveryRun(
             random: random.split(), cluster: cluster, faultsEnd: later(options.safetyTime))
         self.delivery = delivery
         for gateway in gateways { startSinks(of: gateway) }
@@ -51,7 +51,7 @@ extension Simulation {
         let gateway: SimulatedGateway = delivery.random.pick(gateways)
         for change in changes {
             note("the operator asks for \(change)")
-            let command: DirectoryCommand = DirectoryCommand(
+            let command = DirectoryCommand(
                 request: workload.request(), author: administrator, change: .directory(change))
             begin(.command(command), client: nil, at: gateway)
         }

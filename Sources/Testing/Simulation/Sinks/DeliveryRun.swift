@@ -31,15 +31,15 @@ final class DeliveryRun {
     var random: RandomSource
     /// Gateways that are cut off, whatever else heals.
     var isolations: [(gateway: Int, until: Instant)] = []
-    var check: DeliveryCheck = DeliveryCheck()
-    var sinkOperator: SinkOperator = SinkOperator()
+    var check: DeliveryCheck = .init()
+    var sinkOperator: SinkOperator = .init()
     /// In the order of `SinkOperator.names`.
     var receivers: [SimulatedReceiver] = []
     /// By number; looked up, never walked.
     var attempts: [Int: RunningAttempt] = [:]
     var attemptCount: Int = 0
     /// The committed entries as far as the check has seen them.
-    var log: LogAudit = LogAudit()
+    var log: LogAudit = .init()
     var applied: LogIndex = .zero
     var sinks: [SubscriptionRow] = []
 
@@ -48,7 +48,7 @@ final class DeliveryRun {
         self.faultsEnd = faultsEnd
         log.retention.begin(cluster: cluster)
         for _ in SinkOperator.names {
-            var receiver: SimulatedReceiver = SimulatedReceiver()
+            var receiver = SimulatedReceiver()
             receiver.badInterval = self.random.pick([nil, 5, 11, 23])
             receiver.acceptsPartly = self.random.chance(25)
             receivers.append(receiver)

@@ -27,7 +27,7 @@ extension Simulation {
         gateway.client.leaseGrants.removeAll()
         guard let directory = process.directory else { return }
         process.scheduler.erasedThrough = gateway.client.erasedThrough
-        let wall: Timestamp = Timestamp(
+        let wall = Timestamp(
             microseconds: Self.wallAtStart + Int64(now.nanoseconds / 1_000) + process.wallOffset)
         process.scheduler.advance(directory, at: Moment(now: process.clock(at: now), wall: wall))
         process.rows = directory.sinks
@@ -81,7 +81,7 @@ extension Simulation {
         delivery.attemptCount += 1
         let number: Int = delivery.attemptCount
         let rows: [History.Row] = RowReading.rows(of: attempt.rows)
-        let request: DeliveryCheck.Request = DeliveryCheck.Request(
+        let request = DeliveryCheck.Request(
             address: attempt.form.address, round: attempt.form.round,
             sequences: rows.map { Int(clamping: $0.sequence.value) },
             withContent: rows.filter { $0.kind == .whole }.map { Int(clamping: $0.sequence.value) })

@@ -14,7 +14,7 @@ struct SinkOperator {
     }
 
     static func filter(of row: SubscriptionRow) -> EventFilter {
-        var filter: EventFilter = EventFilter()
+        var filter = EventFilter()
         if let application = application(of: row) {
             filter.values = [AttributeValue(.application, Array(application.utf8))]
         }
@@ -58,7 +58,7 @@ struct SinkOperator {
     }
 
     private mutating func update(_ random: inout RandomSource) -> SinkUpdate {
-        var update: SinkUpdate = SinkUpdate()
+        var update = SinkUpdate()
         if random.chance(50) { update.address = nextAddress() }
         if random.chance(50) { update.filters = filters(&random) }
         update.enabled = options(&random)

@@ -18,7 +18,7 @@ enum AccessParameters {
         case .value: break
         case .text(let range):
             guard !range.isEmpty else { return nil }
-            let slug: String = String(decoding: parameters.set.text[range], as: UTF8.self)
+            let slug = String(decoding: parameters.set.text[range], as: UTF8.self)
             if let reach = Reach.allCases.first(where: { $0.slug == slug }) {
                 requireOwners(for: .reach, &parameters, state)
                 return reach

@@ -110,7 +110,7 @@ struct DirectoryIndex<Row: Sendable>: Sendable {
             }
         }
         guard !query.term.isEmpty else { return found }
-        let text: TextCondition = TextCondition(term: query.term, in: .all)
+        let text = TextCondition(term: query.term, in: .all)
         let searched: [Attribute] = attributes.filter {
             query.attributes?.contains($0.name) ?? true
         }
@@ -163,15 +163,15 @@ struct DirectoryIndex<Row: Sendable>: Sendable {
     private func appendPage(
         _ page: Page, _ query: IndexRequest, _ state: GatewayState, to output: inout [UInt8]
     ) {
-        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        var object = JSONObjectWriter(to: &output)
         object.name("results", to: &output)
-        var array: JSONArrayWriter = JSONArrayWriter(to: &output)
+        var array = JSONArrayWriter(to: &output)
         for row in page.rows {
             array.element(to: &output)
             if query.view == .full {
                 append(row, state, &output)
             } else {
-                var summary: JSONObjectWriter = JSONObjectWriter(to: &output)
+                var summary = JSONObjectWriter(to: &output)
                 summary.name(attributes[0].name, to: &output)
                 JSONWriter.append(attributes[0].value(row), to: &output)
                 summary.close(to: &output)

@@ -40,7 +40,7 @@ enum NewNames {
     /// Whether it can stand in a mail's envelope and headers without quoting. It has none of the
     /// specials of RFC 5322, section 3.2.3, except dots and one `@`.
     private static func isEmail(_ text: String) -> Bool {
-        let dot: UInt8 = UInt8(ascii: ".")
+        let dot = UInt8(ascii: ".")
         let parts: [ArraySlice<UInt8>] = Array(text.utf8).split(
             separator: UInt8(ascii: "@"), omittingEmptySubsequences: false)
         return parts.count == 2 && !parts[0].isEmpty && parts[1].contains(dot)

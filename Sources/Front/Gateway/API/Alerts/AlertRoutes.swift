@@ -22,7 +22,7 @@ enum AlertRoutes {
         append: { notification, _, output in NotificationJSON.append(notification, to: &output) }
     ).route("notifications", summary: "List notifications", row: NotificationJSON.schema)
 
-    static let readNotification: Route = Route(
+    static let readNotification: Route = .init(
         compatible: "notifications", "read", summary: "Get a notification and mark it as read",
         parameters: [.required(.id, .id)], data: NotificationJSON.schema
     ) { request, bytes, state, _ throws(Refusal) in
@@ -49,7 +49,7 @@ enum AlertRoutes {
                 reveal: .notification(notification.id), &request, bytes, state))
     }
 
-    static let readRules: Route = Route(
+    static let readRules: Route = .init(
         compatible: "alerts", "read", summary: "Get the alert rules", parameters: [],
         data: MailJSON.rulesSchema
     ) { request, _, state, _ throws(Refusal) in
@@ -59,7 +59,7 @@ enum AlertRoutes {
         return DirectoryPlan.found(request, state) { MailJSON.append(rules, to: &$0) }
     }
 
-    static let updateRules: Route = Route(
+    static let updateRules: Route = .init(
         compatible: "alerts", "update", summary: "Replace the alert rules",
         parameters: [.required(.rules, .text(16_384))], data: MailJSON.rulesSchema
     ) { request, bytes, state, _ throws(Refusal) in

@@ -2,6 +2,7 @@ import Bytes
 import Crypto
 import JSON
 package import Records
+import Times
 
 /// What rules say of events that nobody has posted yet, by the same reading and judging as the
 /// service's.
@@ -14,7 +15,7 @@ package struct AlertTrial {
 
     package init(_ rules: MailRules, dateOrder: TimeConventions.DateOrder = .monthFirst) {
         self.rules = rules
-        var conventions: TimeConventions = TimeConventions()
+        var conventions = TimeConventions()
         conventions.dateOrder = dateOrder
         times = TimeReading(conventions)
     }

@@ -14,15 +14,15 @@ enum MailJSON {
     ])
 
     static func append(_ rules: MailRules, to output: inout [UInt8]) {
-        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        var object = JSONObjectWriter(to: &output)
         object.member("rules", rules.source, to: &output)
         object.member("from", rules.sender, to: &output)
         object.member("welcome", rules.welcomes, to: &output)
         object.name("alerts", to: &output)
-        var array: JSONArrayWriter = JSONArrayWriter(to: &output)
+        var array = JSONArrayWriter(to: &output)
         for alert in rules.alerts {
             array.element(to: &output)
-            var row: JSONObjectWriter = JSONObjectWriter(to: &output)
+            var row = JSONObjectWriter(to: &output)
             row.member("alert", alert.text, to: &output)
             row.member("recipients", alert.recipients, to: &output)
             row.close(to: &output)
@@ -33,7 +33,7 @@ enum MailJSON {
 
     /// Mail of the whole cluster, for `/v1/cluster`.
     static func append(_ book: MailBook, monitors: [MonitorRow], to output: inout [UInt8]) {
-        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        var object = JSONObjectWriter(to: &output)
         object.member("owed", UInt64(book.owed.count), to: &output)
         object.name("oldest_owed_at", to: &output)
         if let oldest = book.owed.first {

@@ -14,7 +14,7 @@ enum NotificationJSON {
     ])
 
     static func append(_ notification: Notification, to output: inout [UInt8]) {
-        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        var object = JSONObjectWriter(to: &output)
         object.member("id", "\(notification.id)", to: &output)
         object.member("state", notification.state.slug, to: &output)
         object.member("message", notification.message, to: &output)

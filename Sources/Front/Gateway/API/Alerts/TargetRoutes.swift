@@ -7,7 +7,7 @@ import Records
 package enum TargetRoutes {
     static let all: [Route] = [index]
 
-    static let index: Route = Route(
+    static let index: Route = .init(
         [.get, .head], "/v1/targets",
         summary: "List the names of this gateway's chat targets, and whether it sends mail",
         permission: ("monitors", "index"), response: .json(schema)
@@ -27,12 +27,12 @@ package enum TargetRoutes {
         files: [String]?, sendsMail: Bool, requestID: String, _ state: GatewayState
     ) -> Response {
         guard let files else {
-            let refusal: Refusal = Refusal(
+            let refusal = Refusal(
                 .notReady, "This gateway cannot list its --sink-secrets directory.")
             return state.refuse(refusal, on: .native, requestID: requestID)
         }
         var body: [UInt8] = []
-        var object: JSONObjectWriter = JSONObjectWriter(to: &body)
+        var object = JSONObjectWriter(to: &body)
         object.member("targets", files.filter(ChatTarget.isName), to: &body)
         object.member("mail", sendsMail, to: &body)
         if let sender = state.directory?.mail.rules.sender, !sender.isEmpty {

@@ -44,7 +44,7 @@ package enum ClusterResponse {
         case .retention(let schedule): return RetentionStatusEncoder.response(schedule)
         case .members(let report): return json(MemberJSON.report(report))
         case .refused(.notAllowed, let detail):
-            let refusal: Refusal = Refusal(.permissionDenied, detail)
+            let refusal = Refusal(.permissionDenied, detail)
             return state.refuse(refusal, on: .native, requestID: requestID)
         case .refused(let reason, let detail):
             let status: Int = reason == .unknownMember ? 404 : 409
@@ -53,7 +53,7 @@ package enum ClusterResponse {
         case .unknown:
             let detail: String =
                 "It may have been begun; no node that serves has said how it ended. Ask again."
-            let refusal: Refusal = Refusal(.notReady, detail, isOutcomeUnknown: true)
+            let refusal = Refusal(.notReady, detail, isOutcomeUnknown: true)
             return state.refuse(refusal, on: .native, requestID: requestID)
         }
     }
@@ -66,7 +66,7 @@ package enum ClusterResponse {
             return TreeResponse.response(fetched, to: item, requestID: requestID, state)
         }
         guard let fetched else {
-            let refusal: Refusal = Refusal(.notReady, "The node does not answer.")
+            let refusal = Refusal(.notReady, "The node does not answer.")
             return state.refuse(refusal, on: .native, requestID: requestID)
         }
         return switch fetched.outcome {
@@ -82,7 +82,7 @@ package enum ClusterResponse {
     private static func object(_ write: (inout JSONObjectWriter, inout [UInt8]) -> Void) -> Response
     {
         var body: [UInt8] = []
-        var object: JSONObjectWriter = JSONObjectWriter(to: &body)
+        var object = JSONObjectWriter(to: &body)
         write(&object, &body)
         object.close(to: &body)
         return json(body)

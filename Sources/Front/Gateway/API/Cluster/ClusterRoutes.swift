@@ -7,7 +7,7 @@ import Records
 enum ClusterRoutes {
     static let all: [Route] = [status, readSettings, updateSettings, transfer, seal, files]
 
-    static let status: Route = Route(
+    static let status: Route = .init(
         [.get, .head], "/v1/cluster", summary: "Show the cluster's status as this gateway sees it",
         permission: nil, options: .servedWithoutLeader, response: .json(ClusterStatus.schema)
     ) { request, _, state, features throws(Refusal) in
@@ -19,14 +19,14 @@ enum ClusterRoutes {
             warnings: features.warnings.reported(to: request.credential, state))
     }
 
-    static let readSettings: Route = Route(
+    static let readSettings: Route = .init(
         [.get, .head], "/v1/cluster/settings", summary: "Read the cluster's settings",
         permission: ("cluster", "settings"), response: .json(ClusterSettingsJSON.schema)
     ) { _, _, state, _ throws(Refusal) in
         .respond(ClusterSettingsJSON.response(state))
     }
 
-    static let updateSettings: Route = Route(
+    static let updateSettings: Route = .init(
         [.post], "/v1/cluster/settings", summary: "Change the cluster's settings",
         permission: ("cluster", "settings"), body: .parameters,
         parameters: [.required(.recordReads, .flag)], response: .json(ClusterSettingsJSON.schema)
@@ -43,7 +43,7 @@ enum ClusterRoutes {
                 details: ClusterSettingsJSON.object(recordsReads: isOn), bytes, then: .settings))
     }
 
-    static let transfer: Route = Route(
+    static let transfer: Route = .init(
         [.post], "/v1/cluster/transfer", summary: "Transfer leadership to another node",
         permission: ("cluster", "transfer"), body: .parameters, parameters: [NodeParameters.node],
         options: .destructive, response: .json(ClusterResponse.transferSchema)
@@ -53,7 +53,7 @@ enum ClusterRoutes {
         return .cluster(.transfer(to: node), author: request.credential.id)
     }
 
-    static let seal: Route = Route(
+    static let seal: Route = .init(
         [.post], "/v1/cluster/seal", summary: "Seal the open segment, for a backup",
         permission: ("cluster", "backup"), options: .destructive,
         response: .json(ClusterResponse.sealSchema)
@@ -61,7 +61,7 @@ enum ClusterRoutes {
         .cluster(.seal, author: request.credential.id)
     }
 
-    static let files: Route = Route(
+    static let files: Route = .init(
         [.get], "/v1/cluster/files", summary: "Read a piece of a node's archive, for a backup",
         permission: ("cluster", "backup"),
         query: [
@@ -85,11 +85,11 @@ enum ClusterRoutes {
             faults.append(ParameterFault("\(name)", .wrongType, "a whole number"))
             return 0
         }
-        let node: NodeID = NodeID(UInt32(number("node", UInt64(UInt32.max))))
-        let index: LogIndex = LogIndex(number("index", .max >> 2))
-        let generation: UInt32 = UInt32(number("generation", UInt64(UInt32.max)))
-        let chunk: UInt32 = UInt32(number("chunk", UInt64(UInt32.max)))
-        let segment: SegmentName = SegmentName(firstIndex: index, generation: generation)
+        let node = NodeID(UInt32(number("node", UInt64(UInt32.max))))
+        let index = LogIndex(number("index", .max >> 2))
+        let generation = UInt32(number("generation", UInt64(UInt32.max)))
+        let chunk = UInt32(number("chunk", UInt64(UInt32.max)))
+        let segment = SegmentName(firstIndex: index, generation: generation)
         var item: FetchItem?
         switch query.word("piece") {
         case "manifest": item = .manifest

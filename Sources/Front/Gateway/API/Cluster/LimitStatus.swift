@@ -19,10 +19,10 @@ enum LimitStatus {
         _ directory: Directory, _ nodes: [ClusterClient.Node], at time: Timestamp,
         to output: inout [UInt8]
     ) {
-        var array: JSONArrayWriter = JSONArrayWriter(to: &output)
+        var array = JSONArrayWriter(to: &output)
         for usage in usages(directory, nodes, at: time) {
             array.element(to: &output)
-            var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+            var object = JSONObjectWriter(to: &output)
             let name: String = usage.limit.noun.split(separator: " ").joined(separator: "_")
             object.member("name", name, to: &output)
             if let used = usage.used {
@@ -43,7 +43,7 @@ enum LimitStatus {
     ) -> [Usage] {
         let leader: NodeStatus? = ClusterTopology(nodes).leader
         let isLeaderOlder: Bool = nodes.contains { node in
-            node.id == leader?.node && node.versions?.contains(PeerVersion.v6.rawValue) == false
+            node.id == leader?.node && node.versions?.upperBound ?? .max < PeerVersion.v6.rawValue
         }
         let tokens: [Usage] =
             isLeaderOlder

@@ -22,11 +22,11 @@ enum MemberJSON {
     /// The members, as the leader reported them.
     static func report(_ report: MemberReport) -> [UInt8] {
         var body: [UInt8] = []
-        var object: JSONObjectWriter = JSONObjectWriter(to: &body)
+        var object = JSONObjectWriter(to: &body)
         object.member("entry", report.index.value, to: &body)
         object.member("voters", UInt64(report.members.count { $0.role == .voter }), to: &body)
         object.name("members", to: &body)
-        var array: JSONArrayWriter = JSONArrayWriter(to: &body)
+        var array = JSONArrayWriter(to: &body)
         for member in report.members {
             array.element(to: &body)
             append(member, lastIndex: report.lastIndex, to: &body)
@@ -39,7 +39,7 @@ enum MemberJSON {
     private static func append(
         _ member: NodeStatus.Member, lastIndex: LogIndex, to output: inout [UInt8]
     ) {
-        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        var object = JSONObjectWriter(to: &output)
         object.member("id", UInt64(member.id.value), to: &output)
         object.member("address", member.address, to: &output)
         append(member, &object, to: &output)

@@ -6,14 +6,14 @@ import Records
 enum MemberRoutes {
     static let all: [Route] = [index, add, move, promote, remove, finishUpgrade]
 
-    static let index: Route = Route(
+    static let index: Route = .init(
         [.get, .head], "/v1/cluster/members", summary: "List the members",
         permission: ("members", "index"), response: .json(MemberJSON.reportSchema)
     ) { request, _, _, _ throws(Refusal) in
         .cluster(.members, author: request.credential.id)
     }
 
-    static let add: Route = Route(
+    static let add: Route = .init(
         [.post], "/v1/cluster/members", summary: "Add a node as a learner",
         permission: ("members", "create"), body: .parameters,
         parameters: [NodeParameters.node, NodeParameters.address], options: .destructive,
@@ -22,7 +22,7 @@ enum MemberRoutes {
             .add(node, address: try NodeParameters.address(in: set))
         })
 
-    static let move: Route = Route(
+    static let move: Route = .init(
         [.post], "/v1/cluster/members/move", summary: "Change a member's address",
         permission: ("members", "update"), body: .parameters,
         parameters: [NodeParameters.node, NodeParameters.address], options: .destructive,
@@ -31,19 +31,19 @@ enum MemberRoutes {
             .move(node, address: try NodeParameters.address(in: set))
         })
 
-    static let promote: Route = Route(
+    static let promote: Route = .init(
         [.post], "/v1/cluster/members/promote", summary: "Promote a learner to a voter",
         permission: ("members", "promote"), body: .parameters, parameters: [NodeParameters.node],
         options: .destructive, response: .json(MemberJSON.reportSchema),
         handler: changing { node, _ throws(Refusal) in .promote(node) })
 
-    static let remove: Route = Route(
+    static let remove: Route = .init(
         [.post], "/v1/cluster/members/remove", summary: "Remove a member",
         permission: ("members", "delete"), body: .parameters, parameters: [NodeParameters.node],
         options: .destructive, response: .json(MemberJSON.reportSchema),
         handler: changing { node, _ throws(Refusal) in .remove(node) })
 
-    static let finishUpgrade: Route = Route(
+    static let finishUpgrade: Route = .init(
         [.post], "/v1/cluster/upgrade",
         summary: "Switch the log to the newest rules, once all nodes and gateways support them",
         permission: ("cluster", "upgrade"), options: .destructive,

@@ -33,7 +33,7 @@ enum NodeParameters {
                     ParameterFault("address", .tooLong, "\(Limits.shortStringBytes) bytes at most")
                 ])
             }
-            let text: String = String(decoding: set.text[range], as: UTF8.self)
+            let text = String(decoding: set.text[range], as: UTF8.self)
             let parts: [Substring] = text.split(separator: ":", omittingEmptySubsequences: false)
             guard let port = parts.last.flatMap({ UInt16($0) }), port > 0, parts.count >= 2,
                 !parts[0].isEmpty,

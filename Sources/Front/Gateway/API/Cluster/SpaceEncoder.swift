@@ -19,7 +19,7 @@ enum SpaceEncoder {
         _ columns: ColumnStatus, _ node: inout JSONObjectWriter, to output: inout [UInt8]
     ) {
         node.name("columns", to: &output)
-        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        var object = JSONObjectWriter(to: &output)
         object.member("bytes", columns.byteCount, to: &output)
         object.member("missing_segments", UInt64(columns.missingSegments), to: &output)
         object.close(to: &output)
@@ -31,7 +31,7 @@ enum SpaceEncoder {
     ) {
         guard let space = status.space else { return }
         node.name("space", to: &output)
-        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        var object = JSONObjectWriter(to: &output)
         object.member("segment_bytes", space.segmentBytes, to: &output)
         object.member("index_bytes", space.indexBytes, to: &output)
         object.member("tree_bytes", space.treeBytes, to: &output)

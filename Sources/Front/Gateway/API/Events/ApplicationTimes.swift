@@ -1,5 +1,6 @@
 import Ledger
 import Records
+import Times
 
 /// How an application's times are read. Caches the last application's, because every event needs it.
 package struct ApplicationTimes {

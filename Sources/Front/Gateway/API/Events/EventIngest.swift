@@ -3,18 +3,19 @@ import Crypto
 import JSON
 import Ledger
 import Records
+import Times
 
 /// Turns posted events into stored records. It runs for every event, so it reuses its buffers.
 package struct EventIngest {
     /// The record of the last single event, or the records of the bulk events read since the server
     /// emptied it.
     package var draft: [UInt8] = []
-    private var parsing: EventParsing = EventParsing()
-    private var times: ApplicationTimes = ApplicationTimes()
+    private var parsing: EventParsing = .init()
+    private var times: ApplicationTimes = .init()
     /// The parameters of the current event of a bulk body.
-    private var bulkParameters: ParameterSet = ParameterSet()
+    private var bulkParameters: ParameterSet = .init()
     /// Resolves the `application` that an event of a bulk body names.
-    private var authenticator: Authenticator = Authenticator()
+    private var authenticator: Authenticator = .init()
 
     init() {}
 

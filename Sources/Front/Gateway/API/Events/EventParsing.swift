@@ -1,12 +1,13 @@
 import Bytes
 import JSON
 import Records
+import Times
 
 /// Reads and judges the parameters of one event, all of them, in the order of the contract.
 struct EventParsing {
     var parameters = EventParameters()
     var expected: Revision?
-    private(set) var views: RequestedViews = RequestedViews()
+    private(set) var views: RequestedViews = .init()
     var faults: [ParameterFault] = []
     /// A time needs the application's zone, and this gateway does not know it.
     private(set) var lacksZone = false

@@ -6,7 +6,7 @@ import Records
 package enum EventRoutes {
     static let all: [Route] = [create, read, history, bulk, dryRun, nativeRead]
 
-    package static let create: Route = Route(
+    package static let create: Route = .init(
         compatible: "audit_events_fmp", "create",
         summary: "Record an event, or a new revision of one",
         parameters: [
@@ -22,7 +22,7 @@ package enum EventRoutes {
     /// Any text may be asked for, also one that could not be posted.
     private static let uniqueID: RouteParameter = .required(.uniqueID, .text(1_048_576))
 
-    static let read: Route = Route(
+    static let read: Route = .init(
         compatible: "audit_events_fmp", "read",
         summary: "Read the newest revision of an event, or an older one",
         parameters: [uniqueID, .optional(.revision, .integer)], data: EventJSON.schema
@@ -30,14 +30,14 @@ package enum EventRoutes {
         .read(try ReadPlan.compatible(&request, bytes, history: false, state))
     }
 
-    static let history: Route = Route(
+    static let history: Route = .init(
         compatible: "audit_events_fmp", "history", summary: "Read all revisions of an event",
         parameters: [uniqueID], data: .object([.required("results", .array(EventJSON.schema))])
     ) { request, bytes, state, _ throws(Refusal) in
         .read(try ReadPlan.compatible(&request, bytes, history: true, state))
     }
 
-    static let bulk: Route = Route(
+    static let bulk: Route = .init(
         [.post], "/v1/events", summary: "Record many events, with one response line for each",
         permission: ("audit_events_fmp", "create"), query: BulkOptions.parameters,
         body: .events, options: .streaming, response: .media("application/x-ndjson")
@@ -46,7 +46,7 @@ package enum EventRoutes {
     }
 
     /// It has its own path, so that a gateway that does not know dry runs records nothing.
-    static let dryRun: Route = Route(
+    static let dryRun: Route = .init(
         [.post], "/v1/events/dry-run", summary: "Validate many events without recording them",
         permission: ("audit_events_fmp", "create"), query: BulkOptions.parameters,
         body: .events, options: .streaming, response: .media("application/x-ndjson")
@@ -54,7 +54,7 @@ package enum EventRoutes {
         .dryRun(request.credential, try BulkOptions(request, state))
     }
 
-    static let nativeRead: Route = Route(
+    static let nativeRead: Route = .init(
         [.get, .head], "/v1/events/{unique_id}",
         summary: "Read an event, or with `history` all its revisions",
         permission: ("audit_events_fmp", "read"),

@@ -30,7 +30,7 @@ package struct ReadPlan: Sendable {
         let uniqueID: [UInt8] = Self.readUniqueID(&request.parameters)
         let revision: Revision? = history ? nil : Self.readRevision(&request.parameters, bytes)
         request.parameters.readViews()
-        let plan: ReadPlan = try ReadPlan(
+        let plan = try ReadPlan(
             request, of: uniqueID, revision: revision, history: history, state)
         try request.parameters.validate()
         return plan
@@ -49,7 +49,7 @@ package struct ReadPlan: Sendable {
         let history: Bool = request.query.flag("history", &faults)
         let stale: Bool = request.query.flag("stale", &faults)
         let after: Sequence? = request.query.after(isStale: stale, &faults)
-        let plan: ReadPlan = try ReadPlan(
+        let plan = try ReadPlan(
             request, of: uniqueID, revision: revision.map { Revision(UInt32(clamping: $0.value)) },
             history: history, stale: stale, after: after, state)
         guard faults.isEmpty else { throw Refusal.judging(faults) }
@@ -64,7 +64,7 @@ package struct ReadPlan: Sendable {
     ) throws(Refusal) {
         let isOfHistory: Bool =
             history && (state.knowsOwners || request.route.surface == .compatible)
-        var access: EventAccess = try EventAccess(
+        var access = try EventAccess(
             request.credential, to: isOfHistory ? .history : .read, state)
         var refusal: Refusal?
         if revision != nil, state.knowsOwners {

@@ -1,4 +1,5 @@
 import Bytes
+import ExportFormat
 import JSON
 package import PeerWire
 package import Records
@@ -18,7 +19,7 @@ package enum ReadResponse {
             return missing(head, rows: rows, read, requestID: requestID, state)
         }
         guard head.next >= head.end else {
-            let fault: ParameterFault = ParameterFault(
+            let fault = ParameterFault(
                 "unique_id", .tooLong,
                 "its history is too long for one answer: GET /v1/events?unique_id= replays it")
             return state.refuse(Refusal.judging([fault]), on: read.surface, requestID: requestID)
@@ -88,7 +89,7 @@ package enum ReadResponse {
         _ head: RowsHead, rows: [UInt8], _ read: ReadPlan, requestID: String, _ state: GatewayState
     ) -> Response {
         if head.outcome == .damaged {
-            let text: String = String(decoding: rows, as: UTF8.self)
+            let text = String(decoding: rows, as: UTF8.self)
             return state.refuse(
                 Refusal(.applicationCrash, "What is stored there is damaged: \(text)"),
                 on: read.surface, requestID: requestID)
@@ -106,7 +107,7 @@ package enum ReadResponse {
     /// nil for an erased event.
     private static func revision(of slice: ArraySlice<UInt8>) -> Revision? {
         let row: [UInt8] = Array(slice)
-        var document: JSONDocument = JSONDocument()
+        var document = JSONDocument()
         guard (try? document.parse(row.span)) != nil,
             let node = document.member("revision", of: document.root, in: row.span),
             let revision = document.integer(node, from: row.span)

@@ -35,7 +35,7 @@ package struct SettingWarnings {
         of event: EventParsing, _ set: ParameterSet, _ application: String, _ state: GatewayState
     ) {
         guard event.contradictsDateOrder, event.faults.isEmpty else { return }
-        let host: String = String(decoding: set.text[event.parameters.hostName], as: UTF8.self)
+        let host = String(decoding: set.text[event.parameters.hostName], as: UTF8.self)
         warn(about: .dateOrder, of: application, on: host, state)
     }
 
@@ -78,7 +78,7 @@ package struct SettingWarnings {
         minutesAhead: Int16 = 0, _ state: GatewayState
     ) {
         guard let times = state.directory?.application(application)?.times else { return }
-        let warning: SettingWarning = SettingWarning(
+        let warning = SettingWarning(
             application: application, host: host, setting: setting, times: times,
             minutesAhead: minutesAhead)
         // A warning beyond the limit is dropped: the host's next event raises it again.

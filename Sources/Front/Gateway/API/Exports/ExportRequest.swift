@@ -1,5 +1,8 @@
+import ExportFormat
 import PeerWire
+import Queries
 import Records
+import Times
 
 /// A validated and authorized `GET /v1/export`.
 struct ExportRequest {
@@ -18,7 +21,7 @@ struct ExportRequest {
         let until: Sequence? = query.sequence("until", &faults)
         let times: TimeReading = state.times(of: request.credential.application)
         var filter: EventFilter = Self.filter(query, times, &faults)
-        let file: FileOptions = FileOptions(query, resources: filter.resources, &faults)
+        let file = FileOptions(query, resources: filter.resources, &faults)
         if file.isTar { faults += Self.faults(ofFutureIn: filter, now: request.time.wall) }
         let requested: RequestedQuery? = Self.requireQuery(
             of: request, file, times, in: &filter, &faults)
@@ -28,24 +31,24 @@ struct ExportRequest {
             faults += Self.faults(ofComplete: query, isTar: file.isTar)
             filter.resources = .all
         }
-        let access: EventAccess = try EventAccess(
+        let access = try EventAccess(
             request.credential, to: isComplete ? .completeExport : .export(filter.resources), state)
         filter.reach = access.reach
         guard faults.isEmpty else { throw Refusal.judging(faults) }
 
-        let slice: SliceRequest = SliceRequest(
+        let slice = SliceRequest(
             from: from, until: until,
             form: isComplete ? .signedEvidence : file.isTar ? .evidence : .rows,
             byteLimit: GatewayLimits.pageBytes, filter: filter)
-        var export: EventExport = EventExport(
+        var export = EventExport(
             file.format, ofAdministration: filter.resources == .administration,
             includesRemoved: file.includesRemoved, includesOutcome: file.includesOutcome)
         export.countsErasures = filter.reach.acceptsErased
         export.query = requested
-        var form: StreamForm = StreamForm(export)
+        var form = StreamForm(export)
         form.query = requested
         form.omitsNames = omitsNames || isComplete
-        var replay: ReplayPlan = ReplayPlan(
+        var replay = ReplayPlan(
             access: access, slice: slice, newest: nil, form: form, follow: false, stale: false,
             after: nil)
         if !file.isTar {

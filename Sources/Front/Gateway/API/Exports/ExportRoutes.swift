@@ -1,3 +1,4 @@
+import ExportFormat
 import HTTPWire
 import PeerWire
 import Records
@@ -7,18 +8,18 @@ enum ExportRoutes {
     static let all: [Route] = [export]
 
     /// Without HEAD, because each export is recorded.
-    static let export: Route = Route(
+    static let export: Route = .init(
         [.get], "/v1/export", summary: "Export events to a file; the export is recorded in the log",
         permission: ("events", "export"), query: EventSelection.parameters + parameters,
         options: .streaming,
         response: .media("text/csv") + .media("application/x-ndjson") + .json(EventExport.schema)
             + .media("application/x-tar")
     ) { request, _, state, _ throws(Refusal) in
-        let export: ExportRequest = try ExportRequest(request, state)
+        let export = try ExportRequest(request, state)
         let query: RequestedQuery? = export.replay.form.query
         let details: [UInt8] = request.query.json(
             without: "unique_id", queryTime: query?.isRelative == true ? query?.time : nil)
-        let origin: ProofArchive.Origin = ProofArchive.Origin(
+        let origin = ProofArchive.Origin(
             version: state.settings.version, madeAt: request.time.wall,
             madeBy: "\(request.credential.id)", request: details)
         let plan: RequestPlan =

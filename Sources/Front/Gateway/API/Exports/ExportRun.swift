@@ -1,3 +1,4 @@
+package import ExportFormat
 package import PeerWire
 package import Records
 
@@ -35,11 +36,11 @@ package struct ExportRun: Sendable {
     /// The first sequence that can get a row, in this window.
     private var rowsFrom: Sequence
     private var requestedUntil: Sequence?
-    private var selection: SequenceSet = SequenceSet()
+    private var selection: SequenceSet = .init()
     /// The first selected sequence after this window.
     private var nextWindow: Sequence?
-    private var leftOutByScan: LeftOut = LeftOut()
-    private var leftOutByFetch: LeftOut = LeftOut()
+    private var leftOutByScan: LeftOut = .init()
+    private var leftOutByFetch: LeftOut = .init()
     /// False once a node of an older release has answered.
     private var isCounted: Bool = true
     /// The sequence before which it ends; nil until that is known.
@@ -80,7 +81,7 @@ package struct ExportRun: Sendable {
 
     /// The next slice, for a reader who has this reach now.
     package func request(reach: EventReach) -> SliceRequest {
-        var request: SliceRequest = SliceRequest(
+        var request = SliceRequest(
             from: .zero, until: until ?? requestedUntil, form: .export,
             byteLimit: GatewayLimits.pageBytes, filter: EventFilter())
         switch stage {
@@ -130,7 +131,7 @@ package struct ExportRun: Sendable {
         }
         until = end
         horizon = ExpiryHorizon.later(horizon, slice.head.horizon)
-        var response: ExportSlice = ExportSlice()
+        var response = ExportSlice()
         if isCounted {
             guard let decoded = ExportSlice(slice) else { return nil }
             response = decoded

@@ -1,4 +1,5 @@
 import Bytes
+import ExportFormat
 import JSON
 package import PeerWire
 package import Records
@@ -135,7 +136,7 @@ package struct PeriodPlan: Sendable {
     /// Moves the ends of a period out of pruned runs. Ends that were given as sequences stay exact.
     private mutating func widen(by slice: Slice) throws(Refusal) {
         guard slice.head.outcome == .found else {
-            let text: String = String(decoding: slice.rows, as: UTF8.self)
+            let text = String(decoding: slice.rows, as: UTF8.self)
             throw Refusal(.applicationCrash, "What is stored there is damaged: \(text)")
         }
         var (first, last): (Sequence, Sequence?) = (from, until)
@@ -166,12 +167,12 @@ package struct PeriodPlan: Sendable {
     private func replay(of run: RunProof, removals: RemovalProofs?) -> ReplayPlan {
         var slice = replay.slice
         (slice.from, slice.until) = (Sequence(run.first), Sequence(run.first + run.count))
-        var archive: ProofArchive = ProofArchive(
+        var archive = ProofArchive(
             origin, ofAdministration: slice.filter.resources == .administration,
             proof: Array(run.text.utf8), run: run.first..<(run.first + run.count),
             removals: removals)
         archive.mentionsExpiry = slice.from < horizon?.before ?? .zero
-        var form: StreamForm = StreamForm(archive)
+        var form = StreamForm(archive)
         form.query = replay.form.query
         form.omitsNames = replay.form.omitsNames || isComplete
         return ReplayPlan(

@@ -1,5 +1,6 @@
 import Bytes
 import Crypto
+import ExportFormat
 import PeerWire
 import Records
 
@@ -31,9 +32,9 @@ struct RemovalSearch: Sendable {
     private let treeSize: UInt64
     private(set) var proofs: RemovalProofs
     /// Removed events of the period that have no record yet.
-    private var unproven: SequenceSet = SequenceSet()
+    private var unproven: SequenceSet = .init()
     /// Those of them whose content is still stored: only their erasure can prove them.
-    private var unprovenHidden: SequenceSet = SequenceSet()
+    private var unprovenHidden: SequenceSet = .init()
     /// The sequences whose stubs are known, once `unread` is empty.
     private var covered: Range<Sequence>
     private var unread: [Range<Sequence>]
@@ -57,7 +58,7 @@ struct RemovalSearch: Sendable {
 
     /// The next read; nil once all records are found.
     var nextRead: SliceRequest? {
-        var filter: EventFilter = EventFilter()
+        var filter = EventFilter()
         filter.resources = .administration
         if let range = unread.first {
             return SliceRequest(
@@ -65,7 +66,7 @@ struct RemovalSearch: Sendable {
                 byteLimit: GatewayLimits.pageBytes, filter: filter)
         }
         guard let first = firstUnproven else { return nil }
-        var request: SliceRequest = SliceRequest(
+        var request = SliceRequest(
             from: first, until: searchedFrom, form: .removalRecords,
             byteLimit: GatewayLimits.pageBytes, filter: filter)
         request.isFalling = true
@@ -87,7 +88,7 @@ struct RemovalSearch: Sendable {
     /// Takes the response to `nextRead`.
     mutating func take(_ slice: Slice) throws(Failure) {
         guard slice.head.outcome == .found else {
-            let text: String = String(decoding: slice.rows, as: UTF8.self)
+            let text = String(decoding: slice.rows, as: UTF8.self)
             throw .refused(Refusal(.applicationCrash, "What is stored there is damaged: \(text)"))
         }
         if unread.isEmpty { try takeRecords(slice) } else { try takeRemoved(slice) }
@@ -117,7 +118,7 @@ struct RemovalSearch: Sendable {
     }
 
     private mutating func takeRemoved(_ slice: Slice) throws(Failure) {
-        var cursor: ByteCursor = ByteCursor(0..<slice.rows.count)
+        var cursor = ByteCursor(0..<slice.rows.count)
         for place in slice.places {
             let sequence: Sequence = place.sequence
             guard let row = try? cursor.integer(slice.rows.span, as: UInt8.self),
@@ -149,7 +150,7 @@ struct RemovalSearch: Sendable {
 
     private mutating func takeRecords(_ slice: Slice) throws(Failure) {
         let bytes: Span<UInt8> = slice.rows.span
-        var leaf: Leaf = Leaf(hash: SHA256())
+        var leaf = Leaf(hash: SHA256())
         var offset: Int = 0
         var found: [Candidate] = []
         for place in slice.places {

@@ -18,9 +18,9 @@ struct RunEnds: Sendable {
 
     /// The next read for the run `from..<until`; nil once both ends are known.
     func nextRead(from: Sequence, until: Sequence?) -> SliceRequest? {
-        var filter: EventFilter = EventFilter()
+        var filter = EventFilter()
         filter.resources = .all
-        var request: SliceRequest = SliceRequest(
+        var request = SliceRequest(
             from: .zero, until: nil, form: .moments, byteLimit: GatewayLimits.pageBytes,
             filter: filter)
         request.matchLimit = 1

@@ -5,7 +5,7 @@ package struct GatewayCounters: Sendable {
     package private(set) var isDeliveringMail = false
     package private(set) var sinks = SinkMetrics()
     package private(set) var limited = RateRefusals()
-    package private(set) var monitors: MonitorMetrics = MonitorMetrics()
+    package private(set) var monitors: MonitorMetrics = .init()
     /// Batches that were sent again.
     package private(set) var resent: UInt64 = 0
 

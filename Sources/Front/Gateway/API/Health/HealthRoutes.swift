@@ -4,26 +4,26 @@ import HTTPWire
 enum HealthRoutes {
     static let all: [Route] = [live, ready, metrics, openAPI]
 
-    static let live: Route = Route(
+    static let live: Route = .init(
         [.get, .head], "/health/live", summary: "Check that the gateway is running",
         permission: nil,
         access: .open, response: .media("text/plain")
     ) { _, _, _, _ throws(Refusal) in .live }
 
-    static let ready: Route = Route(
+    static let ready: Route = .init(
         [.get, .head], "/health/ready", summary: "Check that the gateway can serve requests",
         permission: nil, access: .open,
         query: [.query("verbose", .text, "list the reasons, even if there are none")],
         options: .unreadyLikeSuccess, response: .media("text/plain"), extraStatuses: [503]
     ) { request, _, _, _ throws(Refusal) in .ready(verbose: request.head.query != nil) }
 
-    static let metrics: Route = Route(
+    static let metrics: Route = .init(
         [.get, .head], "/metrics", summary: "Read the metrics in the Prometheus text format",
         permission: nil, access: .open, response: .media("text/plain")
     ) { _, _, _, _ throws(Refusal) in .metrics }
 
     /// The document is generated once for each loop, because anybody may ask for it.
-    static let openAPI: Route = Route(
+    static let openAPI: Route = .init(
         [.get, .head], "/openapi.json", summary: "Read this document", permission: nil,
         access: .open, response: .json(.object([], isOpen: true))
     ) { _, _, state, features throws(Refusal) in

@@ -31,7 +31,7 @@ package struct MonitorMetrics: Sendable {
 
     package func append(_ book: MonitorBook?, logEnd: Sequence, to output: inout [UInt8]) {
         guard let book else { return }
-        var text: Exposition = Exposition()
+        var text = Exposition()
         text.one("daybook_monitors", "gauge", "Monitors of the cluster.", book.monitors.count)
         text.one(
             "daybook_incidents_total", "counter", "Incidents that were ever opened.",

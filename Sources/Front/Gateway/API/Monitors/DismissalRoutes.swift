@@ -10,7 +10,7 @@ import Records
 enum DismissalRoutes {
     static let all: [Route] = [dismiss, undismiss]
 
-    static let dismiss: Route = Route(
+    static let dismiss: Route = .init(
         [.post], "/v1/scripts/dismiss", summary: "Dismiss a script's problem until it occurs again",
         permission: ("scripts", "dismiss"), body: .parameters,
         parameters: parameters + [.required(.sequence, .integer)], response: .json(schema)
@@ -22,7 +22,7 @@ enum DismissalRoutes {
         {
             return check
         }
-        let dismissal: Dismissal = Dismissal(script: script, problem: problem, through: sequence)
+        let dismissal = Dismissal(script: script, problem: problem, through: sequence)
         return .command(
             request.command(
                 .directory(.monitor(.dismiss(dismissal))), auditedAs: "scripts/dismiss",
@@ -30,7 +30,7 @@ enum DismissalRoutes {
                 then: result(isDismissed: true)))
     }
 
-    static let undismiss: Route = Route(
+    static let undismiss: Route = .init(
         [.post], "/v1/scripts/undismiss", summary: "Show a dismissed problem of a script again",
         permission: ("scripts", "dismiss"), body: .parameters, parameters: parameters,
         response: .json(schema)
@@ -56,10 +56,10 @@ enum DismissalRoutes {
         _ request: inout Request, _ bytes: Span<UInt8>, _ state: GatewayState
     ) throws(Refusal) -> (UInt64, ScriptProblem) {
         try MonitorRoutes.requireMonitors(state)
-        let access: EventAccess = try EventAccess(request.credential, to: .index, state)
+        let access = try EventAccess(request.credential, to: .index, state)
         try request.readKnownMembers(bytes)
         let application: String = request.parameters.text(.application) ?? ""
-        let key: ScriptKey = ScriptKey(
+        let key = ScriptKey(
             application: Array(application.utf8),
             fileName: Array((request.parameters.text(.fileName) ?? "").utf8),
             scriptName: Array((request.parameters.text(.scriptName) ?? "").utf8))
@@ -93,13 +93,13 @@ enum DismissalRoutes {
     }
 
     private static func text(ofMark mark: UInt64) -> String {
-        let digits: String = String(mark, radix: 16)
+        let digits = String(mark, radix: 16)
         return String(repeating: "0", count: 16 - digits.count) + digits
     }
 
     private static func details(_ problem: ScriptProblem, _ sequence: Sequence?) -> [UInt8] {
         var output: [UInt8] = []
-        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        var object = JSONObjectWriter(to: &output)
         object.member("problem", problem.slug, to: &output)
         if let sequence { object.member("sequence", sequence.value, to: &output) }
         object.close(to: &output)

@@ -58,9 +58,9 @@ struct IncidentPage: SliceReport {
     /// With the runs that were read so far.
     var json: [UInt8] {
         var output: [UInt8] = []
-        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        var object = JSONObjectWriter(to: &output)
         object.name("incidents", to: &output)
-        var array: JSONArrayWriter = JSONArrayWriter(to: &output)
+        var array = JSONArrayWriter(to: &output)
         for incident in incidents {
             array.element(to: &output)
             append(incident, to: &output)
@@ -73,7 +73,7 @@ struct IncidentPage: SliceReport {
     }
 
     private func append(_ incident: Incident, to output: inout [UInt8]) {
-        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        var object = JSONObjectWriter(to: &output)
         let cause: IncidentCause = incident.cause
         object.member("id", incident.id, to: &output)
         object.member("monitor", incident.monitorName, to: &output)

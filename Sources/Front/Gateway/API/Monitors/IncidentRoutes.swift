@@ -10,7 +10,7 @@ enum IncidentRoutes {
 
     static let all: [Route] = [index]
 
-    static let index: Route = Route(
+    static let index: Route = .init(
         [.get, .head], "/v1/incidents", summary: "List the incidents of monitors, newest first",
         permission: ("monitors", "index"),
         query: [
@@ -27,7 +27,7 @@ enum IncidentRoutes {
         // A reader who may not search events gets the incidents without their runs.
         guard !page.isOver, let access = try? EventAccess(request.credential, to: .index, state)
         else { return .respond(.json(page.json)) }
-        var filter: EventFilter = EventFilter()
+        var filter = EventFilter()
         filter.reach = access.reach
         return .index(
             SearchRun(

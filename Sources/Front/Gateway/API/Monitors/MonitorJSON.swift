@@ -2,6 +2,7 @@ import JSON
 import Ledger
 import Monitoring
 import Records
+import Times
 
 /// Monitors as JSON.
 struct MonitorJSON {
@@ -45,9 +46,9 @@ struct MonitorJSON {
 
     func list() -> [UInt8] {
         var output: [UInt8] = []
-        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        var object = JSONObjectWriter(to: &output)
         object.name("monitors", to: &output)
-        var array: JSONArrayWriter = JSONArrayWriter(to: &output)
+        var array = JSONArrayWriter(to: &output)
         for row in book.monitors {
             array.element(to: &output)
             append(row, to: &output)
@@ -59,7 +60,7 @@ struct MonitorJSON {
     }
 
     func append(_ row: MonitorRow, to output: inout [UInt8]) {
-        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        var object = JSONObjectWriter(to: &output)
         Self.append(row.definition, in: &object, to: &output)
         object.member("id", row.id, to: &output)
         object.member("reach", row.definition.rule.reach.slug, to: &output)
@@ -77,7 +78,7 @@ struct MonitorJSON {
     /// The definition for an administrative record.
     static func details(of definition: MonitorDefinition) -> [UInt8] {
         var output: [UInt8] = []
-        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        var object = JSONObjectWriter(to: &output)
         append(definition, in: &object, to: &output)
         object.close(to: &output)
         return TokenRedaction.redact(output)

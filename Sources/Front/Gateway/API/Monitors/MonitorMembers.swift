@@ -51,7 +51,7 @@ extension Request {
     /// one, a monitor would stay silent where somebody relies on it.
     mutating func readKnownMembers(_ bytes: Span<UInt8>) throws(Refusal) {
         try readBody(bytes)
-        var unknown: UnknownParameters = UnknownParameters()
+        var unknown = UnknownParameters()
         unknown.find(in: parameters.set, bytes, of: route)
         guard !unknown.isEmpty else { return }
         let known: [String] = route.parameters.map(\.name.text)

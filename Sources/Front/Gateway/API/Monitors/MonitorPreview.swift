@@ -28,7 +28,7 @@ struct MonitorPreview: SliceReport {
     private var rehearsal: MonitorRehearsal
 
     init(_ rule: MonitorRule, now: Timestamp, _ state: GatewayState) throws(Refusal) {
-        let environment: MonitorEnvironment = MonitorEnvironment(
+        let environment = MonitorEnvironment(
             applications: state.directory?.applications ?? [], zones: state.zones)
         let plan: MonitorPlan
         do throws(MonitorFault) { plan = try MonitorPlan(rule, environment) } catch {
@@ -49,14 +49,14 @@ struct MonitorPreview: SliceReport {
     ) throws(Refusal) -> Response {
         if let failure = rehearsal.failure { throw Refusal(.applicationCrash, failure) }
         var body: [UInt8] = []
-        var object: JSONObjectWriter = JSONObjectWriter(to: &body)
+        var object = JSONObjectWriter(to: &body)
         let dueTimes: [Timestamp] = rehearsal.dueTimes(count: Self.dueTimeCount)
         object.member("next_due", dueTimes.map { RFC3339.text($0) }, to: &body)
         object.member("days", UInt64(MonitorRehearsal.days), to: &body)
         object.member("runs", UInt64(rehearsal.runCount), to: &body)
         object.member("scripts", UInt64(rehearsal.scriptCount), to: &body)
         object.name("incidents", to: &body)
-        var counts: JSONObjectWriter = JSONObjectWriter(to: &body)
+        var counts = JSONObjectWriter(to: &body)
         for problem in ScriptProblem.allCases {
             counts.name(problem.slug, to: &body)
             JSONWriter.append(UInt64(rehearsal.incidentCounts[problem] ?? 0), to: &body)
@@ -70,10 +70,10 @@ struct MonitorPreview: SliceReport {
     }
 
     private func appendExamples(to body: inout [UInt8]) {
-        var array: JSONArrayWriter = JSONArrayWriter(to: &body)
+        var array = JSONArrayWriter(to: &body)
         for example in rehearsal.examples {
             array.element(to: &body)
-            var object: JSONObjectWriter = JSONObjectWriter(to: &body)
+            var object = JSONObjectWriter(to: &body)
             object.member("problem", example.problem.slug, to: &body)
             object.member("at", RFC3339.text(example.time), to: &body)
             if let name = example.scriptName {

@@ -3,7 +3,9 @@ import Delivery
 import JSON
 import Ledger
 import Monitoring
+import Queries
 import Records
+import Times
 
 /// Reads a monitor's definition from a body. Members that are left out keep their value, or get their
 /// default. `null`, `""` and 0 clear one.
@@ -32,10 +34,10 @@ enum MonitorRequest {
         replacing old: MonitorDefinition?, _ request: inout Request, _ bytes: Span<UInt8>,
         _ state: GatewayState
     ) throws(Refusal) -> MonitorDefinition {
-        let caller: MonitorReach = try MonitorReach(of: request.credential, state)
+        let caller = try MonitorReach(of: request.credential, state)
         if let old { try caller.require(old.rule) }
         try request.readKnownMembers(bytes)
-        var members: MonitorMembers = MonitorMembers(
+        var members = MonitorMembers(
             request.parameters, bytes, isUpdate: old != nil)
         let name: String = SubscriptionCreation.name(&members.reader)
         if let old, !name.isEmpty, name != old.name {
@@ -92,7 +94,7 @@ enum MonitorRequest {
         do throws(QueryError) {
             _ = try EventQuery(parsing: text, now: nil, times: times)
         } catch {
-            var fault: ParameterFault = ParameterFault(name.text, .unrecognized, error.description)
+            var fault = ParameterFault(name.text, .unrecognized, error.description)
             (fault.position, fault.suggestion) = (error.position, error.suggestion)
             members.reader.faults.append(fault)
         }

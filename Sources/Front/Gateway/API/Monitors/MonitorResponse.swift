@@ -19,7 +19,7 @@ enum MonitorResponse {
 
     static func queued(_ targets: [String]) -> Response {
         var body: [UInt8] = []
-        var object: JSONObjectWriter = JSONObjectWriter(to: &body)
+        var object = JSONObjectWriter(to: &body)
         object.member("queued", targets, to: &body)
         object.close(to: &body)
         return .json(body)

@@ -1,4 +1,5 @@
 import Bytes
+import ExportFormat
 import HTTPWire
 import Ledger
 import Records
@@ -8,7 +9,7 @@ import Records
 enum MonitorRoutes {
     static let all: [Route] = [create, index, read, delete, update, mute, unmute, test, preview]
 
-    static let create: Route = Route(
+    static let create: Route = .init(
         [.post], "/v1/monitors", summary: "Create a monitor, which watches the runs of scripts",
         permission: ("monitors", "create"), body: .parameters,
         parameters: [.required(.name, .slug)] + MonitorRequest.parameters,
@@ -22,7 +23,7 @@ enum MonitorRoutes {
             details: MonitorJSON.details(of: definition), &request, bytes)
     }
 
-    static let index: Route = Route(
+    static let index: Route = .init(
         [.get, .head], "/v1/monitors", summary: "List the monitors",
         permission: ("monitors", "index"), response: .json(MonitorJSON.listSchema)
     ) { request, _, state, _ throws(Refusal) in
@@ -30,7 +31,7 @@ enum MonitorRoutes {
         return .respond(.json(MonitorJSON(at: request.time.wall, state).list()))
     }
 
-    static let read: Route = Route(
+    static let read: Route = .init(
         [.get, .head], "/v1/monitors/{name}", summary: "Get a monitor",
         permission: ("monitors", "index"), query: [name], response: .json(MonitorJSON.schema),
         handler: withMonitor { row, request, _, state throws(Refusal) in
@@ -38,13 +39,13 @@ enum MonitorRoutes {
         })
 
     /// The leader looks the name up, so that a repeated request with its key gets the first result.
-    static let delete: Route = Route(
+    static let delete: Route = .init(
         [.delete], "/v1/monitors/{name}", summary: "Delete a monitor and close its incidents",
         permission: ("monitors", "delete"), query: [name], options: .destructive,
         response: .json(SubscriptionResponse.deletedSchema)
     ) { request, bytes, state, _ throws(Refusal) in
         try requireMonitors(state)
-        let name: String = String(decoding: try request.pathParameter(bytes), as: UTF8.self)
+        let name = String(decoding: try request.pathParameter(bytes), as: UTF8.self)
         guard ChatTarget.isName(name) else { return .respond(MonitorResponse.notFound(request.id)) }
         return .command(
             request.command(
@@ -52,7 +53,7 @@ enum MonitorRoutes {
                 subject: name, bytes, then: .respond(SubscriptionResponse.deleted)))
     }
 
-    static let update: Route = Route(
+    static let update: Route = .init(
         [.post], "/v1/monitors/{name}/update", summary: "Change some settings of a monitor",
         permission: ("monitors", "update"), query: [name], body: .parameters,
         parameters: [.optional(.name, .slug)] + MonitorRequest.parameters,
@@ -65,7 +66,7 @@ enum MonitorRoutes {
                 details: MonitorJSON.details(of: definition), &request, bytes)
         })
 
-    static let mute: Route = Route(
+    static let mute: Route = .init(
         [.post], "/v1/monitors/{name}/mute", summary: "Hold a monitor's messages until some time",
         permission: ("monitors", "mute"), query: [name], body: .parameters,
         parameters: [.required(.until, .text(64))], response: .json(MonitorJSON.schema),
@@ -76,7 +77,7 @@ enum MonitorRoutes {
                 details: AuditRecord.details(["until": RFC3339.text(until)]), &request, bytes)
         })
 
-    static let unmute: Route = Route(
+    static let unmute: Route = .init(
         [.post], "/v1/monitors/{name}/unmute", summary: "Let a muted monitor send messages again",
         permission: ("monitors", "mute"), query: [name], response: .json(MonitorJSON.schema),
         handler: withMonitor { row, request, bytes, _ throws(Refusal) in
@@ -85,7 +86,7 @@ enum MonitorRoutes {
                 &request, bytes)
         })
 
-    static let test: Route = Route(
+    static let test: Route = .init(
         [.post], "/v1/monitors/{name}/test",
         summary: "Queue a test message for each of a monitor's targets",
         permission: ("monitors", "update"), query: [name],
@@ -102,7 +103,7 @@ enum MonitorRoutes {
                     subject: row.name, bytes, then: .respond(MonitorResponse.queued(targets))))
         })
 
-    static let preview: Route = Route(
+    static let preview: Route = .init(
         [.post], "/v1/monitor-previews",
         summary: "Show a monitor's next due times, and what it would have found in the past",
         permission: ("monitors", "create"), body: .parameters,
@@ -113,7 +114,7 @@ enum MonitorRoutes {
         let rule: MonitorRule = try MonitorRequest.definition(
             replacing: nil, &request, bytes, state
         ).rule
-        var filter: EventFilter = EventFilter()
+        var filter = EventFilter()
         filter.reach = EventReach(
             auditEvents: rule.reach, administration: rule.reach,
             of: state.directory?.application(rule.application))
@@ -143,7 +144,7 @@ enum MonitorRoutes {
     private static func withMonitor(_ handler: @escaping MonitorHandler) -> Route.Handler {
         { request, bytes, state, _ throws(Refusal) in
             try requireMonitors(state)
-            let name: String = String(decoding: try request.pathParameter(bytes), as: UTF8.self)
+            let name = String(decoding: try request.pathParameter(bytes), as: UTF8.self)
             guard let row = state.directory?.monitors.monitor(named: name) else {
                 return .respond(MonitorResponse.notFound(request.id))
             }
@@ -185,7 +186,7 @@ enum MonitorRoutes {
 extension IndexRequest {
     /// For a report that responds with what it has after a minute.
     fileprivate static var timeLimited: IndexRequest {
-        var request: IndexRequest = IndexRequest()
+        var request = IndexRequest()
         request.seconds = 60
         return request
     }

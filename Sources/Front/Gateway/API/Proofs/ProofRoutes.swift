@@ -8,23 +8,23 @@ import Records
 enum ProofRoutes {
     static let all: [Route] = [checkpoint, key, proof, consistency, tile, anchor]
 
-    static let checkpoint: Route = Route(
+    static let checkpoint: Route = .init(
         [.get, .head], "/tlog/checkpoint", summary: "Get the newest signed checkpoint of the log",
         permission: nil, options: .publishable, response: .media("text/plain"), extraStatuses: [404]
     ) { _, _, _, _ in .fetch(.tree(.checkpoint), nil) }
 
-    static let key: Route = Route(
+    static let key: Route = .init(
         [.get, .head], "/tlog/vkey", summary: "Get the public key that verifies checkpoints",
         permission: nil, options: .publishable, response: .media("text/plain"), extraStatuses: [404]
     ) { _, _, _, _ in .fetch(.tree(.key), nil) }
 
-    static let proof: Route = Route(
+    static let proof: Route = .init(
         [.get, .head], "/tlog/proof", summary: "Get the proof that an event is in the log",
         permission: nil, query: [.sequence("sequence", "the event's sequence")],
         options: .publishable, response: .media("text/plain"), extraStatuses: [404]
     ) { request, bytes, _, _ throws(Refusal) in
         // `request.query` is empty where the tree is published.
-        let query: NativeQuery = try NativeQuery(request.head.query, bytes, of: request.route)
+        let query = try NativeQuery(request.head.query, bytes, of: request.route)
         var faults: [ParameterFault] = []
         if let sequence = query.sequence("sequence", &faults) {
             return .fetch(.tree(.inclusion(sequence)), nil)
@@ -33,13 +33,13 @@ enum ProofRoutes {
         throw Refusal.judging(faults)
     }
 
-    static let consistency: Route = Route(
+    static let consistency: Route = .init(
         [.get, .head], "/tlog/consistency",
         summary: "Get the proof that the newest checkpoint extends an older one", permission: nil,
         query: [.sequence("old", "the size of the older checkpoint")], options: .publishable,
         response: .media("text/plain"), extraStatuses: [404]
     ) { request, bytes, _, _ throws(Refusal) in
-        let query: NativeQuery = try NativeQuery(request.head.query, bytes, of: request.route)
+        let query = try NativeQuery(request.head.query, bytes, of: request.route)
         var faults: [ParameterFault] = []
         if let old = query.sequence("old", &faults) {
             return .fetch(.tree(.consistency(from: old.value)), nil)
@@ -48,7 +48,7 @@ enum ProofRoutes {
         throw Refusal.judging(faults)
     }
 
-    static let tile: Route = Route(
+    static let tile: Route = .init(
         [.get, .head], "/tlog/tile/{tile}", summary: "Get a tile of the tree, or its leaf entries",
         permission: nil,
         query: [.path("tile", "LEVEL/NUMBER or entries/NUMBER, then .p/WIDTH if it is partial")],
@@ -63,7 +63,7 @@ enum ProofRoutes {
         return .fetch(.tree(tile), nil)
     }
 
-    static let anchor: Route = Route(
+    static let anchor: Route = .init(
         [.post], "/v1/cluster/anchor",
         summary: "Keep a backup's checkpoint provable when events expire",
         permission: ("cluster", "backup"),

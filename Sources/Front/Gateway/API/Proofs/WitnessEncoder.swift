@@ -11,10 +11,10 @@ package enum WitnessEncoder {
 
     /// `showsErrors`: they may name addresses.
     static func append(_ witnesses: [WitnessStatus], showsErrors: Bool, to output: inout [UInt8]) {
-        var array: JSONArrayWriter = JSONArrayWriter(to: &output)
+        var array = JSONArrayWriter(to: &output)
         for witness in witnesses {
             array.element(to: &output)
-            var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+            var object = JSONObjectWriter(to: &output)
             object.member("name", witness.name, to: &output)
             object.member("signed_events", witness.signedSize, to: &output)
             object.member("failures", witness.failures, to: &output)
@@ -29,7 +29,7 @@ package enum WitnessEncoder {
 
     package static func appendMetrics(_ witnesses: [WitnessStatus], to output: inout [UInt8]) {
         guard !witnesses.isEmpty else { return }
-        var text: Exposition = Exposition()
+        var text = Exposition()
         func gauge(_ name: String, _ help: String, _ value: (WitnessStatus) -> UInt64) {
             text.metric(name, "gauge", help)
             for witness in witnesses {

@@ -28,7 +28,7 @@ package enum EventStream {
         _ head: HTTPHead, _ bytes: Span<UInt8>, _ router: Router
     ) -> [ExchangeAction]? {
         guard canRetry(head, bytes, router) else { return nil }
-        let stream: StreamHead = StreamHead(uncompressed: "text/event-stream")
+        let stream = StreamHead(uncompressed: "text/event-stream")
         return [.begin(stream), .write(retry), .cancelReads, .abort]
     }
 

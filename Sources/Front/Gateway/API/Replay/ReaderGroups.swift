@@ -22,7 +22,7 @@ struct ReaderGroups {
         var members: Set<ExchangeID> = []
     }
 
-    private(set) var index: FilterIndex = FilterIndex()
+    private(set) var index: FilterIndex = .init()
     private var readers: [ExchangeID: Reader] = [:]
     private var groups: [Int: Group] = [:]
     private var filters: [Int: CompiledFilter] = [:]
@@ -87,7 +87,7 @@ struct ReaderGroups {
     }
 
     private mutating func group(of request: SliceRequest) -> Int {
-        let plain: SliceRequest = SliceRequest(
+        let plain = SliceRequest(
             from: .zero, until: nil, form: request.form, byteLimit: 0, filter: request.filter)
         var key: [UInt8] = []
         Query(id: 0, consistency: .stale, subject: .slice(plain)).append(to: &key)

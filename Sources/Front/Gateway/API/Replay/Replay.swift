@@ -1,3 +1,4 @@
+import ExportFormat
 package import PeerWire
 package import Records
 
@@ -68,7 +69,7 @@ package struct Replay: Sendable {
     private var access: EventAccess
     private var cursor: ReplayCursor
     private var output: ReplayOutput
-    private var sliceSize: SliceSize = SliceSize()
+    private var sliceSize: SliceSize = .init()
     /// Whether it waits for new events.
     package let follows: Bool
     private let isStale: Bool
@@ -208,7 +209,7 @@ package struct Replay: Sendable {
     ) {
         isAsking = false
         guard slice.head.outcome == .found else {
-            let location: String = String(decoding: slice.rows, as: UTF8.self)
+            let location = String(decoding: slice.rows, as: UTF8.self)
             actions.append(.log(.damage(location: location)))
             let detail: String = "What is stored there is damaged: \(location)"
             return retry(or: Refusal(.applicationCrash, detail), context, &actions)
@@ -277,7 +278,7 @@ package struct Replay: Sendable {
         if phase != .streaming {
             if rows.isEmpty, cursor.isFinished, output.form.isEventStream, lastEvent != nil {
                 // Only this status keeps an EventSource from asking again for ever.
-                let empty: Response = Response(status: 204, contentType: nil, body: [])
+                let empty = Response(status: 204, contentType: nil, body: [])
                 return finish(with: .respond(empty), &actions)
             }
             guard !rows.isEmpty || follows || cursor.isFinished || now >= holdsBackUntil else {
@@ -312,7 +313,7 @@ package struct Replay: Sendable {
             headers.append((RequestedQuery.timeHeader, RFC3339.text(query.time)))
         }
         if seesEnd { headers += LogValidation.endHeaders(from: cursor.range.from, head) }
-        let stream: StreamHead = StreamHead(
+        let stream = StreamHead(
             contentType: output.form.contentType, headers: headers, codingIndex: stale.count)
         actions.append(.begin(stream))
     }

@@ -1,3 +1,4 @@
+import ExportFormat
 import PeerWire
 import Records
 

@@ -1,14 +1,16 @@
 import Bytes
+import ExportFormat
 import HTTPWire
 import Ledger
 import PeerWire
 import Records
+import Times
 
 /// Reading the log in sequence order.
 enum ReplayRoutes {
     static let all: [Route] = [replay]
 
-    static let replay: Route = Route(
+    static let replay: Route = .init(
         [.get, .head], "/v1/events", summary: "Stream events in sequence order",
         permission: ("events", "replay"),
         query: EventSelection.parameters + [
@@ -56,11 +58,11 @@ enum ReplayRoutes {
                 (try? Authorization.authorize(credential.authority, erase)) != nil
         default: faults.append(ParameterFault("purpose", .unrecognized, "erasure, of audit events"))
         }
-        let access: EventAccess = try EventAccess(credential, to: .replay(filter.resources), state)
+        let access = try EventAccess(credential, to: .replay(filter.resources), state)
         filter.reach = access.reach
         let includesRemoved: Bool = query.flag("include_removed", &faults)
         guard faults.isEmpty else { throw Refusal.judging(faults) }
-        var slice: SliceRequest = SliceRequest(
+        var slice = SliceRequest(
             from: from, until: until, form: includesRemoved ? .export : .rows,
             byteLimit: GatewayLimits.pageBytes, filter: filter)
         slice.export.includesRemoved = includesRemoved

@@ -1,4 +1,5 @@
 import Bytes
+package import ExportFormat
 import HTTPWire
 import JSON
 package import PeerWire

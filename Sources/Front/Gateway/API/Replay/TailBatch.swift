@@ -83,7 +83,7 @@ struct TailBatch {
 
     /// What a node would answer to the request of a reader in this group.
     func slice(for request: SliceRequest, group: Int) -> Slice {
-        var slice: Slice = Slice(head: head)
+        var slice = Slice(head: head)
         slice.head.next = max(request.from, min(head.next, request.until ?? head.next))
         for index in matches[group, default: []] {
             let sequence: Sequence = places[index].sequence
@@ -93,7 +93,7 @@ struct TailBatch {
         }
         slice.matchCount = UInt32(slice.places.count)
         if request.form == .export {
-            var export: ExportSlice = ExportSlice()
+            var export = ExportSlice()
             export.rows = slice.rows
             slice.rows = export.encoded
         }

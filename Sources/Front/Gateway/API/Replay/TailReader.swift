@@ -58,7 +58,7 @@ package struct TailReader {
     package let exchange: ExchangeID
     private let isStale: Bool
     private var state: State = .idle
-    private var readers: ReaderGroups = ReaderGroups()
+    private var readers: ReaderGroups = .init()
     /// The first sequence that was not handed out.
     private var next: Sequence = .zero
     private var logEnd: Sequence = .zero
@@ -74,7 +74,7 @@ package struct TailReader {
     private var erasedThrough: LogIndex = .zero
     private var overtakenCount: Int = 0
     private var pausedUntil: Instant = .zero
-    private var checks: AccessChecks = AccessChecks()
+    private var checks: AccessChecks = .init()
 
     package init(exchange: ExchangeID, isStale: Bool) {
         self.exchange = exchange
@@ -171,7 +171,7 @@ package struct TailReader {
         into actions: inout [Action]
     ) -> Int {
         if batch != nil, newest > erasedThrough { dropBatch() }
-        var leaf: Leaf = Leaf(hash: gateway.hash)
+        var leaf = Leaf(hash: gateway.hash)
         var work: Int = 0
         while work < Self.workPerTurn {
             if checks.isDue(isStale: isStale, context, gateway) {
@@ -213,9 +213,9 @@ package struct TailReader {
     }
 
     private mutating func ask(_ actions: inout [Action]) {
-        var filter: EventFilter = EventFilter()
+        var filter = EventFilter()
         filter.resources = .all
-        var request: SliceRequest = SliceRequest(
+        var request = SliceRequest(
             from: next, until: nil, form: .records, byteLimit: Self.batchBytes, filter: filter)
         // Also while it lags: otherwise it would queue behind the scans of slow readers.
         request.waits = true

@@ -1,5 +1,6 @@
 import PeerWire
 import Records
+import Times
 
 /// Which buckets the response of a count lists, and the limits on their number.
 enum BucketList {

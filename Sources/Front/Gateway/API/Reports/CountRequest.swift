@@ -1,6 +1,7 @@
 import Ledger
 import PeerWire
 import Records
+import Times
 
 /// How a count groups and sorts events.
 struct CountRequest {
@@ -27,7 +28,7 @@ struct CountRequest {
         ("application", .application), ("updated_in", .updatedIn),
     ]
 
-    var grouping: Grouping = Grouping()
+    var grouping: Grouping = .init()
     /// Of the grouping's attributes.
     var names: [String] = []
     var order: Order = .count
@@ -43,7 +44,7 @@ struct CountRequest {
         _ parameters: inout ParameterReader, _ bytes: Span<UInt8>, for application: String,
         _ state: GatewayState
     ) -> CountRequest {
-        var request: CountRequest = CountRequest()
+        var request = CountRequest()
         for name in parameters.texts(.by, bytes) ?? [] where !request.names.contains(name) {
             guard let known = attributes.first(where: { $0.name == name }) else {
                 parameters.fault(.by, .unrecognized, attributes.map(\.name).joined(separator: ", "))

@@ -25,7 +25,7 @@ struct CountSearch {
     func question(_ filter: EventFilter) -> SliceRequest {
         var filter: EventFilter = filter
         filter.newestBefore = end ?? .greatest
-        var slice: SliceRequest = SliceRequest(
+        var slice = SliceRequest(
             from: next, until: end, form: asksForSums ? .sums : .aggregate,
             byteLimit: GatewayLimits.factBytes, filter: filter)
         if !asksForSums { slice.grouping = request.grouping }
@@ -49,7 +49,7 @@ struct CountSearch {
 
     /// False if the slice has to be read again.
     private mutating func add(_ slice: Slice) throws(Refusal) -> Bool {
-        let malformed: Refusal = Refusal(.applicationCrash, "A node sent malformed counts.")
+        let malformed = Refusal(.applicationCrash, "A node sent malformed counts.")
         guard asksForSums else {
             do { try aggregate.merge(slice.rows.span) } catch { throw malformed }
             return true

@@ -1,6 +1,8 @@
+import ExportFormat
 import JSON
 import PeerWire
 import Records
+import Times
 
 /// The response of `audit_events_fmp/counts`.
 struct CountsResponse {
@@ -108,7 +110,7 @@ struct CountsResponse {
         Envelope.appendSuccess(
             message: message, views: views, requestID: requestID, to: &body
         ) { output in
-            var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+            var object = JSONObjectWriter(to: &output)
             SumJSON.append(
                 0, of: aggregate.total(), isBasic: aggregate.isBasic, in: &object, to: &output)
             if !listed.isEmpty { appendValues(in: &object, to: &output) }
@@ -127,10 +129,10 @@ struct CountsResponse {
     /// The members `values` and `others`.
     private func appendValues(in object: inout JSONObjectWriter, to output: inout [UInt8]) {
         object.name("values", to: &output)
-        var lists: JSONObjectWriter = JSONObjectWriter(to: &output)
+        var lists = JSONObjectWriter(to: &output)
         for (attribute, values) in aggregate.values.enumerated() {
             lists.name(request.names[attribute], to: &output)
-            var array: JSONArrayWriter = JSONArrayWriter(to: &output)
+            var array = JSONArrayWriter(to: &output)
             for index in listed[attribute] {
                 array.element(to: &output)
                 appendValue(values.value(at: index), group: values.group(at: index), to: &output)
@@ -139,7 +141,7 @@ struct CountsResponse {
         }
         lists.close(to: &output)
         object.name("others", to: &output)
-        var unlisted: JSONObjectWriter = JSONObjectWriter(to: &output)
+        var unlisted = JSONObjectWriter(to: &output)
         for (attribute, values) in aggregate.values.enumerated() {
             let shown: UInt64 = listed[attribute].reduce(0) {
                 $0 + UInt64(aggregate.table[values.group(at: $1)].count)
@@ -151,7 +153,7 @@ struct CountsResponse {
     }
 
     private func appendValue(_ value: ArraySlice<UInt8>, group: Int, to output: inout [UInt8]) {
-        var row: JSONObjectWriter = JSONObjectWriter(to: &output)
+        var row = JSONObjectWriter(to: &output)
         row.member("value", String(decoding: value, as: UTF8.self), to: &output)
         SumJSON.append(
             group, of: aggregate.table, isBasic: aggregate.isBasic, in: &row, to: &output)
@@ -172,10 +174,10 @@ struct CountsResponse {
         // So many hours or days are not refused, but their response must not grow sevenfold.
         let isTerse: Bool = keys.count > GatewayLimits.countBuckets
         object.name("buckets", to: &output)
-        var array: JSONArrayWriter = JSONArrayWriter(to: &output)
+        var array = JSONArrayWriter(to: &output)
         for key in keys {
             array.element(to: &output)
-            var row: JSONObjectWriter = JSONObjectWriter(to: &output)
+            var row = JSONObjectWriter(to: &output)
             row.member("time", buckets.label(of: key), to: &output)
             if isTerse || aggregate.isBasic {
                 let count: UInt32 = groups[key].map { aggregate.table[$0].count } ?? 0

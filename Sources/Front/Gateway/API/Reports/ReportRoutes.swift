@@ -1,13 +1,14 @@
 import Bytes
 import HTTPWire
 import PeerWire
+import Queries
 import Records
 
 /// Sums over events.
 enum ReportRoutes {
     static let all: [Route] = [counts, volume]
 
-    static let counts: Route = Route(
+    static let counts: Route = .init(
         compatible: "audit_events_fmp", "counts",
         summary: "Count events and sum their durations, by attribute or by time",
         permittedBy: "index",
@@ -21,7 +22,7 @@ enum ReportRoutes {
         .index(try countSearch(&request, bytes, state))
     }
 
-    static let volume: Route = Route(
+    static let volume: Route = .init(
         [.get, .head], "/v1/volume", summary: "Show how many events were recorded over time",
         permission: ("events", "replay"), query: period + [buckets],
         response: .json(VolumeResponse.schema)
@@ -46,10 +47,10 @@ enum ReportRoutes {
             &request.parameters, bytes, for: request.credential.application, state)
         (count.since, count.until) = (filter.since, filter.untilTime)
         request.parameters.readViews()
-        let access: EventAccess = try EventAccess(request.credential, to: .index, state)
+        let access = try EventAccess(request.credential, to: .index, state)
         filter.reach = access.reach
         try request.parameters.validateInDeclaredOrder()
-        let search: CountSearch = CountSearch(count)
+        let search = CountSearch(count)
         try BucketList.validateSize(of: search.aggregate, count)
         return SearchRun(
             .counts(search), filter, wanted, access, surface: .compatible,
@@ -68,7 +69,7 @@ enum ReportRoutes {
             let detail: String = "1 to \(VolumeSearch.largestCount)"
             faults.append(ParameterFault("buckets", .notAllowed, detail))
         }
-        let access: EventAccess = try EventAccess(
+        let access = try EventAccess(
             request.credential, to: .replay(.auditEvents), state)
         if state.knowsOwners, access.reach.auditEvents != .all {
             throw Refusal(
@@ -76,7 +77,7 @@ enum ReportRoutes {
         }
         guard faults.isEmpty else { throw Refusal.judging(faults) }
         let now: Timestamp = request.time.wall
-        let search: VolumeSearch = VolumeSearch(
+        let search = VolumeSearch(
             count: Int(count), since: filter.recordedSince,
             until: min(filter.recordedUntil ?? now, now))
         return SearchRun(

@@ -59,7 +59,7 @@ enum SumJSON {
             output += Array(String(seconds).utf8)
         }
         output.append(UInt8(ascii: "."))
-        var rest: Int = Int(fraction)
+        var rest = Int(fraction)
         for _ in 0..<decimals {
             output.append(UInt8(ascii: "0") + UInt8(rest / 100_000))
             rest = rest % 100_000 * 10

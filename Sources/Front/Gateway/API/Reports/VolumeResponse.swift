@@ -1,3 +1,4 @@
+import ExportFormat
 import JSON
 import PeerWire
 import Records
@@ -14,12 +15,12 @@ enum VolumeResponse {
 
     static func response(_ search: VolumeSearch, horizon: ExpiryHorizon? = nil) -> Response {
         var body: [UInt8] = []
-        var object: JSONObjectWriter = JSONObjectWriter(to: &body)
+        var object = JSONObjectWriter(to: &body)
         object.name("buckets", to: &body)
-        var array: JSONArrayWriter = JSONArrayWriter(to: &body)
+        var array = JSONArrayWriter(to: &body)
         for (time, sequence) in search.moments.dropLast() {
             array.element(to: &body)
-            var bucket: JSONObjectWriter = JSONObjectWriter(to: &body)
+            var bucket = JSONObjectWriter(to: &body)
             bucket.member("time", RFC3339.text(time), to: &body)
             bucket.member("sequence", sequence.value, to: &body)
             bucket.close(to: &body)

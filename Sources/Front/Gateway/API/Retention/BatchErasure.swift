@@ -71,12 +71,12 @@ enum BatchErasure {
             eventCount &+= events
         }
         var body: [UInt8] = []
-        var object: JSONObjectWriter = JSONObjectWriter(to: &body)
+        var object = JSONObjectWriter(to: &body)
         object.member("erased", erasedCount, to: &body)
         object.member("events", eventCount, to: &body)
         object.member("log_index", results.index.value, to: &body)
         object.name("results", to: &body)
-        var array: JSONArrayWriter = JSONArrayWriter(to: &body)
+        var array = JSONArrayWriter(to: &body)
         for (uniqueID, outcome) in zip(batch.uniqueIDs, results.outcomes) {
             array.element(to: &body)
             append(outcome, of: uniqueID, to: &body)
@@ -97,7 +97,7 @@ enum BatchErasure {
             case .unknownID: ("not-found", "No event has this unique_id.")
             case .refused: ("permission-denied", "This credential may not erase it.")
             }
-        var object: JSONObjectWriter = JSONObjectWriter(to: &body)
+        var object = JSONObjectWriter(to: &body)
         object.member("unique_id", String(decoding: uniqueID, as: UTF8.self), to: &body)
         object.member("outcome", slug, to: &body)
         if let detail { object.member("detail", detail, to: &body) }

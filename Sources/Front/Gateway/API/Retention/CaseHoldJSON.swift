@@ -23,7 +23,7 @@ enum CaseHoldJSON {
 
     static func details(_ hold: CaseHold) -> [UInt8] {
         var json: [UInt8] = []
-        var object: JSONObjectWriter = JSONObjectWriter(to: &json)
+        var object = JSONObjectWriter(to: &json)
         append(hold, &object, to: &json)
         object.close(to: &json)
         return json
@@ -31,12 +31,12 @@ enum CaseHoldJSON {
 
     static func response(_ rows: [CaseHoldRow]) -> Response {
         var body: [UInt8] = []
-        var list: JSONObjectWriter = JSONObjectWriter(to: &body)
+        var list = JSONObjectWriter(to: &body)
         list.name("case_holds", to: &body)
-        var array: JSONArrayWriter = JSONArrayWriter(to: &body)
+        var array = JSONArrayWriter(to: &body)
         for row in rows {
             array.element(to: &body)
-            var object: JSONObjectWriter = JSONObjectWriter(to: &body)
+            var object = JSONObjectWriter(to: &body)
             object.member("name", text(row.hold.name), to: &body)
             append(row.hold, &object, to: &body)
             object.member("author", row.author.description, to: &body)
@@ -51,7 +51,7 @@ enum CaseHoldJSON {
     static func response(_ page: CoveragePage?, requestID: String) -> Response {
         guard let page else { return notFound(requestID) }
         var body: [UInt8] = []
-        var object: JSONObjectWriter = JSONObjectWriter(to: &body)
+        var object = JSONObjectWriter(to: &body)
         object.member("events", page.events, to: &body)
         object.name("next", to: &body)
         if let next = page.next {

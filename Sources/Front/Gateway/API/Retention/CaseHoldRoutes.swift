@@ -3,6 +3,7 @@ import HTTPWire
 import Ledger
 import PeerWire
 import Records
+import Times
 
 /// Legal holds for a case. They have routes of their own, because clients of `/v1/holds` take every
 /// row and name there for a unique_id.
@@ -11,14 +12,14 @@ enum CaseHoldRoutes {
 
     private static let name: NativeParameter = .path("name", "the hold's, percent-encoded")
 
-    static let list: Route = Route(
+    static let list: Route = .init(
         [.get, .head], "/v1/case-holds", summary: "List the legal holds for cases",
         permission: ("holds", "index"), response: .json(CaseHoldJSON.listSchema)
     ) { request, _, _, _ in
         .cluster(.caseHolds, author: request.credential.id)
     }
 
-    static let add: Route = Route(
+    static let add: Route = .init(
         [.post], "/v1/case-holds",
         summary: "Hold the events of an application, a script and a period, also future ones",
         permission: ("holds", "create"), body: .parameters,
@@ -38,7 +39,7 @@ enum CaseHoldRoutes {
                 details: CaseHoldJSON.details(hold), bytes))
     }
 
-    static let count: Route = Route(
+    static let count: Route = .init(
         [.get, .head], "/v1/case-holds/{name}",
         summary: "Count the stored events that a hold for a case covers, page by page",
         permission: ("holds", "index"),
@@ -53,7 +54,7 @@ enum CaseHoldRoutes {
             author: request.credential.id)
     }
 
-    static let remove: Route = Route(
+    static let remove: Route = .init(
         [.delete], "/v1/case-holds/{name}", summary: "Release a legal hold for a case",
         permission: ("holds", "delete"), query: [name], options: .destructive,
         response: .json(RetentionJSON.heldSchema(false))
@@ -88,7 +89,7 @@ enum CaseHoldRoutes {
         }
         try parameters.validate()
         try requireRules(state)
-        let scope: HoldScope = HoldScope(
+        let scope = HoldScope(
             application: application, scriptName: script, recordedSince: since, recordedUntil: until
         )
         return CaseHold(name: Array(name.utf8), scope: scope, reason: reason)

@@ -15,12 +15,12 @@ enum ErasureListing {
 
     static func reduce(_ rows: [UInt8]) -> [UInt8] {
         var output: [UInt8] = []
-        var document: JSONDocument = JSONDocument()
+        var document = JSONDocument()
         for line in rows.split(separator: 0x0A) {
             // Notes may be nested too deeply to be parsed within a row.
             let row: [UInt8] = withoutContent(Array(line))
             guard (try? document.parse(row.span)) != nil else { continue }
-            var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+            var object = JSONObjectWriter(to: &output)
             for name in members {
                 guard let node = document.member(name, of: document.root, in: row.span) else {
                     continue

@@ -76,7 +76,7 @@ struct ErasurePlan: Equatable {
 
 extension ErasurePlan.Step {
     func append(to output: inout [UInt8]) {
-        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        var object = JSONObjectWriter(to: &output)
         switch self {
         case .part(let index): object.member("part", UInt64(index), to: &output)
         case .all(let steps):
@@ -90,7 +90,7 @@ extension ErasurePlan.Step {
     }
 
     private static func append(_ steps: [ErasurePlan.Step], to output: inout [UInt8]) {
-        var array: JSONArrayWriter = JSONArrayWriter(to: &output)
+        var array = JSONArrayWriter(to: &output)
         for step in steps {
             array.element(to: &output)
             step.append(to: &output)

@@ -1,7 +1,10 @@
+import ExportFormat
 import JSON
 import Ledger
 import PeerWire
+import Queries
 import Records
+import Times
 
 /// The `q` of an erasure. No request with one records its text.
 struct ErasureQuery {
@@ -17,7 +20,7 @@ struct ErasureQuery {
         do throws(QueryError) {
             query = try EventQuery(parsing: text, now: now, times: times)
         } catch {
-            var fault: ParameterFault = ParameterFault("q", .unrecognized, error.description)
+            var fault = ParameterFault("q", .unrecognized, error.description)
             (fault.position, fault.suggestion) = (error.position, error.suggestion)
             throw Refusal.judging([fault])
         }
@@ -43,9 +46,9 @@ struct ErasureQuery {
         let text: String = request.parameters.text(.query) ?? ""
         try request.parameters.validateInDeclaredOrder()
         let now: Timestamp = request.time.wall
-        let query: ErasureQuery = try ErasureQuery(text, now: now, request, state)
+        let query = try ErasureQuery(text, now: now, request, state)
         var output: [UInt8] = []
-        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        var object = JSONObjectWriter(to: &output)
         object.member("query_time", RFC3339.text(now), to: &output)
         object.member("texts", query.quoted.texts, to: &output)
         object.name("plan", to: &output)
@@ -66,7 +69,7 @@ struct ErasureQuery {
     /// The replay for `GET /v1/erasures/matches`.
     static func listing(_ request: Request, _ state: GatewayState) throws(Refusal) -> ReplayPlan {
         try authorize(request)
-        let access: EventAccess = try EventAccess(
+        let access = try EventAccess(
             request.credential, to: .replay(.auditEvents), state)
         let parameters: NativeQuery = request.query
         var faults: [ParameterFault] = []
@@ -75,21 +78,21 @@ struct ErasureQuery {
         let index: UInt64 = parameters.sequence("part", &faults)?.value ?? 0
         let from: Sequence = parameters.sequence("from", &faults) ?? .zero
         let until: Sequence? = parameters.sequence("until", &faults)
-        var form: StreamForm = StreamForm(keepsAlive: parameters.flag("keep_alive", &faults))
+        var form = StreamForm(keepsAlive: parameters.flag("keep_alive", &faults))
         guard faults.isEmpty else { throw Refusal.judging(faults) }
-        let query: ErasureQuery = try ErasureQuery(
+        let query = try ErasureQuery(
             parameters.word("q") ?? "", now: now, request, state)
         let parts: [ErasurePlan.Part] = ErasurePlan(query.expression).parts
         guard index < UInt64(parts.count) else {
             throw Refusal.judging([ParameterFault("part", .notAllowed, "0 to \(parts.count - 1)")])
         }
         let part: ErasurePlan.Part = parts[Int(index)]
-        var filter: EventFilter = EventFilter()
+        var filter = EventFilter()
         filter.require(part.expression)
         filter.reach = access.reach
         if part.scope == .newestRevision { filter.newestBefore = until ?? .greatest }
         form.isErasureListing = true
-        let slice: SliceRequest = SliceRequest(
+        let slice = SliceRequest(
             from: from, until: until, form: .rows, byteLimit: GatewayLimits.pageBytes,
             filter: filter)
         return ReplayPlan(

@@ -7,7 +7,7 @@ enum ErasureRoutes {
         compatibleErase, erase, eraseBatch, eraseRecords, planQuery, listMatches,
     ]
 
-    static let compatibleErase: Route = Route(
+    static let compatibleErase: Route = .init(
         compatible: "audit_events_fmp", "erase", summary: "Erase an event with all its revisions",
         parameters: EventAndReason.parameters, options: .destructive,
         data: RetentionJSON.erasedSchema
@@ -15,7 +15,7 @@ enum ErasureRoutes {
         try planErasure(&request, bytes)
     }
 
-    static let erase: Route = Route(
+    static let erase: Route = .init(
         [.post], "/v1/erasures", summary: "Erase an event with all its revisions",
         permission: ("audit_events_fmp", "erase"), body: .parameters,
         parameters: EventAndReason.parameters, options: .destructive,
@@ -25,7 +25,7 @@ enum ErasureRoutes {
         return try planErasure(&request, bytes)
     }
 
-    static let eraseBatch: Route = Route(
+    static let eraseBatch: Route = .init(
         [.post], "/v1/erasures/batch", summary: "Erase up to 1,000 events with all their revisions",
         permission: ("audit_events_fmp", "erase"), body: .parameters,
         parameters: BatchErasure.parameters, options: .destructive,
@@ -35,7 +35,7 @@ enum ErasureRoutes {
         return try BatchErasure.plan(&request, bytes, state)
     }
 
-    static let eraseRecords: Route = Route(
+    static let eraseRecords: Route = .init(
         [.post], "/v1/erasures/records",
         summary: "Erase the records of exports, reads and subscriptions that quote a text",
         permission: ("audit_events_fmp", "erase"), body: .parameters,
@@ -50,7 +50,7 @@ enum ErasureRoutes {
     }
 
     /// This route and the next only read, but their handlers also require the permission to erase.
-    static let planQuery: Route = Route(
+    static let planQuery: Route = .init(
         [.post], "/v1/erasures/plan", summary: "Split the query of an erasure into parts to list",
         permission: ("events", "replay"), body: .parameters,
         parameters: [.required(.query, .query)], response: .json(ErasureQuery.planSchema)
@@ -60,7 +60,7 @@ enum ErasureRoutes {
         return .respond(try ErasureQuery.plan(&request, state))
     }
 
-    static let listMatches: Route = Route(
+    static let listMatches: Route = .init(
         [.get], "/v1/erasures/matches",
         summary: "List the events that match a part of an erasure's query",
         permission: ("events", "replay"), query: ErasureQuery.listingParameters,
@@ -72,7 +72,7 @@ enum ErasureRoutes {
     private static func planErasure(
         _ request: inout Request, _ bytes: Span<UInt8>
     ) throws(Refusal) -> RequestPlan {
-        let event: EventAndReason = try EventAndReason(&request.parameters)
+        let event = try EventAndReason(&request.parameters)
         return .command(
             request.command(
                 .erase(uniqueID: event.uniqueID, reason: event.reason),

@@ -146,7 +146,7 @@ package struct QuotePage: Sendable {
     /// `erased`: how many records the leader erased; nil in a dry run.
     func json(erased: UInt64?, logIndex: LogIndex) -> [UInt8] {
         var output: [UInt8] = []
-        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        var object = JSONObjectWriter(to: &output)
         object.member("dry_run", erased == nil, to: &output)
         object.member("can_erase", canErase, to: &output)
         object.name("records", to: &output)
@@ -154,10 +154,10 @@ package struct QuotePage: Sendable {
         object.member("erased", erased ?? 0, to: &output)
         object.member("notifications", UInt64(notifications.count), to: &output)
         object.name("remaining", to: &output)
-        var array: JSONArrayWriter = JSONArrayWriter(to: &output)
+        var array = JSONArrayWriter(to: &output)
         for holder in remaining {
             array.element(to: &output)
-            var member: JSONObjectWriter = JSONObjectWriter(to: &output)
+            var member = JSONObjectWriter(to: &output)
             member.member("kind", holder.kind, to: &output)
             member.member("name", holder.name, to: &output)
             if !holder.application.isEmpty {

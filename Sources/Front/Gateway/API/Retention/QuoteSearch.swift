@@ -80,7 +80,7 @@ package struct QuoteSearch: Sendable {
         guard let reason, page.canErase, page.next == nil || !page.erasable.isEmpty else {
             return .respond(.json(page.json(erased: self.reason == nil ? nil : 0, logIndex: .zero)))
         }
-        let order: RecordErasure = RecordErasure(
+        let order = RecordErasure(
             targets: page.erasable.map {
                 RecordErasure.Target(
                     sequence: $0.sequence, subject: $0.subject, summary: $0.summary)
@@ -98,7 +98,7 @@ package struct QuoteSearch: Sendable {
         let applications: Set<String> = Set((state.directory?.applications ?? []).map(\.slug))
         let live: [QuotePage.Watcher] =
             state.directory.map { watchers(in: $0, applications) } ?? []
-        var page: QuotePage = QuotePage(canErase: state.logRules >= .v4)
+        var page = QuotePage(canErase: state.logRules >= .v4)
         page.take(slice, text, live: live, applications: applications)
         if page.next == nil, let directory = state.directory {
             let authority: Authority = access.credential.authority

@@ -11,7 +11,7 @@ struct QuotedText: Sendable {
         case any([Condition])
 
         init(quoting value: [UInt8]) {
-            let term: String = String(decoding: value, as: UTF8.self)
+            let term = String(decoding: value, as: UTF8.self)
             self = .text(TextCondition(term: term, in: QuotedText.attributes))
         }
 
@@ -38,7 +38,7 @@ struct QuotedText: Sendable {
     private let query: String?
 
     init(term: String) {
-        let text: TextCondition = TextCondition(term: term, in: Self.attributes)
+        let text = TextCondition(term: term, in: Self.attributes)
         texts = [term]
         sought = [text]
         condition = .text(text)
@@ -53,7 +53,7 @@ struct QuotedText: Sendable {
         let telling: [[UInt8]] = all.filter { $0.count >= Self.tellingBytes || words.contains($0) }
         var found: [String] = []
         for bytes in (telling.isEmpty ? all : telling) + words.compactMap(Self.memberValue) {
-            let text: String = String(decoding: bytes, as: UTF8.self)
+            let text = String(decoding: bytes, as: UTF8.self)
             if !found.contains(text) { found.append(text) }
         }
         texts = found
@@ -79,7 +79,7 @@ struct QuotedText: Sendable {
 
     /// Accepts every administrative record that may have one of the texts, however a query quotes it.
     var filter: EventFilter {
-        var filter: EventFilter = EventFilter()
+        var filter = EventFilter()
         filter.resources = .administration
         let parts: [String] = texts.map { QuotingRecord.unescapedPart(of: $0) }
         guard !parts.contains("") else { return filter }

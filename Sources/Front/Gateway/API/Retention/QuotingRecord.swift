@@ -1,6 +1,8 @@
 import Bytes
 import JSON
+import Queries
 import Records
+import Times
 
 /// An administrative record that contains a text.
 struct QuotingRecord: Sendable {
@@ -45,11 +47,11 @@ struct QuotingRecord: Sendable {
     /// Reads a row of a replay; nil if neither its subject nor a value of its details has the text.
     /// `applications` are the slugs of those that exist.
     init?(_ row: [UInt8], containing text: QuotedText, applications: Set<String>) {
-        var document: JSONDocument = JSONDocument()
+        var document = JSONDocument()
         guard (try? document.parse(row.span)) != nil,
             let details = document.member("details", of: document.root, in: row.span)
         else { return nil }
-        let json: Row = Row(bytes: row, document: document)
+        let json = Row(bytes: row, document: document)
         let has: (String) -> Bool = { text.isFound(in: Array($0.utf8)) }
         action = json.string("action", of: document.root)
         subject = json.string("subject", of: document.root)
@@ -83,7 +85,7 @@ struct QuotingRecord: Sendable {
     private static func summary(_ sequence: Sequence, _ members: [(StaticString, String)]) -> String
     {
         var output: [UInt8] = []
-        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        var object = JSONObjectWriter(to: &output)
         object.member("sequence", sequence.value, to: &output)
         for (name, value) in members where !value.isEmpty {
             object.member(name, value, to: &output)
@@ -107,7 +109,7 @@ struct QuotingRecord: Sendable {
         inQuery query: String, for text: QuotedText, _ applications: Set<String>
     ) -> [String] {
         // Any moment will do, because times quote nothing.
-        let now: Timestamp = Timestamp(microseconds: 1 << 51)
+        let now = Timestamp(microseconds: 1 << 51)
         guard !text.isSought(inWhole: query),
             let parsed = try? EventQuery(parsing: query, now: now, times: TimeReading())
         else { return spellings(of: query) }
@@ -120,7 +122,7 @@ struct QuotingRecord: Sendable {
 
     /// A query as it was written, and with the doubled quotes of its phrases as single ones.
     private static func spellings(of query: String) -> [String] {
-        let quote: UInt8 = UInt8(ascii: "\"")
+        let quote = UInt8(ascii: "\"")
         var unescaped: [UInt8] = []
         var rest: ArraySlice<UInt8> = ArraySlice(query.utf8)
         while let byte = rest.popFirst() {
@@ -209,13 +211,6 @@ struct QuotingRecord: Sendable {
             }
             return found
         }
-    }
-}
-
-extension EventCondition {
-    /// Whether its value is a text that a sender wrote into events.
-    package var quotesEvents: Bool {
-        if case .value(let attribute, _) = meaning { attribute != .application } else { false }
     }
 }
 

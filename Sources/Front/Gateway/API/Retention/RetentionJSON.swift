@@ -43,7 +43,7 @@ enum RetentionJSON {
         _ reply: CommandAnswer, secret: String?, erasedThrough: LogIndex = .zero,
         to output: inout [UInt8]
     ) {
-        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        var object = JSONObjectWriter(to: &output)
         switch reply {
         case .created(let id):
             object.member("id", id.description, to: &output)
@@ -73,13 +73,13 @@ enum RetentionJSON {
     /// A page of what a compaction would do.
     static func response(_ estimate: CompactionEstimate) -> Response {
         var body: [UInt8] = []
-        var object: JSONObjectWriter = JSONObjectWriter(to: &body)
+        var object = JSONObjectWriter(to: &body)
         object.member("dry_run", true, to: &body)
         object.name("segments", to: &body)
-        var array: JSONArrayWriter = JSONArrayWriter(to: &body)
+        var array = JSONArrayWriter(to: &body)
         for row in estimate.rows {
             array.element(to: &body)
-            var segment: JSONObjectWriter = JSONObjectWriter(to: &body)
+            var segment = JSONObjectWriter(to: &body)
             segment.member("first_index", row.firstIndex.value, to: &body)
             segment.member("generation", UInt64(row.generation), to: &body)
             segment.member("events_kept", row.kept, to: &body)
@@ -100,12 +100,12 @@ enum RetentionJSON {
     /// A page of the legal holds.
     static func response(_ page: HoldsPage) -> Response {
         var body: [UInt8] = []
-        var object: JSONObjectWriter = JSONObjectWriter(to: &body)
+        var object = JSONObjectWriter(to: &body)
         object.name("holds", to: &body)
-        var array: JSONArrayWriter = JSONArrayWriter(to: &body)
+        var array = JSONArrayWriter(to: &body)
         for row in page.rows {
             array.element(to: &body)
-            var hold: JSONObjectWriter = JSONObjectWriter(to: &body)
+            var hold = JSONObjectWriter(to: &body)
             hold.member(
                 "unique_id", String(decoding: row.uniqueID, as: UTF8.self), to: &body)
             hold.member("reason", row.reason, to: &body)

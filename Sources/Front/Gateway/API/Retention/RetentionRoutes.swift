@@ -6,7 +6,7 @@ import Records
 enum RetentionRoutes {
     static let all: [Route] = [compact, listHolds, addHold, removeHold]
 
-    static let compact: Route = Route(
+    static let compact: Route = .init(
         [.post], "/v1/compactions", summary: "Start a compaction, or estimate what it would remove",
         permission: ("compactions", "create"), body: .parameters,
         parameters: [
@@ -15,7 +15,7 @@ enum RetentionRoutes {
         response: .json(.either([RetentionJSON.runSchema, RetentionJSON.estimateSchema]))
     ) { request, bytes, state, _ throws(Refusal) in
         try request.readBody(bytes)
-        let asked: CompactionRequest = try CompactionRequest(
+        let asked = try CompactionRequest(
             &request.parameters, bytes, rules: state.logRules)
         if asked.isDryRun {
             return .cluster(.estimate(asked.order, from: asked.from), author: request.credential.id)
@@ -26,7 +26,7 @@ enum RetentionRoutes {
                 details: AuditRecord.details(["policy": asked.policy]), bytes))
     }
 
-    static let listHolds: Route = Route(
+    static let listHolds: Route = .init(
         [.get, .head], "/v1/holds", summary: "List the legal holds", permission: ("holds", "index"),
         query: [.query("after", .text, "list the holds after this unique_id")],
         response: .json(RetentionJSON.holdsSchema)
@@ -34,20 +34,20 @@ enum RetentionRoutes {
         .cluster(.holds(after: request.query.text("after") ?? []), author: request.credential.id)
     }
 
-    static let addHold: Route = Route(
+    static let addHold: Route = .init(
         [.post], "/v1/holds", summary: "Put an event under a legal hold",
         permission: ("holds", "create"), body: .parameters, parameters: EventAndReason.parameters,
         response: .json(RetentionJSON.heldSchema(true))
     ) { request, bytes, _, _ throws(Refusal) in
         try request.readBody(bytes)
-        let event: EventAndReason = try EventAndReason(&request.parameters)
+        let event = try EventAndReason(&request.parameters)
         return .command(
             request.command(
                 .addHold(NamedID(uniqueID: event.uniqueID), reason: event.reason),
                 auditedAs: "holds/create", subject: "", details: event.details, bytes))
     }
 
-    static let removeHold: Route = Route(
+    static let removeHold: Route = .init(
         [.delete], "/v1/holds/{unique_id}", summary: "Remove a legal hold",
         permission: ("holds", "delete"), query: [.uniqueID], options: .destructive,
         response: .json(RetentionJSON.heldSchema(false))

@@ -41,7 +41,7 @@ struct RetentionSettingRequest {
     /// Of the administrative event.
     var details: [UInt8] {
         var json: [UInt8] = []
-        var object: JSONObjectWriter = JSONObjectWriter(to: &json)
+        var object = JSONObjectWriter(to: &json)
         object.member("policy", setting.order.policyText, to: &json)
         object.member("every_seconds", setting.intervalMicroseconds / 1_000_000, to: &json)
         object.member("periods", setting.order.applications.map(\.text), to: &json)

@@ -6,14 +6,14 @@ import Records
 enum RetentionSettingRoutes {
     static let all: [Route] = [show, set, clear]
 
-    static let show: Route = Route(
+    static let show: Route = .init(
         [.get, .head], "/v1/retention", summary: "Show the retention schedule in force",
         permission: ("compactions", "index"), response: .json(RetentionStatusEncoder.settingSchema)
     ) { request, _, _, _ in
         .cluster(.retention, author: request.credential.id)
     }
 
-    static let set: Route = Route(
+    static let set: Route = .init(
         [.post], "/v1/retention",
         summary: "Preview a retention setting, or with `confirm` store it",
         permission: ("compactions", "create"), body: .parameters,
@@ -22,7 +22,7 @@ enum RetentionSettingRoutes {
     ) { request, bytes, state, _ throws(Refusal) in
         try request.readBody(bytes)
         try requireRules(state)
-        let asked: RetentionSettingRequest = try RetentionSettingRequest(
+        let asked = try RetentionSettingRequest(
             &request.parameters, bytes, state)
         guard asked.isConfirmed else {
             return .cluster(
@@ -34,7 +34,7 @@ enum RetentionSettingRoutes {
                 details: asked.details, bytes))
     }
 
-    static let clear: Route = Route(
+    static let clear: Route = .init(
         [.delete], "/v1/retention",
         summary: "Remove the retention setting, so that the leader's flags apply",
         permission: ("compactions", "create"), options: .destructive,

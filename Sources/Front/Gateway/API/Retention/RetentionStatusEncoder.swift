@@ -28,7 +28,7 @@ enum RetentionStatusEncoder {
 
     static func response(_ schedule: RetentionStatus.Schedule?) -> Response {
         var body: [UInt8] = []
-        var object: JSONObjectWriter = JSONObjectWriter(to: &body)
+        var object = JSONObjectWriter(to: &body)
         appendSchedule(schedule, &object, to: &body)
         object.member("periods", schedule?.order.applications.map(\.text) ?? [], to: &body)
         object.close(to: &body)
@@ -38,7 +38,7 @@ enum RetentionStatusEncoder {
     /// The policy in force, which is the leader's, and how far it has come. Every credential may read
     /// this, so it names no application.
     static func append(_ status: RetentionStatus, to output: inout [UInt8]) {
-        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        var object = JSONObjectWriter(to: &output)
         appendSchedule(status.schedule, &object, to: &output)
         object.member(
             "period_count", UInt64(status.schedule?.order.applications.count ?? 0), to: &output)
@@ -53,7 +53,7 @@ enum RetentionStatusEncoder {
             JSONWriter.appendNull(to: &output)
         case .event(let sequence, let recordedAt):
             object.name("oldest_event", to: &output)
-            var event: JSONObjectWriter = JSONObjectWriter(to: &output)
+            var event = JSONObjectWriter(to: &output)
             event.member("sequence", sequence.value, to: &output)
             event.member("recorded_at", RFC3339.text(recordedAt), to: &output)
             event.close(to: &output)
@@ -63,12 +63,12 @@ enum RetentionStatusEncoder {
 
     /// The policy that one node applies when it leads.
     static func appendNode(_ status: RetentionStatus, to output: inout [UInt8]) {
-        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        var object = JSONObjectWriter(to: &output)
         appendSettings(status.schedule, &object, to: &output)
         appendSource(status.schedule, &object, to: &output)
         if let ignored = status.ignoredFlags {
             object.name("ignored_flags", to: &output)
-            var flags: JSONObjectWriter = JSONObjectWriter(to: &output)
+            var flags = JSONObjectWriter(to: &output)
             appendSettings(ignored, &flags, to: &output)
             flags.close(to: &output)
         }

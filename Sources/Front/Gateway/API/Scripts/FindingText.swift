@@ -33,7 +33,7 @@ enum FindingText {
     }
 
     private static func age(of time: Timestamp, now: Timestamp) -> String {
-        let microseconds: UInt64 = UInt64(
+        let microseconds = UInt64(
             clamping: Int128(now.microseconds) - Int128(time.microseconds))
         return DurationText.text(microseconds: microseconds)
     }

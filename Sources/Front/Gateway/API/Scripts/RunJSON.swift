@@ -25,7 +25,7 @@ enum RunJSON {
         to output: inout [UInt8]
     ) {
         let outcome: EventOutcome = run.isFailed ? .failed : run.isOpen ? .running : .ok
-        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        var object = JSONObjectWriter(to: &output)
         object.member("sequence", run.sequence.value, to: &output)
         if let record { object.member("unique_id", ScriptJSON.text(record.uniqueID), to: &output) }
         object.member("application", ScriptJSON.text(key.application), to: &output)

@@ -1,6 +1,7 @@
 import JSON
 import PeerWire
 import Records
+import Times
 
 /// The calendar days by which runs are counted, up to today.
 struct ScriptDays: Sendable {
@@ -28,7 +29,7 @@ struct ScriptDays: Sendable {
     let all: [Day]
 
     init(count: Int, through now: Timestamp, zoneName: String, zone: ZoneRules) {
-        let buckets: TimeBuckets = TimeBuckets(.day, in: zone)
+        let buckets = TimeBuckets(.day, in: zone)
         let today: TimeBuckets.Key = buckets.bucket(at: now).key
         var days: [Day] = []
         for age in 0..<count {

@@ -50,7 +50,7 @@ struct ScriptJSON {
     func append(_ script: ScriptSummary, to output: inout [UInt8]) {
         let (key, hosts): (ScriptKey, [HostHistory]) = (script.history.key, script.history.hosts)
         let counts: (runs: [Int], failures: [Int]) = script.counts(on: reading.context.days)
-        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        var object = JSONObjectWriter(to: &output)
         object.member("script_name", Self.text(key.scriptName), to: &output)
         object.member("file_name", Self.text(key.fileName), to: &output)
         object.member("application", Self.text(key.application), to: &output)
@@ -94,7 +94,7 @@ struct ScriptJSON {
     ) {
         guard let schedule else { return }
         parent.name("schedule", to: &output)
-        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        var object = JSONObjectWriter(to: &output)
         object.member("summary", schedule.observed.summary, to: &output)
         if let cron = schedule.observed.cron { object.member("cron", cron, to: &output) }
         if let interval = schedule.observed.intervalSeconds {
@@ -112,7 +112,7 @@ struct ScriptJSON {
         let cause: IncidentCause = finding.cause
         let message: String = FindingText.sentence(
             finding, failureMessage: record?.failureMessage, now: reading.context.now)
-        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        var object = JSONObjectWriter(to: &output)
         object.member("problem", finding.problem.slug, to: &output)
         object.member("host_name", Self.text(finding.hostName), to: &output)
         object.member("since", RFC3339.text(finding.since), to: &output)
@@ -158,7 +158,7 @@ extension JSONObjectWriter {
         _ append: (Element, inout [UInt8]) -> Void
     ) {
         name(member, to: &output)
-        var array: JSONArrayWriter = JSONArrayWriter(to: &output)
+        var array = JSONArrayWriter(to: &output)
         for element in elements {
             array.element(to: &output)
             append(element, &output)

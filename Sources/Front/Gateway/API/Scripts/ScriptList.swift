@@ -1,3 +1,4 @@
+import ExportFormat
 import JSON
 import Monitoring
 import PeerWire
@@ -79,7 +80,7 @@ struct ScriptList: ScriptView {
             return ScriptMetrics.response(page, total: total, isComplete: isComplete, days: days)
         }
         var body: [UInt8] = []
-        var object: JSONObjectWriter = JSONObjectWriter(to: &body)
+        var object = JSONObjectWriter(to: &body)
         object.member("as_of", RFC3339.text(reading.context.now), to: &body)
         object.member("complete", isComplete, to: &body)
         object.member("total", UInt64(total), to: &body)
@@ -90,11 +91,11 @@ struct ScriptList: ScriptView {
         appendCounts(to: &body)
         object.member("time_zone", days.zoneName, to: &body)
         object.list("days", days.all, to: &body) { day, output in
-            var members: JSONObjectWriter = JSONObjectWriter(to: &output)
+            var members = JSONObjectWriter(to: &output)
             day.append(in: &members, to: &output)
             members.close(to: &output)
         }
-        let writer: ScriptJSON = ScriptJSON(reading: reading)
+        let writer = ScriptJSON(reading: reading)
         object.list("scripts", page, to: &body) { writer.append($0, to: &$1) }
         reading.horizon?.append(in: &object, to: &body)
         object.close(to: &body)
@@ -102,7 +103,7 @@ struct ScriptList: ScriptView {
     }
 
     private func appendCounts(to output: inout [UInt8]) {
-        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        var object = JSONObjectWriter(to: &output)
         object.member("scripts", UInt64(scriptCount), to: &output)
         for (problem, count) in problemCounts {
             object.name(problem.slug, to: &output)

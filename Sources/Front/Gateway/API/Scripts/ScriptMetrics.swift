@@ -44,7 +44,7 @@ enum ScriptMetrics {
                 script: script, labels: labels(of: script.history.key),
                 runs: counts.runs.reduce(0, +), failures: counts.failures.reduce(0, +))
         }
-        var text: Exposition = Exposition()
+        var text = Exposition()
         text.one("daybook_scripts", "gauge", "Scripts that match, listed or not.", total)
         text.one(
             "daybook_scripts_complete", "gauge",

@@ -1,3 +1,4 @@
+import ExportFormat
 import JSON
 import Monitoring
 import PeerWire
@@ -77,10 +78,10 @@ struct ScriptPage: ScriptView {
                 : "No run of this script was found before the search timed out."
             return .problem(404, "no-such-script", message, requestID)
         }
-        let writer: ScriptJSON = ScriptJSON(reading: reading)
+        let writer = ScriptJSON(reading: reading)
         let failures: [RunRecord] = failed.compactMap { reading.records[$0.sequence] }
         var body: [UInt8] = []
-        var object: JSONObjectWriter = JSONObjectWriter(to: &body)
+        var object = JSONObjectWriter(to: &body)
         object.member("as_of", RFC3339.text(reading.context.now), to: &body)
         object.member("complete", reading.isComplete && script.knowsZone, to: &body)
         object.member("time_zone", reading.context.days.zoneName, to: &body)
@@ -112,7 +113,7 @@ struct ScriptPage: ScriptView {
             for (day, part) in days.parts(of: host.runs).enumerated() { runs[day] += part }
         }
         parent.list("days", Array(days.all.indices), to: &body) { day, output in
-            var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+            var object = JSONObjectWriter(to: &output)
             days.all[day].append(in: &object, to: &output)
             appendFigures(of: runs[day][...], in: &object, to: &output)
             object.close(to: &output)
@@ -123,12 +124,12 @@ struct ScriptPage: ScriptView {
         host index: Int, of script: ScriptSummary, _ writer: ScriptJSON, to output: inout [UInt8]
     ) {
         let host: HostHistory = script.history.hosts[index]
-        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        var object = JSONObjectWriter(to: &output)
         object.member("host_name", ScriptJSON.text(host.hostName), to: &output)
         appendFigures(of: writer.reading.context.days.part(of: host.runs), in: &object, to: &output)
         if let last = host.runs.last {
             object.name("last_run", to: &output)
-            let run: ScriptSummary.Run = ScriptSummary.Run(hostName: host.hostName, run: last)
+            let run = ScriptSummary.Run(hostName: host.hostName, run: last)
             writer.append(run, of: script.history.key, to: &output)
         }
         ScriptJSON.append(script.schedules[index], in: &object, to: &output)
@@ -148,7 +149,7 @@ struct ScriptPage: ScriptView {
     }
 
     private static func append(_ group: FailureGroup, to output: inout [UInt8]) {
-        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        var object = JSONObjectWriter(to: &output)
         object.member("message", group.newest.failureMessage ?? "", to: &output)
         if group.varies { object.member("varies", true, to: &output) }
         object.member("count", UInt64(group.count), to: &output)

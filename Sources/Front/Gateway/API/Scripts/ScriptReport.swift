@@ -2,6 +2,7 @@ import Ledger
 import Monitoring
 import PeerWire
 import Records
+import Times
 
 /// What scripts are judged by, as it was when the request came.
 struct ScriptContext: Sendable {
@@ -95,7 +96,7 @@ struct ScriptReport<View: ScriptView>: SliceReport {
         if let failure = reader.failure ?? lookup?.failure {
             throw Refusal(.applicationCrash, failure)
         }
-        let reading: ScriptReading = ScriptReading(
+        let reading = ScriptReading(
             context: context, records: lookup ?? RunLookup([]), isComplete: reader.isComplete,
             horizon: horizon)
         return view.response(reading, requestID: requestID)

@@ -1,6 +1,7 @@
 import HTTPWire
 import Ledger
 import Records
+import Times
 
 /// What failed, did not run, hangs or got slower, for every script.
 enum ScriptRoutes {
@@ -15,7 +16,7 @@ enum ScriptRoutes {
     private static let zone: NativeParameter = .query(
         "time_zone", .text, "of the days; by default that of the reader's application")
 
-    static let list: Route = Route(
+    static let list: Route = .init(
         [.get, .head], "/v1/scripts", summary: "List scripts with their runs and problems",
         permission: ("audit_events_fmp", "index"),
         query: [
@@ -35,7 +36,7 @@ enum ScriptRoutes {
         .index(try listSearch(request, state))
     }
 
-    static let detail: Route = Route(
+    static let detail: Route = .init(
         [.get, .head], "/v1/scripts/detail",
         summary: "Show one script's days, hosts, failures and recent runs",
         permission: ("audit_events_fmp", "index"),
@@ -54,12 +55,12 @@ enum ScriptRoutes {
     ) throws(Refusal) -> SearchRun {
         let query: NativeQuery = request.query
         var faults: [ParameterFault] = []
-        var options: ScriptList.Options = ScriptList.Options()
+        var options = ScriptList.Options()
         let term: [UInt8] = text("search", GatewayLimits.searchTermBytes, query, &faults)
         if !term.isEmpty {
             options.search = TextCondition(term: String(decoding: term, as: UTF8.self), in: .all)
         }
-        var filter: EventFilter = EventFilter()
+        var filter = EventFilter()
         let application: [UInt8] = text("application", Limits.applicationBytes, query, &faults)
         if !application.isEmpty { filter.values = [AttributeValue(.application, application)] }
         if let name = query.word("problem") {
@@ -88,7 +89,7 @@ enum ScriptRoutes {
     ) throws(Refusal) -> SearchRun {
         let query: NativeQuery = request.query
         var faults: [ParameterFault] = []
-        var filter: EventFilter = EventFilter()
+        var filter = EventFilter()
         let application: [UInt8] = text("application", Limits.applicationBytes, query, &faults)
         filter.values = [AttributeValue(.application, application)]
         filter.fileName = text("file_name", Limits.longStringBytes, query, &faults)
@@ -104,13 +105,13 @@ enum ScriptRoutes {
         _ view: some ScriptView, _ days: ScriptDays, _ filter: EventFilter,
         _ faults: [ParameterFault], _ request: Request, _ state: GatewayState
     ) throws(Refusal) -> SearchRun {
-        let access: EventAccess = try EventAccess(request.credential, to: .index, state)
+        let access = try EventAccess(request.credential, to: .index, state)
         guard faults.isEmpty else { throw Refusal.judging(faults) }
         var filter: EventFilter = filter
         filter.reach = access.reach
-        var wanted: IndexRequest = IndexRequest()
+        var wanted = IndexRequest()
         wanted.seconds = seconds
-        let context: ScriptContext = ScriptContext(
+        let context = ScriptContext(
             now: request.time.wall, days: days, zones: state.zones, directory: state.directory)
         return SearchRun(
             .computed(ScriptReport(view, context)), filter, wanted, access, surface: .native,

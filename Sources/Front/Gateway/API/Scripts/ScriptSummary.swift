@@ -2,6 +2,7 @@ import Ledger
 import Monitoring
 import PeerWire
 import Records
+import Times
 
 /// One script with its problems: a row of the overview.
 struct ScriptSummary: Sendable {
@@ -45,10 +46,10 @@ struct ScriptSummary: Sendable {
             host.runs.last.map { Run(hostName: host.hostName, run: $0) }
         }
         guard let last = lastRuns.max(by: { $0.run.precedes($1.run) }) else { return nil }
-        let application: String = String(decoding: history.key.application, as: UTF8.self)
+        let application = String(decoding: history.key.application, as: UTF8.self)
         let zoneName: String = context.directory?.application(application)?.times.timeZone ?? "UTC"
         let zone: ZoneRules? = context.zones[zoneName]
-        let assessment: ScriptAssessment = ScriptAssessment(
+        let assessment = ScriptAssessment(
             HistoryWindow(now: context.now).part(of: history), zone: zone ?? .utc, now: context.now)
         self.history = history
         lastRun = last
@@ -107,7 +108,7 @@ struct ScriptSummary: Sendable {
     var schedule: Schedule? {
         let all: [Schedule] = hostsByLastRun.compactMap { schedules[$0] }
         let expected: [Schedule] = all.filter { !retiredHosts.contains($0.hostName) }
-        let never: Timestamp = Timestamp(microseconds: .max)
+        let never = Timestamp(microseconds: .max)
         return expected.min { ($0.nextDue ?? never) < ($1.nextDue ?? never) } ?? all.first
     }
 

@@ -1,6 +1,9 @@
+import ExportFormat
 import Ledger
 import PeerWire
+import Queries
 import Records
+import Times
 
 /// Turns a request's conditions into a filter of events.
 enum EventSelection {
@@ -44,7 +47,7 @@ enum EventSelection {
     static func filter(
         _ query: NativeQuery, _ times: TimeReading, _ faults: inout [ParameterFault]
     ) -> EventFilter {
-        var filter: EventFilter = EventFilter()
+        var filter = EventFilter()
         for condition in EventCondition.all where query.knows(condition.name) {
             if condition.isFlag, !query.flag(condition.name, &faults) { continue }
             guard let value = query.text(condition.name) else { continue }
@@ -67,8 +70,8 @@ enum EventSelection {
         let given: Timestamp? = RequestedQuery.time(request.query.word("query_time"), &faults)
         let now: Timestamp = resumedAt ?? given ?? request.time.wall
         let text: String = request.query.word("q") ?? ""
-        guard text.utf8.count <= EventQuery.byteLimit else {
-            let detail: String = "\(EventQuery.byteLimit) bytes of UTF-8 at most"
+        guard text.utf8.count <= QueryLimits.bytes else {
+            let detail: String = "\(QueryLimits.bytes) bytes of UTF-8 at most"
             faults.append(ParameterFault("q", .tooLong, detail))
             return nil
         }
@@ -127,20 +130,18 @@ enum EventSelection {
     static func countFilter(
         _ request: inout Request, _ bytes: Span<UInt8>, inTimeZone: Bool, _ state: GatewayState
     ) -> (filter: EventFilter, wanted: IndexRequest) {
-        var wanted: IndexRequest = IndexRequest()
-        wanted.term = request.parameters.text(.searchTerm) ?? ""
-        wanted.attributes = request.parameters.texts(.searchAttributes, bytes)
-        wanted.filters =
-            request.parameters.texts(.filters, bytes, limit: IndexRequest.filterLimit) ?? []
+        var wanted = IndexRequest()
+        wanted.readConditions(
+            &request.parameters, bytes, attributes: TextCondition.Attributes.named.map(\.name))
         let now: Timestamp = request.time.wall
         readQuery(&request.parameters, now: now, into: &wanted)
         var conventions: TimeConventions =
             state.directory?.application(request.credential.application)?.times ?? TimeConventions()
         if inTimeZone, case .text(let range) = request.parameters.set[.timeZone] {
-            let zone: String = String(decoding: request.parameters.set.text[range], as: UTF8.self)
+            let zone = String(decoding: request.parameters.set.text[range], as: UTF8.self)
             if state.zones.contains(zone) { conventions.timeZone = zone }
         }
-        let times: TimeReading = TimeReading(conventions, zones: state.zones)
+        let times = TimeReading(conventions, zones: state.zones)
         return (searchFilter(&request.parameters, wanted, times), wanted)
     }
 
@@ -148,7 +149,7 @@ enum EventSelection {
     static func searchFilter(
         _ parameters: inout ParameterReader, _ request: IndexRequest, _ times: TimeReading
     ) -> EventFilter {
-        var filter: EventFilter = EventFilter()
+        var filter = EventFilter()
         if !request.term.isEmpty {
             var attributes: TextCondition.Attributes = []
             for (name, attribute) in TextCondition.Attributes.named

@@ -42,7 +42,7 @@ struct IndexRequest {
         _ parameters: inout ParameterReader, _ bytes: Span<UInt8>, sorts: [String],
         attributes: [String]
     ) -> IndexRequest {
-        var request: IndexRequest = IndexRequest()
+        var request = IndexRequest()
         if parameters.route.parameter(.view).kind == .rowView,
             case .text(let range) = parameters.set[.view],
             parameters.set.text[range].elementsEqual("list".utf8)
@@ -51,14 +51,7 @@ struct IndexRequest {
         } else {
             request.view = parameters.choice(.view, ViewDetail.full)
         }
-        request.term = parameters.text(.searchTerm) ?? ""
-        request.attributes = parameters.texts(.searchAttributes, bytes)
-        if let unknown = request.attributes?.first(where: { !attributes.contains($0) }) {
-            parameters.fault(
-                .searchAttributes, .unrecognized,
-                "\(unknown) is none of \(attributes.joined(separator: ", "))")
-        }
-        request.filters = parameters.texts(.filters, bytes, limit: filterLimit) ?? []
+        request.readConditions(&parameters, bytes, attributes: attributes)
         request.wantsCount = parameters.flag(.count) ?? false
         let sizes: ClosedRange<Int64> = 1...Int64(largestSize)
         request.size = parameters.number(.pageSize, in: sizes, bytes).map(Int.init) ?? standardSize
@@ -76,5 +69,19 @@ struct IndexRequest {
         }
         parameters.readViews()
         return request
+    }
+
+    /// Reads `search` and `filters`. `valid` has the names that `search.attributes` may have.
+    mutating func readConditions(
+        _ parameters: inout ParameterReader, _ bytes: Span<UInt8>, attributes valid: [String]
+    ) {
+        term = parameters.text(.searchTerm) ?? ""
+        attributes = parameters.texts(.searchAttributes, bytes)
+        if let unknown = attributes?.first(where: { !valid.contains($0) }) {
+            parameters.fault(
+                .searchAttributes, .unrecognized,
+                "\(unknown) is none of \(valid.joined(separator: ", "))")
+        }
+        filters = parameters.texts(.filters, bytes, limit: Self.filterLimit) ?? []
     }
 }

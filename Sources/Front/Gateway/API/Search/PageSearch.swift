@@ -2,6 +2,7 @@ import Bytes
 import JSON
 import PeerWire
 import Records
+import Times
 
 // Invariants:
 // - a scan asks for no more pages than `pageLimit` (twice as many for a stretch that was read before),

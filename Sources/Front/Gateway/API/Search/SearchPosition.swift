@@ -1,5 +1,6 @@
 import Bytes
 import Crypto
+import ExportFormat
 import Records
 
 /// The order of the rows of an index of events.

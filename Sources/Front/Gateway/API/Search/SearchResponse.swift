@@ -1,3 +1,4 @@
+import ExportFormat
 import JSON
 import PeerWire
 package import Records
@@ -44,7 +45,7 @@ package enum SearchResponse {
 
     /// The refusal of a cursor from another log.
     package static func foreignCursor(requestID: String, _ state: GatewayState) -> Response {
-        let fault: ParameterFault = ParameterFault(
+        let fault = ParameterFault(
             ParameterName.pageAfter.text, .unrecognized, IndexRequest.cursorDetail)
         return state.refuse(Refusal.judging([fault]), on: .compatible, requestID: requestID)
     }
@@ -60,9 +61,9 @@ package enum SearchResponse {
                 ? "Found." : "There is more to read than one answer may: go on with page.after.",
             views: search.views, requestID: requestID, to: &body
         ) { output in
-            var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+            var object = JSONObjectWriter(to: &output)
             object.name("results", to: &output)
-            var array: JSONArrayWriter = JSONArrayWriter(to: &output)
+            var array = JSONArrayWriter(to: &output)
             for row in result.rows {
                 array.element(to: &output)
                 output.append(contentsOf: names?.insert(into: row) ?? row)
@@ -92,7 +93,7 @@ package enum SearchResponse {
         to output: inout [UInt8]
     ) {
         object.name("searched", to: &output)
-        var share: JSONObjectWriter = JSONObjectWriter(to: &output)
+        var share = JSONObjectWriter(to: &output)
         share.member("events", searched.events, to: &output)
         share.member("of", searched.all, to: &output)
         share.close(to: &output)

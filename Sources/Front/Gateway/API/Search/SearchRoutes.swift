@@ -2,12 +2,13 @@ import Bytes
 import Ledger
 import PeerWire
 import Records
+import Times
 
 /// Searching the newest revisions of events.
 enum SearchRoutes {
     static let all: [Route] = [index]
 
-    static let index: Route = Route(
+    static let index: Route = .init(
         compatible: "audit_events_fmp", "index", summary: "Search the newest revisions of events",
         parameters: RouteParameter.index.map { $0.name == .view ? .optional(.view, .rowView) : $0 }
             + [.optional(.pageSeconds, .integer)] + EventSelection.queryParameters,
@@ -27,9 +28,9 @@ enum SearchRoutes {
         EventSelection.readQuery(&request.parameters, now: now, into: &wanted)
         let times: TimeReading = state.times(of: request.credential.application)
         var filter: EventFilter = EventSelection.searchFilter(&request.parameters, wanted, times)
-        let access: EventAccess = try EventAccess(request.credential, to: .index, state)
+        let access = try EventAccess(request.credential, to: .index, state)
         filter.reach = access.reach
-        var binding: SearchBinding = SearchBinding(
+        var binding = SearchBinding(
             cluster: state.settings.clusterTag, search: CRC32C.checksum(filter.checksummed.span),
             sort: wanted.sortBy.flatMap(SearchOrder.init) ?? .sequence,
             isFalling: wanted.order == .desc)

@@ -23,7 +23,7 @@ enum SinkJSON {
 
     static func list(_ sinks: [SubscriptionRow], logEnd: Sequence, at time: Timestamp) -> [UInt8] {
         var output: [UInt8] = []
-        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        var object = JSONObjectWriter(to: &output)
         object.name("sinks", to: &output)
         append(sinks, logEnd: logEnd, at: time, to: &output)
         object.close(to: &output)
@@ -33,7 +33,7 @@ enum SinkJSON {
     static func append(
         _ sinks: [SubscriptionRow], logEnd: Sequence, at time: Timestamp, to output: inout [UInt8]
     ) {
-        var array: JSONArrayWriter = JSONArrayWriter(to: &output)
+        var array = JSONArrayWriter(to: &output)
         for row in sinks {
             array.element(to: &output)
             append(row, logEnd: logEnd, at: time, to: &output)
@@ -45,7 +45,7 @@ enum SinkJSON {
         _ row: SubscriptionRow, logEnd: Sequence, at time: Timestamp, to output: inout [UInt8]
     ) {
         guard let sink = row.sink else { return }
-        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        var object = JSONObjectWriter(to: &output)
         object.member("name", row.name, to: &output)
         append(settingsOf: row, in: &object, to: &output)
         object.member("made_by", row.maker, to: &output)
@@ -67,7 +67,7 @@ enum SinkJSON {
     }
 
     static func append(settingsOf row: SubscriptionRow, to output: inout [UInt8]) {
-        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        var object = JSONObjectWriter(to: &output)
         append(settingsOf: row, in: &object, to: &output)
         object.close(to: &output)
     }

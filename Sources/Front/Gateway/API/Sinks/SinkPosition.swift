@@ -21,7 +21,7 @@ enum SinkPosition {
             throw Refusal.judging([ParameterFault("from", .notAllowed, detail)])
         }
         var details: [UInt8] = []
-        var object: JSONObjectWriter = JSONObjectWriter(to: &details)
+        var object = JSONObjectWriter(to: &details)
         object.member("from", from.value, to: &details)
         object.member("next_sequence_before", row.position.value, to: &details)
         object.close(to: &details)
@@ -83,7 +83,7 @@ enum SinkPosition {
     /// The details of the administrative event: how many events the ranges hold, and where.
     private static func details(of ranges: [SkippedRange]) -> [UInt8] {
         var output: [UInt8] = []
-        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        var object = JSONObjectWriter(to: &output)
         object.member("count", ranges.reduce(UInt64(0)) { $0 + $1.count }, to: &output)
         if let first = ranges.first, let last = ranges.last {
             object.member("first_sequence", first.sequences.lowerBound.value, to: &output)

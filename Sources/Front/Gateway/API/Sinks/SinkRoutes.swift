@@ -9,7 +9,7 @@ enum SinkRoutes {
         test,
     ]
 
-    static let create: Route = Route(
+    static let create: Route = .init(
         [.post], "/v1/sinks", summary: "Create a sink, which delivers events to a receiver",
         permission: ("sinks", "create"), body: .parameters,
         parameters: createParameters, response: .json(SinkJSON.schema)
@@ -18,7 +18,7 @@ enum SinkRoutes {
         return try SinkSettings.create(&request, bytes, state)
     }
 
-    static let index: Route = Route(
+    static let index: Route = .init(
         [.get, .head], "/v1/sinks", summary: "List the sinks and how far each is behind",
         permission: ("sinks", "index"), response: .json(SinkJSON.listSchema)
     ) { request, _, state, _ throws(Refusal) in
@@ -27,7 +27,7 @@ enum SinkRoutes {
         return .respond(.json(SinkJSON.list(sinks, logEnd: state.logEnd, at: request.time.wall)))
     }
 
-    static let delete: Route = Route(
+    static let delete: Route = .init(
         [.delete], "/v1/sinks/{name}", summary: "Delete a sink", permission: ("sinks", "delete"),
         query: [name], options: .destructive, response: .json(SubscriptionResponse.deletedSchema),
         handler: withSink { row, request, bytes, _ throws(Refusal) in
@@ -37,7 +37,7 @@ enum SinkRoutes {
                     subject: row.name, bytes, then: .respond(SubscriptionResponse.deleted)))
         })
 
-    static let pause: Route = Route(
+    static let pause: Route = .init(
         [.post], "/v1/sinks/{name}/pause", summary: "Pause delivery to a sink",
         permission: ("sinks", "update"), query: [name], response: .json(SinkJSON.schema),
         handler: withSink { row, request, bytes, _ throws(Refusal) in
@@ -45,19 +45,19 @@ enum SinkRoutes {
                 .plan(for: row.name, &request, bytes)
         })
 
-    static let resume: Route = Route(
+    static let resume: Route = .init(
         [.post], "/v1/sinks/{name}/resume", summary: "Resume delivery to a sink",
         permission: ("sinks", "update"),
         query: [name, .sequence("from", "the sequence to resume at; by default where it stopped")],
         response: .json(SinkJSON.schema), handler: withSink(SinkPosition.resume))
 
-    static let update: Route = Route(
+    static let update: Route = .init(
         [.post], "/v1/sinks/{name}/update", summary: "Change a sink's address, filters or options",
         permission: ("sinks", "update"), query: [name], body: .parameters,
         parameters: [address] + SubscriptionFilter.parameters + options,
         response: .json(SinkJSON.schema), handler: withSink(SinkSettings.update))
 
-    static let indexSkipped: Route = Route(
+    static let indexSkipped: Route = .init(
         [.get, .head], "/v1/sinks/{name}/skipped",
         summary: "List the events that a sink has skipped",
         permission: ("sinks", "index"), query: [name], response: .json(SkippedEventsJSON.schema),
@@ -66,17 +66,17 @@ enum SinkRoutes {
             return .respond(.json(SkippedEventsJSON.list(row.sink?.history.skipped ?? [])))
         })
 
-    static let dismissSkipped: Route = Route(
+    static let dismissSkipped: Route = .init(
         [.delete], "/v1/sinks/{name}/skipped", summary: "Dismiss a sink's skipped events",
         permission: ("sinks", "update"), query: skippedRange, response: .json(SinkJSON.schema),
         handler: withSink(SinkPosition.dismissSkipped))
 
-    static let resendSkipped: Route = Route(
+    static let resendSkipped: Route = .init(
         [.post], "/v1/sinks/{name}/resend", summary: "Resend a sink's skipped events",
         permission: ("sinks", "update"), query: skippedRange, response: .json(SinkJSON.schema),
         handler: withSink(SinkPosition.resendSkipped))
 
-    static let test: Route = Route(
+    static let test: Route = .init(
         [.post], "/v1/sinks/{name}/test", summary: "Send a test event to a sink's receiver",
         permission: ("sinks", "test"), query: [name], response: .json(SinkTestResponse.schema),
         handler: withSink { row, _, _, _ throws(Refusal) in .trySink(row) })
@@ -104,7 +104,7 @@ enum SinkRoutes {
     private static func withSink(_ handler: @escaping SinkHandler) -> Route.Handler {
         { request, bytes, state, _ throws(Refusal) in
             try requireOwners(state)
-            let name: String = String(decoding: try request.pathParameter(bytes), as: UTF8.self)
+            let name = String(decoding: try request.pathParameter(bytes), as: UTF8.self)
             guard let row = state.directory?.sink(name) else {
                 return request.problem(404, "no-such-sink", "There is none of this name.")
             }

@@ -12,7 +12,7 @@ enum SinkSettings {
         try request.readBody(bytes)
         let name: String = SubscriptionCreation.name(&request.parameters)
         let sink: Sink = readSink(&request.parameters, rules: state.logRules)
-        let filter: SubscriptionFilter = SubscriptionFilter(
+        let filter = SubscriptionFilter(
             &request, bytes, application: Sink.application, state)
         let from: Sequence? = SubscriptionCreation.start(&request.parameters, bytes)
         let existing: SubscriptionRow? = state.directory?.sink(name)
@@ -22,7 +22,7 @@ enum SinkSettings {
         try request.parameters.validateInDeclaredOrder()
         if existing != nil { return .subscription(name, of: Sink.application) }
         if let check = PositionCheck.plan(for: from, parameter: "from", state) { return check }
-        let row: SubscriptionRow = SubscriptionRow(
+        let row = SubscriptionRow(
             name: name, application: Sink.application, reach: .all, filters: filter.filters,
             term: filter.term, query: filter.query,
             maker: String(decoding: request.credential.writtenBy, as: UTF8.self),
@@ -43,7 +43,7 @@ enum SinkSettings {
         try request.readBody(bytes)
         var update: SinkUpdate = readUpdate(
             &request.parameters, kind: row.sink?.kind, rules: state.logRules)
-        let filter: SubscriptionFilter = SubscriptionFilter(
+        let filter = SubscriptionFilter(
             &request, bytes, application: Sink.application, state)
         if request.parameters.set[.filters] != .absent { update.filters = filter.filters }
         if request.parameters.set[.searchTerm] != .absent { update.term = filter.term }
@@ -89,7 +89,7 @@ enum SinkSettings {
     private static func readUpdate(
         _ parameters: inout ParameterReader, kind: Sink.Kind?, rules: LogRules
     ) -> SinkUpdate {
-        var update: SinkUpdate = SinkUpdate()
+        var update = SinkUpdate()
         update.address = parameters.text(.address)
         if let address = update.address, let error = kind?.addressError(address) {
             parameters.fault(.address, .unrecognized, error)
@@ -124,7 +124,7 @@ enum SinkSettings {
     /// What an update sets, as a JSON object.
     private static func details(of update: SinkUpdate) -> [UInt8] {
         var output: [UInt8] = []
-        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        var object = JSONObjectWriter(to: &output)
         if let address = update.address { object.member("address", address, to: &output) }
         if let filters = update.filters { object.member("filters", filters, to: &output) }
         if let term = update.term { object.member("search.term", term, to: &output) }

@@ -14,12 +14,12 @@ enum SkippedEventsJSON {
 
     static func list(_ skipped: [SkippedRange]) -> [UInt8] {
         var output: [UInt8] = []
-        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        var object = JSONObjectWriter(to: &output)
         object.name("skipped", to: &output)
-        var array: JSONArrayWriter = JSONArrayWriter(to: &output)
+        var array = JSONArrayWriter(to: &output)
         for range in skipped {
             array.element(to: &output)
-            var element: JSONObjectWriter = JSONObjectWriter(to: &output)
+            var element = JSONObjectWriter(to: &output)
             element.member("first_sequence", range.sequences.lowerBound.value, to: &output)
             element.member("last_sequence", range.last.value, to: &output)
             element.member("count", range.count, to: &output)

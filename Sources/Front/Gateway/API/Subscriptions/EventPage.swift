@@ -1,4 +1,5 @@
 import Bytes
+import ExportFormat
 import JSON
 import PeerWire
 import Records

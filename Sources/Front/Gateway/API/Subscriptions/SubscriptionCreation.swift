@@ -10,7 +10,7 @@ enum SubscriptionCreation {
         try request.readBody(bytes)
         let credential: Credential = request.credential
         let name: String = name(&request.parameters)
-        let filter: SubscriptionFilter = SubscriptionFilter(
+        let filter = SubscriptionFilter(
             &request, bytes, application: credential.application, state)
         let from: Sequence? = start(&request.parameters, bytes)
         let existing: SubscriptionRow? = state.directory?.subscription(
@@ -22,7 +22,7 @@ enum SubscriptionCreation {
         let response: RequestPlan = .subscription(name, of: credential.application)
         if existing != nil { return response }
         if let check = PositionCheck.plan(for: from, parameter: "from", state) { return check }
-        let row: SubscriptionRow = SubscriptionRow(
+        let row = SubscriptionRow(
             name: name, application: credential.application,
             reach: credential.authority.reach("events", "subscribe") ?? .own,
             filters: filter.filters, term: filter.term, query: filter.query,

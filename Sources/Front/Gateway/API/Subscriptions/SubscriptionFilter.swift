@@ -1,6 +1,7 @@
 import Bytes
 import PeerWire
 package import Records
+import Times
 
 /// Which events a subscription or sink selects: its `filters`, `search.term` and `q`.
 package struct SubscriptionFilter {
@@ -56,7 +57,7 @@ package struct SubscriptionFilter {
     package static func filter(
         of row: SubscriptionRow, _ state: GatewayState
     ) throws(StoredConditionError) -> EventFilter {
-        var parameters: ParameterReader = ParameterReader(route: SubscriptionRoutes.create)
+        var parameters = ParameterReader(route: SubscriptionRoutes.create)
         let filter: EventFilter = parse(
             row.filters, row.term, row.query, state.times(of: row.application), &parameters)
         guard let fault = parameters.faults.first else { return filter }
@@ -68,7 +69,7 @@ package struct SubscriptionFilter {
         _ filters: [String], _ term: String, _ query: String, _ times: TimeReading,
         _ parameters: inout ParameterReader
     ) -> EventFilter {
-        var search: IndexRequest = IndexRequest()
+        var search = IndexRequest()
         (search.term, search.filters, search.query) = (term, filters, query)
         return EventSelection.searchFilter(&parameters, search, times)
     }

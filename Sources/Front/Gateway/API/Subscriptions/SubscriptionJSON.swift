@@ -18,9 +18,9 @@ enum SubscriptionJSON {
         _ rows: [SubscriptionRow], logEnd: Sequence? = nil, at time: Timestamp
     ) -> [UInt8] {
         var output: [UInt8] = []
-        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        var object = JSONObjectWriter(to: &output)
         object.name("subscriptions", to: &output)
-        var array: JSONArrayWriter = JSONArrayWriter(to: &output)
+        var array = JSONArrayWriter(to: &output)
         for row in rows {
             array.element(to: &output)
             append(row, logEnd: logEnd, at: time, to: &output)
@@ -35,7 +35,7 @@ enum SubscriptionJSON {
         _ row: SubscriptionRow, logEnd: Sequence? = nil, at time: Timestamp,
         to output: inout [UInt8]
     ) {
-        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        var object = JSONObjectWriter(to: &output)
         object.member("name", row.name, to: &output)
         object.member("application", row.application, to: &output)
         append(conditionsOf: row, in: &object, to: &output)
@@ -51,7 +51,7 @@ enum SubscriptionJSON {
     }
 
     static func append(conditionsOf row: SubscriptionRow, to output: inout [UInt8]) {
-        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        var object = JSONObjectWriter(to: &output)
         append(conditionsOf: row, in: &object, to: &output)
         object.close(to: &output)
     }
@@ -61,7 +61,7 @@ enum SubscriptionJSON {
         to output: inout [UInt8]
     ) {
         object.name("filters", to: &output)
-        var array: JSONArrayWriter = JSONArrayWriter(to: &output)
+        var array = JSONArrayWriter(to: &output)
         for filter in row.filters {
             array.element(to: &output)
             JSONWriter.append(filter, to: &output)

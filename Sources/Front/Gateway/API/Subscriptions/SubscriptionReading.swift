@@ -15,7 +15,7 @@ enum SubscriptionReading {
         _ uses: inout WaitingSubscriptionUses
     ) throws(Refusal) -> RequestPlan {
         let page: EventPage = try requestedPage(request, state)
-        let access: EventAccess = try EventAccess(
+        let access = try EventAccess(
             request.credential, to: .subscription(row.reach), state)
         var filter: EventFilter
         do throws(SubscriptionFilter.StoredConditionError) {
@@ -34,7 +34,7 @@ enum SubscriptionReading {
         }
         uses.renew(use, at: request.time.wall, state)
         filter.reach = access.reach
-        let slice: SliceRequest = SliceRequest(
+        let slice = SliceRequest(
             from: row.position, until: nil, form: .rows, byteLimit: GatewayLimits.pageBytes,
             filter: filter)
         return .replay(
@@ -59,7 +59,7 @@ enum SubscriptionReading {
         }
         try request.parameters.validateInDeclaredOrder()
         guard let reader, let last, row.reader == reader else { return inUse(row, request) }
-        let position: Sequence = Sequence(UInt64(last) + 1)
+        let position = Sequence(UInt64(last) + 1)
         guard position > row.position else { return .subscription(row.name, of: row.application) }
         if let check = PositionCheck.plan(for: position, parameter: "sequence", state) {
             return check

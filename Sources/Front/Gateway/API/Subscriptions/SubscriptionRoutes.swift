@@ -6,7 +6,7 @@ import Records
 enum SubscriptionRoutes {
     static let all: [Route] = [create, index, delete, read, acknowledge, indexAll]
 
-    static let create: Route = Route(
+    static let create: Route = .init(
         [.post], "/v1/subscriptions",
         summary: "Create a subscription, which remembers a reader's position",
         permission: ("events", "subscribe"), body: .parameters,
@@ -18,7 +18,7 @@ enum SubscriptionRoutes {
         return try SubscriptionCreation.plan(&request, bytes, state)
     }
 
-    static let index: Route = Route(
+    static let index: Route = .init(
         [.get, .head], "/v1/subscriptions", summary: "List the application's subscriptions",
         permission: ("events", "subscribe"), response: .json(SubscriptionJSON.listSchema)
     ) { request, _, state, _ throws(Refusal) in
@@ -29,7 +29,7 @@ enum SubscriptionRoutes {
         return .respond(.json(SubscriptionJSON.list(rows, at: request.time.wall)))
     }
 
-    static let delete: Route = Route(
+    static let delete: Route = .init(
         [.delete], "/v1/subscriptions/{name}", summary: "Delete a subscription",
         permission: ("events", "subscribe"), query: [name],
         response: .json(SubscriptionResponse.deletedSchema),
@@ -40,7 +40,7 @@ enum SubscriptionRoutes {
                     subject: row.name, bytes, then: .respond(SubscriptionResponse.deleted)))
         })
 
-    static let read: Route = Route(
+    static let read: Route = .init(
         [.get], "/v1/subscriptions/{name}/events", summary: "Read a subscription's next events",
         permission: ("events", "subscribe"),
         query: [
@@ -54,7 +54,7 @@ enum SubscriptionRoutes {
             try SubscriptionReading.read(row, request, state, &uses)
         })
 
-    static let acknowledge: Route = Route(
+    static let acknowledge: Route = .init(
         [.post], "/v1/subscriptions/{name}/acknowledge",
         summary: "Acknowledge a subscription's events through a sequence",
         permission: ("events", "subscribe"), query: [name], body: .parameters,
@@ -63,7 +63,7 @@ enum SubscriptionRoutes {
         handler: withSubscription(SubscriptionReading.acknowledge))
 
     /// Sorted by application and name. Sinks have their own list.
-    static let indexAll: Route = Route(
+    static let indexAll: Route = .init(
         [.get, .head], "/v1/cluster/subscriptions",
         summary: "List all subscriptions and how far each is behind",
         permission: ("cluster", "subscriptions"), response: .json(SubscriptionJSON.listSchema)
@@ -90,7 +90,7 @@ enum SubscriptionRoutes {
     {
         { request, bytes, state, features throws(Refusal) in
             try requireOwners(state)
-            let name: String = String(decoding: try request.pathParameter(bytes), as: UTF8.self)
+            let name = String(decoding: try request.pathParameter(bytes), as: UTF8.self)
             guard let row = state.directory?.subscription(name, of: request.credential.application)
             else {
                 return request.problem(404, "no-such-subscription", "There is none of this name.")

@@ -7,7 +7,7 @@ import Records
 /// Turns a token into a credential, and caches that while the directory is the same.
 struct Authenticator {
     private var directoryGeneration: UInt64 = 0
-    private var checkedTokens: CheckedTokens = CheckedTokens()
+    private var checkedTokens: CheckedTokens = .init()
     /// The last credential that acted for an application named in the parameters.
     private var lastActing: Credential?
 

@@ -48,7 +48,7 @@ package enum Authorization {
         {
             return .keptOut
         }
-        var refusal: Refusal = Refusal(.clientRequired)
+        var refusal = Refusal(.clientRequired)
         refusal.redirect = state.settings.clientRegistrationURL
         refusal.session = SessionJSON.object(
             session, text: text, application: "", isFull: false, state)
@@ -111,10 +111,10 @@ package enum Authorization {
 }
 
 extension Refusal {
-    static let silence: Refusal = Refusal(
+    static let silence: Refusal = .init(
         .notReady, "No leader was heard for more than 10 seconds.")
     /// An administrator decides when the user is let in.
-    static let keptOut: Refusal = Refusal(
+    static let keptOut: Refusal = .init(
         .permissionDenied, "This user has no record. An administrator of the cluster gives one.")
 
     static func tokenExpired(_ time: Timestamp) -> Refusal {

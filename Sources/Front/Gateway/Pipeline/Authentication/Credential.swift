@@ -31,7 +31,7 @@ package struct Credential: Equatable, Sendable {
     package var application: String { authority.application }
 
     /// Of a request to a route that needs none. It holds no permission.
-    static let anonymous: Credential = Credential(
+    static let anonymous: Credential = .init(
         Authority(
             id: TokenID(0), kind: .application, user: nil, application: "", permissions: [],
             isOfCluster: false))

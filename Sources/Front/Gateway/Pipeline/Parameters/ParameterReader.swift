@@ -7,10 +7,10 @@ struct ParameterReader {
     static let nameBytes: Int = 255
 
     let route: Route
-    var set: ParameterSet = ParameterSet()
+    var set: ParameterSet = .init()
     /// In the order in which they were found.
     var faults: [ParameterFault] = []
-    private(set) var views: RequestedViews = RequestedViews()
+    private(set) var views: RequestedViews = .init()
 
     init(route: Route) { self.route = route }
 

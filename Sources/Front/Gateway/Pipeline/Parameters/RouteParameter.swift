@@ -39,7 +39,7 @@ extension RouteParameter.Kind {
     /// 16 hexadecimal digits.
     static let id = Self.text(255)
     static let searchTerm: Self = .text(GatewayLimits.searchTermBytes)
-    static let query: Self = .text(EventQuery.byteLimit)
+    static let query: Self = .text(QueryLimits.bytes)
     static let slug = Self.text(64, isName: true)
 }
 

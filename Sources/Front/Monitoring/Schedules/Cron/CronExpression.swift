@@ -1,4 +1,5 @@
 package import Records
+package import Times
 
 // Invariants:
 // - an expression selects at least one day of some year
@@ -120,7 +121,7 @@ package struct CronExpression: Equatable, Sendable {
 
     /// The first matching reading of a clock, in seconds since its 1970.
     private func firstMatch(from start: Int, before end: Int) -> Int? {
-        let first: CivilTime = CivilTime(Timestamp(seconds: start + 59))
+        let first = CivilTime(Timestamp(seconds: start + 59))
         var (year, month): (Int, Int) = (first.year, first.month)
         while CivilTime.day(year, month, 1) * Seconds.day < end {
             let dayBefore: Int = CivilTime.day(year, month, 1) - 1

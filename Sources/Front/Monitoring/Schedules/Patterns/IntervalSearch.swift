@@ -1,4 +1,5 @@
 import Records
+import Times
 
 /// Looks for an `IntervalPattern` in the runs from one on, by following the chain from each run to the
 /// one that was due after it.
@@ -13,7 +14,7 @@ struct IntervalSearch {
     /// How far from its due time a run may start.
     private let tolerance: Int
 
-    private var attendance: Attendance = Attendance()
+    private var attendance: Attendance = .init()
     private var deviations: [Int] = []
     /// The run from which the next due time counts.
     private var anchor: Int

@@ -1,4 +1,5 @@
 import Records
+import Times
 
 /// One time of day on some days of the month, such as the 1st and 15th or the last Friday.
 struct MonthlyPattern: Equatable, Sendable {
@@ -55,7 +56,7 @@ struct MonthlySearch {
 
     private init?(_ times: RunTimes, from first: Int, zone: ZoneRules) {
         (self.times, self.first, self.zone) = (times, first, zone)
-        let clusters: TimeClusters = TimeClusters(
+        let clusters = TimeClusters(
             WallClock(zone: zone).readings(at: times.starts[first...]))
         guard let cluster = clusters.clusters.max(by: { $0.members.count < $1.members.count }),
             cluster.members.count >= max(Attendance.leastHits, (times.count - first) / 3)
@@ -79,7 +80,7 @@ struct MonthlySearch {
             let summary: String =
                 "\(isQuarterly ? "every 3 months" : "monthly") on the \(rule.words) at "
                 + ScheduleWording.clockTime(time) + (followsUTC ? " UTC" : "")
-            let pattern: MonthlyPattern = MonthlyPattern(
+            let pattern = MonthlyPattern(
                 expression: expression, zone: zone,
                 wording: ScheduleWording(summary: summary, cron: cron),
                 followsUTC: followsUTC)
@@ -119,7 +120,7 @@ struct MonthlySearch {
 
     /// Whether the due times had runs, and nearly all runs at this time of day were due.
     private func isKept(_ pattern: MonthlyPattern) -> Bool {
-        var attendance: Attendance = Attendance()
+        var attendance = Attendance()
         var moment: Int = times.starts[first] - tolerance - delay - 1
         while let due = pattern.firstDue(after: moment), due + delay - tolerance <= times.last {
             let next: Int = times.index(from: due + delay - tolerance)

@@ -68,7 +68,7 @@ struct QuietHours: Equatable, Sendable {
     }
 
     private static func counts(_ ranges: [Range<Int>], _ clock: WallClock) -> [Int] {
-        var counts: [Int] = [Int](repeating: 0, count: perWeek)
+        var counts = [Int](repeating: 0, count: perWeek)
         for range in ranges {
             let first: Int = number(clock.reading(at: range.lowerBound))
             let last: Int = number(clock.reading(at: range.upperBound))

@@ -1,5 +1,6 @@
 import PeerWire
 import Records
+import Times
 
 /// When the recent runs of a script on one host started and ended, in seconds.
 struct RunTimes {

@@ -13,9 +13,9 @@ struct SlotTable {
         /// The days on which `time` lay between the first and the last run.
         let observed: Days
         /// Weekdays on which a run is expected.
-        var due: Weekdays = Weekdays()
+        var due: Weekdays = .init()
         /// Those and the ones with too many runs for chance. Their misses count against the pattern.
-        var judged: Weekdays = Weekdays()
+        var judged: Weekdays = .init()
         /// Whether it had no run when it was last due.
         var wasMissed: Bool = false
     }

@@ -57,7 +57,7 @@ struct TimeClusters {
 
     /// The distance from their center that 90% of these runs keep.
     func jitter(of chosen: [Cluster]) -> Int {
-        var counts: [Int] = [Int](repeating: 0, count: radius + 1)
+        var counts = [Int](repeating: 0, count: radius + 1)
         var rest: Int = 0
         for cluster in chosen {
             for member in cluster.members {
@@ -110,7 +110,7 @@ struct TimeClusters {
                 advance(&end, past: time(start) + 2 * radius)
                 if end - start > best.count { best = start..<end }
             }
-            let cluster: Cluster = Cluster(
+            let cluster = Cluster(
                 center: time(best.lowerBound + best.count / 2), members: best)
             if isIsolated(cluster, radius: radius) { found.append(cluster) }
             first = best.upperBound
@@ -174,11 +174,11 @@ struct TimeClusters {
     /// One stable pass of a radix sort.
     private static func sorted(_ keys: [Int], byBitsFrom shift: Int, count bits: Int) -> [Int] {
         let mask: Int = 1 << bits - 1
-        var next: [Int32] = [Int32](repeating: 0, count: mask + 1)
+        var next = [Int32](repeating: 0, count: mask + 1)
         for key in keys { next[key &>> shift & mask] += 1 }
         var total: Int32 = 0
         for digit in next.indices { (next[digit], total) = (total, total &+ next[digit]) }
-        var result: [Int] = [Int](repeating: 0, count: keys.count)
+        var result = [Int](repeating: 0, count: keys.count)
         for key in keys {
             let digit: Int = key &>> shift & mask
             result[Int(next[digit])] = key

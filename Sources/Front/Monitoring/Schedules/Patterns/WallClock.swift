@@ -1,8 +1,9 @@
 import Records
+import Times
 
 /// The clock that a scheduler follows. Its readings are seconds since it showed 1970.
 struct WallClock: Equatable, Sendable {
-    static let utc: WallClock = WallClock(zone: .utc)
+    static let utc: WallClock = .init(zone: .utc)
 
     let zone: ZoneRules
     /// Seconds by which it is ahead of the zone's clocks.

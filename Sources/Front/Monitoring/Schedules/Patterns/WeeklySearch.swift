@@ -1,4 +1,5 @@
 import Records
+import Times
 
 /// Looks for a `WeeklyPattern` in the runs from one on, by one clock.
 struct WeeklySearch {
@@ -62,7 +63,7 @@ struct WeeklySearch {
             !(isShortened && attendance.hits < 30 && earlierRunsKeepTheTimes(rows)),
             let closest = Self.closestGap(rows), !isShortened || jitter <= max(45, closest / 10)
         else { return nil }
-        let pattern: WeeklyPattern = WeeklyPattern(
+        let pattern = WeeklyPattern(
             slots: rows.map { WeeklyPattern.Slot(time: $0.time, days: $0.due) }, clock: clock,
             rival: rival, earliness: min(PatternFit.grace(jitter: jitter), closest / 3),
             followsUTC: followsUTC)
@@ -70,7 +71,7 @@ struct WeeklySearch {
         // It may be a reliable person after all, who takes a day off. Hardly anybody works seven days a week.
         let hasFreeDays: Bool = rows.contains { $0.due != .all }
         let dayOff: Int = couldBeHabit && !isPunctual && hasFreeDays ? Seconds.day : 0
-        var fit: PatternFit = PatternFit(
+        var fit = PatternFit(
             pattern: .weekly(pattern),
             graceSeconds: PatternFit.grace(jitter: jitter, delay: delay) + dayOff,
             explained: explained)
@@ -104,7 +105,7 @@ struct WeeklySearch {
 
     /// Also returns the reading of the last due time that was missed.
     private func attendance() -> (Attendance, lastMissed: Int) {
-        var attendance: Attendance = Attendance()
+        var attendance = Attendance()
         var lastMissed: Int = 0
         let judged: [SlotTable.Days] = table.rows.map { $0.observed & table.days(of: $0.judged) }
         var remaining: SlotTable.Days = judged.reduce(0, |)

@@ -13,7 +13,7 @@ enum ApplicationJSON {
         ]))
 
     static func append(_ application: ApplicationRow, to output: inout [UInt8]) {
-        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        var object = JSONObjectWriter(to: &output)
         object.member("id", UInt64(application.number), to: &output)
         object.member("slug", application.slug, to: &output)
         object.member("name", application.name, to: &output)
@@ -31,11 +31,11 @@ enum ApplicationJSON {
             ("date_order", old?.times.dateOrder.slug, change.dateOrder?.slug),
         ]
         var details: [UInt8] = []
-        var object: JSONObjectWriter = JSONObjectWriter(to: &details)
+        var object = JSONObjectWriter(to: &details)
         for setting in settings {
             guard let new = setting.new else { continue }
             object.name(setting.name, to: &details)
-            var values: JSONObjectWriter = JSONObjectWriter(to: &details)
+            var values = JSONObjectWriter(to: &details)
             if let old = setting.old { values.member("from", old, to: &details) }
             values.member("to", new, to: &details)
             values.close(to: &details)

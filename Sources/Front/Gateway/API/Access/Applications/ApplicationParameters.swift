@@ -1,5 +1,6 @@
 import Ledger
 import Records
+import Times
 
 /// Reads the parameters of the routes of applications.
 enum ApplicationParameters {

@@ -10,7 +10,7 @@ enum ApplicationRoutes {
         ApplicationJSON.schema, CommandResponse.changedSchema,
     ])
 
-    static let create: Route = Route(
+    static let create: Route = .init(
         compatible: "applications", "create", summary: "Create an application",
         parameters: [
             .required(.slug, .slug), .optional(.name, .name), .optional(.roles, .texts),
@@ -22,14 +22,14 @@ enum ApplicationRoutes {
         let name: String = NewNames.name(.name, &request.parameters) ?? slug
         let roles: [RoleRow]? = ApplicationParameters.initialRoles(
             of: slug, maker: maker, &request.parameters, bytes, state)
-        var times: TimeConventions = TimeConventions()
+        var times = TimeConventions()
         times.timeZone =
             ApplicationParameters.timeZone(&request.parameters, state) ?? times.timeZone
         times.dateOrder =
             ApplicationParameters.dateOrder(&request.parameters, state) ?? times.dateOrder
         request.parameters.readViews()
         try request.parameters.validate()
-        var settings: ApplicationChange = ApplicationChange(slug: slug)
+        var settings = ApplicationChange(slug: slug)
         settings.name = name
         settings.timeZone = times.timeZone
         settings.dateOrder = times.dateOrder
@@ -40,7 +40,7 @@ enum ApplicationRoutes {
                 reveal: .application(slug), &request, bytes, state))
     }
 
-    static let read: Route = Route(
+    static let read: Route = .init(
         compatible: "applications", "read", summary: "Get an application",
         parameters: [.required(.slug, .slug)], data: ApplicationJSON.schema
     ) { request, _, state, _ throws(Refusal) in
@@ -60,7 +60,7 @@ enum ApplicationRoutes {
         append: { application, _, output in ApplicationJSON.append(application, to: &output) }
     ).route("applications", summary: "List applications", row: ApplicationJSON.schema)
 
-    static let update: Route = Route(
+    static let update: Route = .init(
         compatible: "applications", "update",
         summary: "Change an application's name, time zone or date order",
         parameters: [
@@ -69,7 +69,7 @@ enum ApplicationRoutes {
         ], data: changed
     ) { request, bytes, state, _ throws(Refusal) in
         let slug: String = ApplicationParameters.existingSlug(&request.parameters, state)
-        var settings: ApplicationChange = ApplicationChange(slug: slug)
+        var settings = ApplicationChange(slug: slug)
         let old: ApplicationRow? = state.directory?.application(slug)
         settings.name = NewNames.name(.name, stored: old?.name, &request.parameters)
         settings.timeZone = ApplicationParameters.timeZone(&request.parameters, state)
@@ -93,7 +93,7 @@ enum ApplicationRoutes {
                 reveal: .application(slug), &request, bytes, state))
     }
 
-    static let delete: Route = Route(
+    static let delete: Route = .init(
         compatible: "applications", "delete", summary: "Delete an application",
         parameters: [.required(.slug, .slug)], options: .destructive,
         data: CommandResponse.changedSchema

@@ -19,12 +19,12 @@ enum DeploymentRoutes {
     static let withdrawRoute: Route = routes.deployment(
         false, summary: "Withdraw a route until it is deployed again")
 
-    private static let services: Deployable = Deployable(
+    private static let services: Deployable = .init(
         resource: "services", parameter: .required(.service, .slug), names: { $0.services },
         isWithdrawn: { name, directory in directory.withdrawnServices.contains(name) },
         change: { name, isDeployed in .deployService(name, isDeployed) })
 
-    private static let routes: Deployable = Deployable(
+    private static let routes: Deployable = .init(
         resource: "routes", parameter: .required(.route, .name), names: { $0.names },
         isWithdrawn: { name, directory in directory.withdrawnRoutes.contains(name) },
         change: { name, isDeployed in .deployRoute(name, isDeployed) })
@@ -51,7 +51,7 @@ private struct Deployable: Sendable {
                 return names(state.router).map { ($0, !isWithdrawn($0, directory)) }
             },
             append: { row, _, output in
-                var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+                var object = JSONObjectWriter(to: &output)
                 object.name(member, to: &output)
                 JSONWriter.append(row.name, to: &output)
                 object.member("deployed", row.isDeployed, to: &output)

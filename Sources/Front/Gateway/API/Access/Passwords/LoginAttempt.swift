@@ -12,7 +12,7 @@ struct LoginAttempt: Sendable {
     ) throws(Refusal) -> LoginAttempt {
         let seed: UInt64 = limits.loginSeed()
         let digest: [UInt8] = request.hash.hash(Array("\(seed) \(email.lowercased())".utf8))
-        let attempt: LoginAttempt = LoginAttempt(
+        let attempt = LoginAttempt(
             email: LimitKey(digest: digest), source: request.source)
         try limits.judgeLogin(email: attempt.email, from: attempt.source, at: request.time.now)
         return attempt

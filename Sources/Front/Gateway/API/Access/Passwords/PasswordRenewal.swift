@@ -40,7 +40,7 @@ package struct PasswordRenewal: Sendable {
             &request, bytes, state)
         // The views would show a session that has ended.
         command.views = Views()
-        let renewal: PasswordRenewal = PasswordRenewal(
+        let renewal = PasswordRenewal(
             user: user.id, password: Array(password.utf8), salt: request.entropy().salt,
             command: command, attempt: attempt)
         return .hash(.verifying(current, against: user.password, for: .renewal(renewal), state))

@@ -13,7 +13,7 @@ package struct PasswordWork: Sendable {
     }
 
     /// Used for users who do not exist or have no password: the hash costs the same and matches none.
-    private static let placeholderSalt: [UInt8] = [UInt8](
+    private static let placeholderSalt: [UInt8] = .init(
         repeating: 0x5A, count: PasswordHash.saltByteCount)
 
     package let password: [UInt8]
@@ -29,7 +29,7 @@ package struct PasswordWork: Sendable {
         _ password: String, against stored: PasswordHash?, for purpose: Purpose,
         _ state: GatewayState
     ) -> PasswordWork {
-        var work: PasswordWork = PasswordWork(
+        var work = PasswordWork(
             password: Array(password.utf8), salt: stored?.salt ?? placeholderSalt,
             cost: stored?.cost ?? .current, purpose: purpose)
         if state.directory?.userTable.hasRow(in: .legacyPassword) ?? false {
@@ -50,7 +50,7 @@ package struct PasswordWork: Sendable {
         digest: [UInt8], otherDigest: [UInt8]? = nil, rules: LogRules? = nil, at time: Moment,
         requestID: String, _ state: GatewayState, _ limits: inout RateLimits
     ) -> RequestPlan {
-        let hash: PasswordHash = PasswordHash(cost: cost, salt: salt, digest: digest)
+        let hash = PasswordHash(cost: cost, salt: salt, digest: digest)
         // Another login may replace the stored hash meanwhile, so either of the two may match.
         var hashes: [PasswordHash] = [hash]
         if let otherCost, let otherDigest {

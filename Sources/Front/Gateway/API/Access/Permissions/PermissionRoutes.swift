@@ -5,14 +5,14 @@ import Records
 enum PermissionRoutes {
     static let all: [Route] = [aboutSelf, permissions]
 
-    static let aboutSelf: Route = Route(
+    static let aboutSelf: Route = .init(
         [.get, .head], "/v1/self", summary: "Show whose token this is and what it may do",
         permission: nil, response: .json(SelfJSON.schema)
     ) { request, _, state, _ throws(Refusal) in
         .respond(.json(SelfJSON.object(request.credential, state)))
     }
 
-    static let permissions: Route = Route(
+    static let permissions: Route = .init(
         [.get, .head], "/v1/permissions",
         summary: "Show the permissions of a token, user or role, and their reach", permission: nil,
         query: [

@@ -32,7 +32,7 @@ struct PermissionSubject {
             }
             return try user(state.directory?.user(id), application, reader, at: now, state)
         }
-        let name: String = String(decoding: who, as: UTF8.self)
+        let name = String(decoding: who, as: UTF8.self)
         if who.contains(UInt8(ascii: "@")) {
             return try user(state.directory?.user(email: name), application, reader, at: now, state)
         }
@@ -71,7 +71,7 @@ struct PermissionSubject {
             isSelf || DirectoryScope.mayRead(row, as: reader.authority, state)
         else { throw unknown }
         let slug: String = application ?? reader.application
-        var subject: PermissionSubject = PermissionSubject(
+        var subject = PermissionSubject(
             kind: .user, name: row.id.description, email: row.email,
             credential: imaginedSession(of: row, in: slug, at: now, directory))
         if slug.isEmpty, !row.standing.contains(.administersCluster) {
@@ -86,7 +86,7 @@ struct PermissionSubject {
     private static func imaginedSession(
         of user: UserRow, in application: String, at now: Timestamp, _ directory: Directory
     ) -> Credential {
-        var session: SessionRow = SessionRow(
+        var session = SessionRow(
             id: TokenID(0), user: user.id, application: application, secretDigest: [],
             remembersMe: nil)
         session.createdAt = now

@@ -29,7 +29,7 @@ enum PermissionsJSON {
         _ subject: PermissionSubject, _ operations: [PermittedOperation], _ state: GatewayState
     ) -> [UInt8] {
         var body: [UInt8] = []
-        var object: JSONObjectWriter = JSONObjectWriter(to: &body)
+        var object = JSONObjectWriter(to: &body)
         object.member("kind", subject.kind.rawValue, to: &body)
         object.member("who", subject.name, to: &body)
         if let email = subject.email { object.member("email", email, to: &body) }
@@ -37,10 +37,10 @@ enum PermissionsJSON {
             "administers_cluster", subject.credential.authority.administersCluster, to: &body)
         if let credentials = subject.perApplication {
             object.name("applications", to: &body)
-            var array: JSONArrayWriter = JSONArrayWriter(to: &body)
+            var array = JSONArrayWriter(to: &body)
             for credential in credentials {
                 array.element(to: &body)
-                var element: JSONObjectWriter = JSONObjectWriter(to: &body)
+                var element = JSONObjectWriter(to: &body)
                 append(operations, credential, isRevoked: false, state, &element, to: &body)
                 element.close(to: &body)
             }
@@ -61,7 +61,7 @@ enum PermissionsJSON {
     ) {
         object.member("application", credential.application, to: &output)
         object.name("operations", to: &output)
-        var array: JSONArrayWriter = JSONArrayWriter(to: &output)
+        var array = JSONArrayWriter(to: &output)
         for operation in operations {
             array.element(to: &output)
             append(operation, credential, isRevoked: isRevoked, state, to: &output)
@@ -73,7 +73,7 @@ enum PermissionsJSON {
         _ operation: PermittedOperation, _ credential: Credential, isRevoked: Bool,
         _ state: GatewayState, to output: inout [UInt8]
     ) {
-        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        var object = JSONObjectWriter(to: &output)
         object.member("operation", operation.name, to: &output)
         object.member("routes", operation.paths, to: &output)
         do throws(Refusal) {

@@ -13,7 +13,7 @@ enum SelfJSON {
 
     static func object(_ credential: Credential, _ state: GatewayState) -> [UInt8] {
         var body: [UInt8] = []
-        var object: JSONObjectWriter = JSONObjectWriter(to: &body)
+        var object = JSONObjectWriter(to: &body)
         object.member("kind", credential.session == nil ? "token" : "session", to: &body)
         object.member("id", credential.id.description, to: &body)
         object.member("application", credential.application, to: &body)

@@ -13,7 +13,7 @@ enum RoleJSON {
         ]))
 
     static func append(_ role: RoleRow, to output: inout [UInt8]) {
-        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        var object = JSONObjectWriter(to: &output)
         object.member("application", role.application, to: &output)
         object.member("slug", role.slug, to: &output)
         object.member("name", role.name, to: &output)

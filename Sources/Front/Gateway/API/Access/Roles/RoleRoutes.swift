@@ -8,13 +8,13 @@ enum RoleRoutes {
     /// The role, unless it was deleted before the response.
     private static let changed: Schema = .either([RoleJSON.schema, CommandResponse.changedSchema])
 
-    static let create: Route = Route(
+    static let create: Route = .init(
         compatible: "roles", "create", summary: "Create a role", parameters: RoleSettings.declared,
         data: changed
     ) { request, bytes, state, _ throws(Refusal) in
         let role: RoleAssignment = namedRole(&request)
-        let settings: RoleSettings = RoleSettings(of: role, &request.parameters, bytes, state)
-        let row: RoleRow = RoleRow(
+        let settings = RoleSettings(of: role, &request.parameters, bytes, state)
+        let row = RoleRow(
             application: role.application, slug: role.role, name: settings.name ?? role.role,
             permissions: settings.permissions ?? [],
             reach: settings.reach ?? (state.knowsOwners ? .own : .all))
@@ -35,18 +35,18 @@ enum RoleRoutes {
         append: { role, _, output in RoleJSON.append(role, to: &output) }
     ).route("roles", summary: "List roles", row: RoleJSON.schema)
 
-    static let update: Route = Route(
+    static let update: Route = .init(
         compatible: "roles", "update", summary: "Change a role's name, permissions or reach",
         parameters: RoleSettings.declared, data: changed
     ) { request, bytes, state, _ throws(Refusal) in
         let role: RoleAssignment = existingRole(&request, state)
-        let settings: RoleSettings = RoleSettings(of: role, &request.parameters, bytes, state)
+        let settings = RoleSettings(of: role, &request.parameters, bytes, state)
         let change: DirectoryChange = .updateRole(
             role, name: settings.name, permissions: settings.permissions, reach: settings.reach)
         return try plan(change, of: role, settings, reveal: .role(role), &request, bytes, state)
     }
 
-    static let delete: Route = Route(
+    static let delete: Route = .init(
         compatible: "roles", "delete", summary: "Delete a role",
         parameters: [.required(.slug, .slug)], options: .destructive,
         data: CommandResponse.changedSchema

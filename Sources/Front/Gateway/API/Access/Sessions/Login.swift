@@ -21,7 +21,7 @@ package struct Login: Sendable {
         _ request: inout Request, _ state: GatewayState, _ limits: inout RateLimits
     ) throws(Refusal) -> RequestPlan {
         if case .text(let range) = request.parameters.set[.application], !range.isEmpty {
-            let slug: String = String(decoding: request.parameters.set.text[range], as: UTF8.self)
+            let slug = String(decoding: request.parameters.set.text[range], as: UTF8.self)
             _ = try Authorization.application(slug, isIdentified: false, state)
         }
         let email: String = request.parameters.text(.email) ?? ""
@@ -38,7 +38,7 @@ package struct Login: Sendable {
         try request.parameters.validate()
         let attempt: LoginAttempt = try LoginAttempt.count(email, of: request, &limits)
         let entropy: Entropy = request.entropy()
-        let login: Login = Login(
+        let login = Login(
             email: email, application: application, remembersMe: remembersMe, redirect: redirect,
             view: view, views: request.parameters.views, entropy: entropy, attempt: attempt)
         let stored: PasswordHash? = state.directory?.user(email: email)?.password
@@ -62,8 +62,8 @@ package struct Login: Sendable {
         if !user.records.isEmpty, !administers, directory.roles(of: user, in: application).isEmpty {
             throw Refusal(.userRequiresRole)
         }
-        let id: TokenID = TokenID(entropy.id)
-        let row: SessionRow = SessionRow(
+        let id = TokenID(entropy.id)
+        let row = SessionRow(
             id: id, user: user.id, application: application,
             secretDigest: state.hash.hash(entropy.secret), remembersMe: remembersMe)
         let rehashed: PasswordHash? =
@@ -91,7 +91,7 @@ package struct Login: Sendable {
         else { throw Refusal(.invalidToken, "The session was ended meanwhile.") }
         let text: [UInt8] = Array(token.utf8)
         if user.records.isEmpty { throw Authorization.missingRecord(session, text: text, state) }
-        let credential: Credential = Credential(authority, session: session, text: text)
+        let credential = Credential(authority, session: session, text: text)
         var body: [UInt8] = []
         Envelope.appendSuccess(
             message: "Logged in.", views: Views(views, of: credential, state), redirect: redirect,

@@ -5,7 +5,7 @@ import Records
 enum SessionRoutes {
     static let all: [Route] = [create, read, delete, index]
 
-    static let create: Route = Route(
+    static let create: Route = .init(
         compatible: "sessions", "create", summary: "Log in with a password", access: .open,
         body: .sensitive,
         parameters: [
@@ -18,7 +18,7 @@ enum SessionRoutes {
         try Login.plan(&request, state, &features.rateLimits)
     }
 
-    static let read: Route = Route(
+    static let read: Route = .init(
         compatible: "sessions", "read", summary: "Get the current session, or another by its id",
         access: .anySession, parameters: [.optional(.id, .id)], options: .grantable,
         data: SessionJSON.schema
@@ -32,7 +32,7 @@ enum SessionRoutes {
         return DirectoryPlan.found(request, state) { $0 += object }
     }
 
-    static let delete: Route = Route(
+    static let delete: Route = .init(
         compatible: "sessions", "delete", summary: "Log out, or end another session",
         access: .anySession, parameters: [.optional(.id, .id)],
         options: [.grantable, .destructive], data: CommandResponse.changedSchema

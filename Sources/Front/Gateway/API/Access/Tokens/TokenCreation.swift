@@ -2,6 +2,7 @@ import Crypto
 import JSON
 import Ledger
 import Records
+import Times
 
 /// The handler of `tokens/create`.
 enum TokenCreation {
@@ -33,8 +34,8 @@ enum TokenCreation {
                 .permissionDenied, "A token can only be given permissions that its maker holds.")
         }
         let entropy: Entropy = request.entropy()
-        let id: TokenID = TokenID(entropy.id)
-        var row: TokenRow = TokenRow(
+        let id = TokenID(entropy.id)
+        var row = TokenRow(
             id: id, kind: kind, application: application, name: name, permissions: permissions,
             secretDigest: state.hash.hash(entropy.secret), createdAt: .absent)
         row.expiresAt = expiry
@@ -103,7 +104,7 @@ enum TokenCreation {
             if range.count > ParameterReader.nameBytes {
                 parameters.fault(.name, .tooLong, "\(ParameterReader.nameBytes) bytes at most")
             }
-            let name: String = String(decoding: parameters.set.text[range], as: UTF8.self)
+            let name = String(decoding: parameters.set.text[range], as: UTF8.self)
             if NewNames.hasControls(name) {
                 parameters.fault(.name, .notAllowed, "no control characters")
             }

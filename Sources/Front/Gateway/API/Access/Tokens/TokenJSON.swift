@@ -18,7 +18,7 @@ package enum TokenJSON {
     static func appendCreated(
         _ id: TokenID, text: String, expiresAt: Timestamp, to output: inout [UInt8]
     ) {
-        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        var object = JSONObjectWriter(to: &output)
         object.member("id", id.description, to: &output)
         if text.contains("_\(id)_") { object.member("token", text, to: &output) }
         object.member("expires_at", RFC3339.text(expiresAt), to: &output)
@@ -26,7 +26,7 @@ package enum TokenJSON {
     }
 
     package static func append(_ row: TokenRow, to output: inout [UInt8]) {
-        var object: JSONObjectWriter = JSONObjectWriter(to: &output)
+        var object = JSONObjectWriter(to: &output)
         object.member("id", row.id.description, to: &output)
         object.member("kind", row.kind.slug, to: &output)
         object.member("application", row.application, to: &output)

@@ -5,7 +5,7 @@ import Records
 enum TokenRoutes {
     static let all: [Route] = [create, index, revoke]
 
-    static let create: Route = Route(
+    static let create: Route = .init(
         compatible: "tokens", "create", summary: "Create a token; its secret is shown once",
         parameters: [
             .optional(.name, .name), .optional(.kind, .slug), .optional(.permissions, .texts),
@@ -33,7 +33,7 @@ enum TokenRoutes {
         append: { token, _, output in TokenJSON.append(token, to: &output) }
     ).route("tokens", summary: "List tokens", row: TokenJSON.schema)
 
-    static let revoke: Route = Route(
+    static let revoke: Route = .init(
         compatible: "tokens", "revoke", summary: "Revoke a token permanently",
         parameters: [.required(.id, .id)], options: .destructive,
         data: .object([.required("id", .id), .required("revoked", .constant(true))])

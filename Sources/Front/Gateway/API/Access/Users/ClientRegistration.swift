@@ -7,7 +7,7 @@ enum ClientRegistration {
         _ request: inout Request, _ bytes: Span<UInt8>, _ state: GatewayState
     ) throws(Refusal) -> RequestPlan {
         let user: UserRow = try Self.user(of: request.credential, state)
-        var change: UserChange = UserChange(id: user.id)
+        var change = UserChange(id: user.id)
         UserParameters.readContact(into: &change, stored: user, &request.parameters)
         request.parameters.readViews()
         try request.parameters.validate()

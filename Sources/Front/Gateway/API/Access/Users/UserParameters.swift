@@ -19,7 +19,7 @@ struct UserParameters {
         of id: UserID, _ parameters: inout ParameterReader, _ bytes: Span<UInt8>,
         _ state: GatewayState
     ) {
-        var change: UserChange = UserChange(id: id)
+        var change = UserChange(id: id)
         let stored: UserRow? = state.directory?.user(id)
         change.email = NewNames.email(stored: stored?.email, &parameters)
         password = Self.newPassword(.password, &parameters)
@@ -37,7 +37,7 @@ struct UserParameters {
 
     /// The user that `users/create` makes of them, still without a password.
     func newUser(_ state: GatewayState) -> UserRow {
-        var row: UserRow = UserRow(id: change.id, email: change.email ?? "")
+        var row = UserRow(id: change.id, email: change.email ?? "")
         row.firstName = change.firstName ?? ""
         row.lastName = change.lastName ?? ""
         row.phone = change.phone ?? ""
@@ -133,7 +133,7 @@ struct UserParameters {
                     .roles, .unrecognized, "application/role, such as planox2/administrator")
                 return nil
             }
-            let role: RoleAssignment = RoleAssignment(
+            let role = RoleAssignment(
                 application: String(parts[0]), role: String(parts[1]))
             guard state.directory?.role(role) != nil else {
                 parameters.fault(.roles, .unknownID, "no such role: \(name)")

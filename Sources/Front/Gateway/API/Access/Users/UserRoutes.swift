@@ -5,7 +5,7 @@ import Records
 enum UserRoutes {
     static let all: [Route] = [registerClient, changePassword, create, read, index, update, delete]
 
-    static let registerClient: Route = Route(
+    static let registerClient: Route = .init(
         compatible: "users", "client_register", summary: "Register the session's user as a client",
         access: .anySession, body: .sensitive,
         parameters: [
@@ -19,7 +19,7 @@ enum UserRoutes {
             try ClientRegistration.plan(&request, bytes, state)
         })
 
-    static let changePassword: Route = Route(
+    static let changePassword: Route = .init(
         compatible: "users", "change_password",
         summary: "Change your own password and end all your sessions", access: .anySession,
         body: .sensitive,
@@ -32,17 +32,17 @@ enum UserRoutes {
             try PasswordRenewal.plan(&request, bytes, state, &features.rateLimits)
         })
 
-    static let create: Route = Route(
+    static let create: Route = .init(
         compatible: "users", "create", summary: "Create a user",
         parameters: [.required(.email, .email)] + UserParameters.declared, data: UserJSON.schema
     ) { request, bytes, state, _ throws(Refusal) in
-        let id: UserID = UserID(request.entropy().id)
-        let given: UserParameters = UserParameters(of: id, &request.parameters, bytes, state)
+        let id = UserID(request.entropy().id)
+        let given = UserParameters(of: id, &request.parameters, bytes, state)
         try request.parameters.validate()
         return given.plan(.createUser(given.newUser(state)), &request, bytes, state)
     }
 
-    static let read: Route = Route(
+    static let read: Route = .init(
         compatible: "users", "read", summary: "Get a user by id or email address",
         parameters: [.optional(.id, .id), .optional(.email, .email)], data: UserJSON.schema
     ) { request, _, state, _ throws(Refusal) in
@@ -85,13 +85,13 @@ enum UserRoutes {
         append: { user, _, output in UserJSON.append(user, to: &output) }
     ).route("users", summary: "List users", row: UserJSON.schema)
 
-    static let update: Route = Route(
+    static let update: Route = .init(
         compatible: "users", "update", summary: "Update a user",
         parameters: [.required(.id, .id), .optional(.email, .email)] + UserParameters.declared,
         data: UserJSON.schema
     ) { request, bytes, state, _ throws(Refusal) in
         let id: UserID = userID(&request.parameters, state)
-        let given: UserParameters = UserParameters(of: id, &request.parameters, bytes, state)
+        let given = UserParameters(of: id, &request.parameters, bytes, state)
         try validateAllowingUnknownUser(request.parameters)
         guard given.password == nil || id != request.credential.authority.user else {
             throw Refusal(
@@ -102,7 +102,7 @@ enum UserRoutes {
         return given.plan(.updateUser(given.change), &request, bytes, state)
     }
 
-    static let delete: Route = Route(
+    static let delete: Route = .init(
         compatible: "users", "delete", summary: "Delete a user", parameters: [.required(.id, .id)],
         options: .destructive, data: CommandResponse.changedSchema
     ) { request, bytes, state, _ throws(Refusal) in

@@ -1,0 +1,105 @@
+import JSON
+import Linux
+
+/// `daybook application create | list | update | delete`.
+package enum ApplicationCommand {
+    package static let commands: [Command] = [
+        Command(
+            words: ["application", "create"], operands: "SLUG", operandCount: 1,
+            summary: "create an application and its initial roles",
+            details: """
+                The roles reach only the application's own events, and get no permission that you
+                lack.
+                """,
+            flags: Flag.connection + [
+                name,
+                .value(
+                    "roles", "ROLE,…",
+                    "any of administrator, application, client, employee and liaison, or none "
+                        + "(default: all)"
+                ), timeZone, dateOrder, .json,
+            ],
+            examples: [
+                "daybook application create planoblue --name PlanoBlue --time-zone Europe/Vienna",
+                "daybook application create imports --roles application,administrator",
+            ], run: create),
+        Command(
+            words: ["application", "list"], aliases: ["index"],
+            summary: "list applications with their time zones and date orders",
+            flags: Flag.connection + [.json],
+            examples: ["daybook application list", "daybook application list --json"],
+            run: list),
+        Command(
+            words: ["application", "update"], operands: "SLUG", operandCount: 1,
+            summary: "update an application",
+            details: "Only the given settings change. Recorded events keep their times.",
+            flags: Flag.connection + [name, timeZone, dateOrder, .json],
+            examples: [
+                "daybook application update planox2 --time-zone Europe/Vienna --date-order dmy",
+                "daybook application update planoblue --name Blue --json",
+            ], isDestructive: { _ in true }, run: update),
+        Command(
+            words: ["application", "delete"], operands: "SLUG", operandCount: 1,
+            summary: "delete an application that no token or user's role refers to",
+            flags: Flag.connection + [.json],
+            examples: [
+                "daybook application delete planoblue",
+                "daybook application delete planoblue --token-file admin-token",
+            ], isDestructive: { _ in true }, run: delete),
+    ]
+
+    private static let name: Flag = .value("name", "NAME", "display name")
+    private static let timeZone: Flag = .value(
+        "time-zone", "ZONE",
+        "zone of times that have no offset, such as Europe/Vienna (initially UTC)")
+    private static let dateOrder: Flag = .value(
+        "date-order", "ORDER", "order of numeric dates: mdy, dmy or ymd (initially mdy)")
+
+    static func create(_ arguments: Arguments) throws -> ExitCode {
+        try change("create", arguments)
+    }
+
+    static func update(_ arguments: Arguments) throws -> ExitCode {
+        try change("update", arguments)
+    }
+
+    static func delete(_ arguments: Arguments) throws -> ExitCode {
+        try change("delete", arguments)
+    }
+
+    static func list(_ arguments: Arguments) throws -> ExitCode {
+        try DirectoryCall.list(
+            "applications", arguments,
+            [
+                ("ID", "id"), ("SLUG", "slug"), ("NAME", "name"), ("TIME ZONE", "time_zone"),
+                ("DATES", "date_order"),
+            ])
+    }
+
+    private static func change(_ action: String, _ arguments: Arguments) throws -> ExitCode {
+        let answer = try DirectoryCall.call("applications", action, body(arguments), arguments)
+        if arguments.isSet("json") {
+            StandardStream.output.write(answer.raw(try DirectoryCall.data(answer)) + "\n")
+        } else {
+            StandardStream.output.write("\(action)d \(arguments.positional[0])\n")
+        }
+        return .done
+    }
+
+    static func body(_ arguments: Arguments) -> [UInt8] {
+        var body: [UInt8] = []
+        var object = JSONObjectWriter(to: &body)
+        object.member("slug", arguments.positional[0], to: &body)
+        if let name = arguments.value("name") { object.member("name", name, to: &body) }
+        if let zone = arguments.value("time-zone") { object.member("time_zone", zone, to: &body) }
+        if let order = arguments.value("date-order") {
+            object.member("date_order", order, to: &body)
+        }
+        if let roles = arguments.value("roles") {
+            let slugs = roles.split(separator: ",").map(String.init).filter { $0 != "none" }
+            object.member("roles", slugs, to: &body)
+        }
+        object.close(to: &body)
+        return body
+    }
+}

@@ -1,0 +1,95 @@
+import JSON
+import Linux
+
+/// `daybook role create | list | update | delete`.
+package enum RoleCommand {
+    package static let commands: [Command] = [
+        Command(
+            words: ["role", "create"], operands: "APP/ROLE", operandCount: 1,
+            summary: "create a role in an application", flags: Flag.connection + roleFlags,
+            examples: [
+                "daybook role create planox2/auditor --permission audit_events_fmp/index "
+                    + "--permission audit_events_fmp/history",
+                "daybook role create planoorder/importer --name Importer "
+                    + "--permission audit_events_fmp/create --reach all",
+            ], run: create),
+        Command(
+            words: ["role", "list"], aliases: ["index"],
+            summary: "list roles and their permissions",
+            flags: Flag.connection + [.json],
+            examples: ["daybook role list", "daybook role list --json"], run: list),
+        Command(
+            words: ["role", "update"], operands: "APP/ROLE", operandCount: 1,
+            summary: "update a role",
+            details: "The change applies at once to everyone who has the role.",
+            flags: Flag.connection + roleFlags,
+            examples: [
+                "daybook role update planox2/client --permission audit_events_fmp/create",
+                "daybook role update planox2/auditor --name Auditors --reach all",
+            ], isDestructive: { _ in true }, run: update),
+        Command(
+            words: ["role", "delete"], operands: "APP/ROLE", operandCount: 1,
+            summary: "delete a role that is not assigned to any user",
+            flags: Flag.connection + [.json],
+            examples: [
+                "daybook role delete planoauth/liaison",
+                "daybook role delete planoauth/liaison --token-file admin-token",
+            ], isDestructive: { _ in true }, run: delete),
+    ]
+
+    private static let roleFlags: [Flag] = [
+        .value("name", "NAME", "display name"),
+        .repeated("permission", "P", "RESOURCE/ACTION, RESOURCE/* or *; may be repeated"),
+        .reach(
+            "events it can access: own (its application's) or all (default for a new role: own)"),
+        .json,
+    ]
+
+    static func create(_ arguments: Arguments) throws -> ExitCode {
+        try change("create", arguments)
+    }
+
+    static func update(_ arguments: Arguments) throws -> ExitCode {
+        try change("update", arguments)
+    }
+
+    static func delete(_ arguments: Arguments) throws -> ExitCode {
+        try change("delete", arguments)
+    }
+
+    static func list(_ arguments: Arguments) throws -> ExitCode {
+        try DirectoryCall.list(
+            "roles", arguments,
+            [
+                ("APPLICATION", "application"), ("ROLE", "slug"), ("NAME", "name"),
+                ("REACH", "reach"), ("PERMISSIONS", "permissions"),
+            ])
+    }
+
+    private static func change(_ action: String, _ arguments: Arguments) throws -> ExitCode {
+        let name = arguments.positional[0]
+        let parts = name.split(separator: "/", omittingEmptySubsequences: false)
+        guard parts.count == 2 else {
+            throw UsageError(
+                "expected APPLICATION/ROLE, such as planox2/employee, not \"\(name)\"")
+        }
+        var body: [UInt8] = []
+        var object = JSONObjectWriter(to: &body)
+        object.member("application", String(parts[0]), to: &body)
+        object.member("slug", String(parts[1]), to: &body)
+        if let name = arguments.value("name") { object.member("name", name, to: &body) }
+        if let reach = try Flag.reach(arguments) { object.member("reach", reach, to: &body) }
+        let permissions = arguments.all("permission")
+        if !permissions.isEmpty {
+            object.member("permissions", permissions, to: &body)
+        }
+        object.close(to: &body)
+        let answer = try DirectoryCall.call("roles", action, body, arguments)
+        if arguments.isSet("json") {
+            StandardStream.output.write(answer.raw(try DirectoryCall.data(answer)) + "\n")
+        } else {
+            StandardStream.output.write("\(action)d \(name)\n")
+        }
+        return .done
+    }
+}

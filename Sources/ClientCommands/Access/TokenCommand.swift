@@ -1,0 +1,163 @@
+import JSON
+import Linux
+import Records
+
+/// `daybook token create | list | delete`.
+package enum TokenCommand {
+    package static let commands: [Command] = [
+        Command(
+            words: ["token", "create"], summary: "create a token and show its secret once",
+            flags: Flag.connection + [
+                .value("application", "SLUG", "application that owns the token"),
+                .value("name", "NAME", "display name"),
+                .repeated("permission", "P", "RESOURCE/ACTION, RESOURCE/* or *; may be repeated"),
+                .value("kind", "KIND", "app (default) or admin"),
+                .reach(
+                    "events it can access: own (its application's) or all (default: as the role "
+                        + "`application`)"),
+                .value(
+                    "expires", "WHEN", "a time, or how long it lasts, such as 90d (default: never)"),
+                .value(
+                    "out", "FILE",
+                    "write the secret to a new file with mode 0600 instead of printing it"), .json,
+            ],
+            examples: [
+                "daybook token create --application planoorder --name imports --out imports.token",
+                "daybook token create --application planox2 --permission audit_events_fmp/create",
+                "daybook token create --application planox2 --name reports --reach all --expires 90d",
+                "daybook token create --kind admin --name second --out second.token",
+            ], run: create),
+        Command(
+            words: ["token", "list"], aliases: ["index"],
+            summary: "list tokens, without their secrets",
+            flags: Flag.connection + [.json],
+            examples: ["daybook token list", "daybook token list --json"],
+            run: list),
+        Command(
+            words: ["token", "delete"], aliases: ["revoke"], operands: "ID", operandCount: 1,
+            summary: "revoke a token permanently",
+            details: "The token stays in `daybook token list`, marked as revoked.",
+            flags: Flag.connection,
+            examples: [
+                "daybook token delete 0123456789abcdef",
+                "daybook token delete 0123456789abcdef --token-file admin-token",
+            ], isDestructive: { _ in true }, run: delete),
+    ]
+
+    static func create(_ arguments: Arguments) throws -> ExitCode {
+        let body = try parameters(arguments)
+        let path = arguments.value("out")
+        if let path, SmallFile.exists(path) {
+            throw CommandFailure(.local, "\(path) exists already: choose a new file for --out")
+        }
+        let answer = try DirectoryCall.call("tokens", "create", body, arguments)
+        let data = try DirectoryCall.data(answer)
+        let id = answer.text("id", data)
+        guard let secret = answer.member("token", data).map({ answer.raw($0) }) else {
+            throw CommandFailure(
+                .refused,
+                "token \(id) was created, but the response lacks its secret: revoke it with "
+                    + "`daybook token delete \(id)`"
+            )
+        }
+        guard arguments.value("expires") == nil || answer.member("expires_at", data) != nil else {
+            throw CommandFailure(
+                .refused,
+                "token \(id) was created without an expiry, because the gateway runs an older "
+                    + "release: revoke it with `daybook token delete \(id)`")
+        }
+        try hand(over: String(secret.dropFirst().dropLast()), id: id, path, arguments)
+        if arguments.value("kind") == "admin", arguments.all("permission").isEmpty {
+            StandardStream.error.write(
+                "token \(id) has all permissions (`*`) and administers the cluster; use "
+                    + "--permission to grant fewer\n")
+        }
+        return .done
+    }
+
+    static func list(_ arguments: Arguments) throws -> ExitCode {
+        try DirectoryCall.list(
+            "tokens", arguments,
+            [
+                ("ID", "id"), ("KIND", "kind"), ("APPLICATION", "application"), ("NAME", "name"),
+                ("CREATED", "created_at"), ("MADE BY", "made_by"), ("REVOKED", "revoked_at"),
+                ("REACH", "reach"), ("PERMISSIONS", "permissions"), ("EXPIRES", "expires_at"),
+            ])
+    }
+
+    static func delete(_ arguments: Arguments) throws -> ExitCode {
+        var body: [UInt8] = []
+        var object = JSONObjectWriter(to: &body)
+        object.member("id", arguments.positional[0], to: &body)
+        object.close(to: &body)
+        _ = try DirectoryCall.call("tokens", "revoke", body, arguments)
+        StandardStream.output.write("revoked \(arguments.positional[0])\n")
+        return .done
+    }
+
+    /// The body that asks for a token.
+    static func parameters(_ arguments: Arguments) throws(UsageError) -> [UInt8] {
+        let kind = arguments.value("kind") ?? "app"
+        guard kind == "app" || kind == "admin" else {
+            throw UsageError("--kind must be app or admin, not \"\(kind)\"")
+        }
+        let application = arguments.value("application")
+        guard application != nil || kind == "admin" else {
+            throw UsageError("--application is missing: it is required unless --kind is admin")
+        }
+        var body: [UInt8] = []
+        var object = JSONObjectWriter(to: &body)
+        object.member("kind", kind, to: &body)
+        if let application { object.member("application", application, to: &body) }
+        if let name = arguments.value("name") { object.member("name", name, to: &body) }
+        if let text = arguments.value("expires") {
+            object.member("expires_at", try expiry(text), to: &body)
+        }
+        if let reach = try Flag.reach(arguments) { object.member("reach", reach, to: &body) }
+        if case let permissions = arguments.all("permission"), !permissions.isEmpty {
+            object.member("permissions", permissions, to: &body)
+        }
+        object.close(to: &body)
+        return body
+    }
+
+    /// A length of time counts from now. The gateway reads anything else as a time.
+    private static func expiry(_ text: String) throws(UsageError) -> String {
+        guard !text.isEmpty else { throw UsageError("--expires takes a time, or such as 90d") }
+        guard let seconds = try? WrittenDuration.seconds(text, flag: "expires") else {
+            return text
+        }
+        let now: Int64 = Clock.wallMicroseconds() / 1_000_000
+        return RFC3339.text(Timestamp(microseconds: (now + Int64(seconds)) * 1_000_000))
+    }
+
+    /// Shows the secret, or writes it where it is not seen.
+    private static func hand(
+        over secret: String, id: String, _ path: String?, _ arguments: Arguments
+    ) throws(CommandFailure) {
+        if let path {
+            do throws(SystemError) {
+                try SmallFile.writeDurably(path, Array((secret + "\n").utf8), mode: 0o600)
+            } catch {
+                throw CommandFailure(
+                    .local,
+                    "\(error); token \(id) was created, but its secret is lost: revoke it with "
+                        + "`daybook token delete \(id)`"
+                )
+            }
+        }
+        if arguments.isSet("json") {
+            var line: [UInt8] = []
+            var object = JSONObjectWriter(to: &line)
+            object.member("id", id, to: &line)
+            if path == nil { object.member("token", secret, to: &line) }
+            object.close(to: &line)
+            StandardStream.output.write(line + [0x0A])
+        } else if let path {
+            StandardStream.output.write("token \(id): \(path)\n")
+        } else {
+            StandardStream.output.write(secret + "\n")
+            StandardStream.error.write("token \(id); the secret is not shown again\n")
+        }
+    }
+}

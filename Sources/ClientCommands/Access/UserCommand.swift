@@ -1,0 +1,167 @@
+import JSON
+import Linux
+
+/// `daybook user create | list | update | delete`.
+package enum UserCommand {
+    package static let commands: [Command] = [
+        Command(
+            words: ["user", "create"], operands: "EMAIL", operandCount: 1,
+            summary: "create a user",
+            details: """
+                A user needs a --record to have any role. The records client, employee and liaison
+                grant the roles of the same names. To create the first administrator of a new
+                cluster, use the cluster's first token (admin-token).
+                """,
+            flags: Flag.connection + userFlags,
+            examples: [
+                "daybook user create ada@example.com --record employee "
+                    + "--role planox2/administrator --password-file password "
+                    + "--token-file admin-token",
+                "daybook user create bob@example.com --record client --first-name Bob",
+            ], run: create),
+        Command(
+            words: ["user", "list"], aliases: ["index"], summary: "list users",
+            flags: Flag.connection + [
+                .value("search", "TERM", "only users whose name or e-mail address contains TERM"),
+                .json,
+            ],
+            examples: ["daybook user list", "daybook user list --search example.com --json"],
+            run: list),
+        Command(
+            words: ["user", "update"], operands: "ID|EMAIL", operandCount: 1,
+            summary: "update a user",
+            details: "Only the given fields change. A new password ends the user's sessions.",
+            flags: Flag.connection + [.value("email", "ADDRESS", "new e-mail address")] + userFlags,
+            examples: [
+                "daybook user update ada@example.com --password-file new-password",
+                "daybook user update 0123456789abcdef --record employee --role none",
+                "daybook user update 0123456789abcdef --cluster-administrator=false",
+            ], isDestructive: { _ in true }, run: update),
+        Command(
+            words: ["user", "delete"], operands: "ID|EMAIL", operandCount: 1,
+            summary: "delete a user and end their sessions",
+            details: """
+                The e-mail address, names, phone number, company and password are removed from the
+                files of all nodes soon after.
+                """,
+            flags: Flag.connection + [.waitForNodes],
+            examples: [
+                "daybook user delete ada@example.com",
+                "daybook user delete 0123456789abcdef --wait --token-file admin-token",
+            ], isDestructive: { _ in true }, run: delete),
+    ]
+
+    private static let userFlags: [Flag] = [
+        .value("password-file", "FILE", "a file whose first line is the password"),
+        .value("first-name", "NAME", "first name"), .value("last-name", "NAME", "last name"),
+        .value("phone", "NUMBER", "telephone number"), .value("company", "NAME", "company"),
+        .repeated(
+            "record", "KIND", "client, employee, liaison, or none to remove all; may be repeated"),
+        .repeated("role", "APP/ROLE", "additional role, or none to remove all; may be repeated"),
+        .toggle("remember-me", "the user's sessions do not expire"),
+        .toggle(
+            "cluster-administrator",
+            "grant all permissions in all applications; =false revokes this"), .json,
+    ]
+
+    /// Bytes of a file with a password.
+    private static let passwordBytes = 4 * 1_024
+
+    static func create(_ arguments: Arguments) throws -> ExitCode {
+        try change("create", (name: "email", value: arguments.positional[0]), arguments)
+    }
+
+    static func update(_ arguments: Arguments) throws -> ExitCode {
+        try change("update", (name: "id", value: arguments.positional[0]), arguments)
+    }
+
+    static func delete(_ arguments: Arguments) throws -> ExitCode {
+        var body: [UInt8] = []
+        var object = JSONObjectWriter(to: &body)
+        object.member("id", arguments.positional[0], to: &body)
+        object.close(to: &body)
+        _ = try DirectoryCall.call("users", "delete", body, arguments)
+        var end = ""
+        var warnings: String = ""
+        if arguments.isSet("wait") {
+            let state = try Settling.wait(try HTTPClient(arguments)) { $0.hasErased }
+            end =
+                state.forgetsUsers
+                ? ", and no file of a node that answers says who it was"
+                : "; address and names stay in the files until `daybook upgrade finish`"
+            warnings = CheckedNodes(state).warnings(mayHave: "the personal data")
+        }
+        StandardStream.output.write("deleted \(arguments.positional[0])\(end)\n\(warnings)")
+        return .done
+    }
+
+    static func list(_ arguments: Arguments) throws -> ExitCode {
+        try DirectoryCall.list(
+            "users", arguments, term: arguments.value("search"),
+            [
+                ("ID", "id"), ("EMAIL", "email"), ("FIRST", "first_name"), ("LAST", "last_name"),
+                ("RECORDS", "records"), ("ROLES", "roles"), ("CREATED", "created_at"),
+                ("CLUSTER ADMINISTRATOR", "cluster_administrator"),
+            ])
+    }
+
+    private static func change(
+        _ action: String, _ subject: (name: String, value: String), _ arguments: Arguments
+    ) throws -> ExitCode {
+        let body = try body(subject, arguments)
+        let answer = try DirectoryCall.call("users", action, body, arguments)
+        let data = try DirectoryCall.data(answer)
+        if arguments.isSet("json") {
+            StandardStream.output.write(answer.raw(data) + "\n")
+        } else {
+            StandardStream.output.write(
+                "user \(answer.text("id", data)): \(answer.text("email", data))\n")
+        }
+        return .done
+    }
+
+    /// The body of a creation or a change.
+    static func body(
+        _ subject: (name: String, value: String), _ arguments: Arguments
+    ) throws -> [UInt8] {
+        var body: [UInt8] = []
+        var object = JSONObjectWriter(to: &body)
+        object.name(subject.name, to: &body)
+        JSONWriter.append(subject.value, to: &body)
+        for (flag, member) in [
+            ("email", "email"), ("first-name", "first_name"), ("last-name", "last_name"),
+            ("phone", "phone"), ("company", "company_name"),
+        ] {
+            guard let value = arguments.value(flag) else { continue }
+            object.name(member, to: &body)
+            JSONWriter.append(value, to: &body)
+        }
+        if let path = arguments.value("password-file") {
+            object.member("password", try password(path), to: &body)
+        }
+        let lists: [(flag: String, member: StaticString)] = [
+            ("record", "records"), ("role", "roles"),
+        ]
+        for (flag, member) in lists where !arguments.all(flag).isEmpty {
+            object.member(member, arguments.all(flag).filter { $0 != "none" }, to: &body)
+        }
+        for (flag, member) in [
+            ("remember-me", "remember_me"), ("cluster-administrator", "cluster_administrator"),
+        ] where arguments.value(flag) != nil {
+            object.name(member, to: &body)
+            JSONWriter.append(arguments.isSet(flag), to: &body)
+        }
+        object.close(to: &body)
+        return body
+    }
+
+    /// The first line of a file: passwords are never in flags, where others can see them.
+    static func password(_ path: String) throws -> String {
+        let text = try TextFile.read(path, limit: passwordBytes)
+        let line = text.unicodeScalars.prefix { $0 != "\n" && $0 != "\r" }
+        guard !line.isEmpty else {
+            throw CommandFailure(.local, "\(path) has no password: its first line is empty")
+        }
+        return String(line)
+    }
+}

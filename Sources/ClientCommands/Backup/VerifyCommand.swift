@@ -1,0 +1,256 @@
+import Bytes
+import Linux
+import Records
+import SegmentInspection
+import SegmentLog
+import Transparency
+
+/// `daybook verify PATH`: whether a backup, a node's directory or a proof is as it was written.
+package enum VerifyCommand {
+    package static let commands: [Command] = [
+        Command(
+            words: ["verify"], operands: "PATH", operandCount: 1,
+            summary: "verify a backup, a data directory, an export or a proof",
+            details:
+                "Works offline and changes nothing. Exits with 1 if verification fails.\n"
+                + "A proof is a gateway's response to /tlog/proof?sequence=N. With --key, the "
+                + "events in a\n"
+                + "directory are compared with a signed checkpoint, and those that differ are "
+                + "listed.",
+            flags: [
+                .json, .value("key", "KEY", "the log's public key, from /tlog/vkey"),
+                .value(
+                    "checkpoint", "FILE",
+                    "signed checkpoint to verify against (default: the backup's)"),
+                .value("tree", "DIR", "backup that has the signed Merkle tree (default: PATH)"),
+            ] + VerifyFlags.all,
+            examples: [
+                "daybook verify /backup/daybook", "daybook verify /var/lib/daybook/1",
+                "daybook verify /var/lib/daybook/1 --tree /backup/daybook --key \"$(cat log.vkey)\"",
+                "daybook verify event.tlog-proof --key \"$(cat log.vkey)\"",
+                "daybook verify november.tar --key \"$(cat log.vkey)\" --strict",
+            ],
+            run: run)
+    ]
+
+    static func run(_ arguments: Arguments) throws -> ExitCode {
+        let path = arguments.positional[0]
+        if let code = try FileVerification.run(path, arguments) { return code }
+        try VerifyFlags.refusePeriod(arguments)
+        let hasKeys = arguments.value("key") != nil || !arguments.all("witness").isEmpty
+        if !hasKeys { try VerifyFlags.refuseCheckpointWithoutKey(arguments) }
+        let keys = hasKeys ? try VerifyFlags.keys(arguments) : nil
+        let backup = try open(path)
+        defer { backup.close() }
+        let other = keys == nil ? nil : try arguments.value("tree").map(open)
+        defer { other?.close() }
+        var verified: TrustedKeys.Verified?
+        var change: String?
+        if let keys {
+            let note = try TreeCheck.note(arguments, of: other ?? backup)
+            do throws(ProofError) { verified = try keys.verify(note: note.bytes) } catch {
+                let log = TrustedKeys(log: keys.log)
+                let isSigned = (try? log.verify(note: note.bytes)) != nil
+                change = "\(isSigned ? "UNWITNESSED" : "CHANGED")  \(note.name): \(error.reason)"
+            }
+        }
+        let root = verified?.checkpoint.root
+        let isJSON = arguments.isSet("json")
+        let found = try examine(backup.directory, trusted: root, isJSON: isJSON)
+        if !isJSON { StandardStream.output.write(text(backup, found)) }
+        if let root, found.validation.audit.contradicted.contains(root) {
+            let end = found.damaged.isEmpty ? found.validation.audit.nextSequence : nil
+            change = try TreeCheck.differences(
+                of: backup.directory, end: end, from: root, tree: other ?? backup)
+        }
+        if let change { StandardStream.output.write("\(change)\n") }
+        guard change == nil, found.damaged.isEmpty else { return .refused }
+        return conclude(found.validation, verified, foreignCount: backup.foreignCount, arguments)
+    }
+
+    /// What is wrong with a backup, after every byte of it was read.
+    static func damage(ofBackup path: String) throws -> [FileReport] {
+        let directory = try InspectedDirectory(path)
+        guard try marker(of: directory) != nil else {
+            throw CommandFailure(.local, "\(path) holds no backup")
+        }
+        return try examine(directory, trusted: nil, isJSON: false).damaged
+    }
+
+    /// A tar that is no backup is a wrong file, and no error of the caller's machine.
+    private static func open(_ path: String) throws -> OpenedBackup {
+        try OpenedBackup(path, malformed: .refused)
+    }
+
+    /// Prints what is proven about a store without damage.
+    private static func conclude(
+        _ validation: EventValidation, _ verified: TrustedKeys.Verified?, foreignCount: Int,
+        _ arguments: Arguments
+    ) -> ExitCode {
+        var signature: StoreVerdict.Signature =
+            validation.ownRoot.map { .ownKey(size: $0.size) } ?? .missing
+        if let root = verified?.checkpoint.root ?? validation.ownRoot,
+            validation.audit.isUnchecked(root)
+        {
+            signature = .expired(size: root.size)
+        } else if let verified {
+            let size = verified.checkpoint.root.size
+            signature = .trusted(size: size)
+            StandardStream.output.write(
+                "The first \(Counted.text(Int(clamping: size), "event")) are those that "
+                    + "\(verified.checkpoint.origin) signed.\n"
+                    + verified.witnesses.map { "witness: \($0)\n" }.joined())
+        }
+        let verdict = StoreVerdict(
+            validation.audit, signature, otherSignatureCount: verified?.otherSignatureCount ?? 0,
+            foreignCount: foreignCount)
+        let isStrict = arguments.isSet("strict")
+        let fails = isStrict && !verdict.gaps.isEmpty
+        let text = verdict.text + (fails ? "It fails --strict: not all of it is proven.\n" : "")
+        if !arguments.isSet("json") {
+            StandardStream.output.write(text)
+        } else if isStrict || verified != nil {
+            StandardStream.error.write(text)
+        }
+        return fails ? .refused : .done
+    }
+
+    private struct Examination {
+        let marker: Marker?
+        let validation: EventValidation
+        let damaged: [FileReport]
+        let fileCount: Int
+        let speed: String
+    }
+
+    /// Reads every file, and then every event. `isJSON` prints a line for each file.
+    private static func examine(
+        _ directory: InspectedDirectory, trusted: TreeRoot?, isJSON: Bool
+    ) throws -> Examination {
+        let marker = try marker(of: directory)
+        var damaged: [FileReport]
+        var count: Int
+        let progress: ScanProgress
+        let validation: EventValidation
+        do throws(DiskError) {
+            (progress, damaged, count) = try verify(directory, isNode: marker == nil, isJSON)
+            validation = try EventValidation(
+                directory.disk, isNode: marker == nil, trusted: trusted)
+        } catch { throw directory.failure(error) }
+        func add(_ report: FileReport) {
+            if !report.damage.isEmpty { damaged.append(report) }
+            guard isJSON else { return }
+            StandardStream.output.write(SegmentVerifyCommand.json(report, prefix: directory.prefix))
+        }
+        let short = try marker.flatMap { try shortfall(of: directory, $0) }
+        for report in (short.map { [$0] } ?? []) + (try TreeCheck.reports(of: directory)) {
+            count += 1
+            add(report)
+        }
+        let unreadable = validation.audit.unreadable.map { [$0.report] } ?? []
+        for report in validation.reports + unreadable {
+            if !damaged.contains(where: { $0.file == report.file }) { add(report) }
+        }
+        return Examination(
+            marker: marker, validation: validation, damaged: damaged, fileCount: count,
+            speed: progress.speed())
+    }
+
+    private enum Marker {
+        case whole(BackupMarker)
+        case damaged(Int)
+    }
+
+    /// nil for a node's directory.
+    private static func marker(
+        of directory: InspectedDirectory
+    ) throws(CommandFailure) -> Marker? {
+        do throws(DiskError) {
+            guard try directory.disk.byteCount(of: FileName.identity) == nil,
+                let bytes = try directory.disk.smallFile(BackupMarker.name)
+            else { return nil }
+            return BackupMarker(bytes).map { .whole($0) } ?? .damaged(bytes.count)
+        } catch { throw directory.failure(error) }
+    }
+
+    private static func verify(
+        _ directory: InspectedDirectory, isNode: Bool, _ isJSON: Bool
+    ) throws(DiskError) -> (ScanProgress, [FileReport], Int) {
+        var damaged: [FileReport] = []
+        var count = 0
+        let total = try SegmentFiles(disk: directory.disk).byteCount(on: directory.disk)
+        var progress = ScanProgress("verifying", total: total)
+        var verification = Verification(disk: directory.disk, isNode: isNode)
+        try verification.run {
+            progress.add($0)
+        } report: { report in
+            guard isNode || BackupFiles.isOwn(report.file) else { return }
+            count += 1
+            if !report.damage.isEmpty { damaged.append(report) }
+            if isJSON {
+                progress.clear()
+                StandardStream.output.write(
+                    SegmentVerifyCommand.json(report, prefix: directory.prefix))
+            }
+        }
+        progress.clear()
+        return (progress, damaged, count)
+    }
+
+    /// A backup must reach as far as its last run said.
+    private static func shortfall(
+        of directory: InspectedDirectory, _ marker: Marker
+    ) throws(CommandFailure) -> FileReport? {
+        guard case .whole(let marker) = marker else {
+            return FileReport(
+                BackupMarker.name, 0, "what the backup is", [Damage(0..<0, "not readable")])
+        }
+        do throws(DiskError) {
+            let manifest = try SegmentFiles(disk: directory.disk).manifest
+            let last = manifest?.lastIndex.value ?? 0
+            let next = manifest?.nextSequence.value ?? 0
+            if last >= marker.lastIndex, next >= marker.nextSequence,
+                manifest?.clusterID == marker.clusterID
+            {
+                return nil
+            }
+            return FileReport(
+                BackupMarker.name, 0, "what the backup is",
+                [
+                    Damage(
+                        0..<0,
+                        "made through entry \(marker.lastIndex) of cluster \(marker.clusterID), but "
+                            + "the manifest ends with entry \(last), before sequence \(next)")
+                ])
+        } catch { throw directory.failure(error) }
+    }
+
+    private static func text(_ backup: OpenedBackup, _ found: Examination) -> String {
+        let (directory, marker, damaged) = (backup.directory, found.marker, found.damaged)
+        var text = backup.name + ": "
+        switch marker {
+        case nil: text += "a node's directory\n"
+        case .damaged: text += "a backup\n"
+        case .whole(let marker):
+            text +=
+                "a backup of cluster \(marker.clusterID), made \(marker.createdAt): "
+                + "\(marker.events)\n"
+        }
+        text += "\(Counted.text(found.fileCount, "file")), \(found.speed)\n"
+        guard !damaged.isEmpty else { return text + "No file is damaged.\n" }
+        for report in damaged {
+            let file = Printable.text(directory.prefix + report.file)
+            text += "\nDAMAGED  \(file), \(report.contents)\n"
+            for damage in report.damage {
+                text += "         \(SegmentVerifyCommand.text(damage))\n"
+            }
+        }
+        let advice =
+            marker == nil
+            ? "All nodes of a cluster have the same archive; see docs/guides/troubleshooting.md, "
+                + "\"A damaged segment\"."
+            : "Run `daybook backup --verify` while the cluster is running to copy the damaged "
+                + "files again."
+        return text + "\n" + advice + "\n"
+    }
+}

@@ -1,0 +1,107 @@
+import HTTPWire
+import JSON
+import Linux
+
+// What the commands that talk to a gateway share.
+
+extension Flag {
+    /// The flags of every command that talks to a gateway.
+    package static let connection =
+        gateway + [
+            .value(
+                "as", "NAME",
+                "use a saved login for --to, --token-file and --ca")
+        ]
+    static let gateway: [Flag] = [
+        .value(
+            "to", "URL,…",
+            "gateway URL, or several to try in turn (default: \(Endpoint.standard))"),
+        .value("token-file", "FILE", "file with the token (default: the token in DAYBOOK_TOKEN)"),
+        .value("ca", "FILE", "CA certificate of an HTTPS gateway (default: the system's CAs)"),
+    ]
+    package static let json = Flag.toggle("json", "print JSON")
+    static let wait = Flag.value(
+        "wait", "SECONDS",
+        "give up after this long without progress (default: \(Patience.standardSeconds))")
+}
+
+/// The secret that a gateway knows its client by. Never a flag: those are seen by everybody.
+enum TokenSource {
+    static let limit = 4_096
+
+    static func read(_ arguments: Arguments) throws -> String {
+        let text: String
+        let origin: String
+        if let path = arguments.value("token-file") {
+            text = try TextFile.read(path, limit: limit)
+            origin = path
+        } else if let variable = Environment.value("DAYBOOK_TOKEN"), !variable.isEmpty {
+            text = variable
+            origin = "DAYBOOK_TOKEN"
+        } else {
+            throw UsageError("no token: give --token-file FILE, or set DAYBOOK_TOKEN")
+        }
+        let token = text.split(whereSeparator: \.isWhitespace)
+        guard token.count == 1, token[0].utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F }) else {
+            throw UsageError("\(origin) does not contain a token: expected one word of ASCII text")
+        }
+        return String(token[0])
+    }
+}
+
+extension HTTPClient {
+    /// Largest answer that is held in memory.
+    static let answerLimit = 64 * 1_024 * 1_024
+
+    /// The client of a command's gateways.
+    convenience init(_ arguments: Arguments) throws {
+        let gateways = try Gateways(arguments)
+        try self.init(
+            gateways.endpoints, token: gateways.token, security: try gateways.security())
+        try arguments.notice.printOnce(for: self, gateways)
+    }
+
+    /// One exchange; any status but 2xx is a failure. Gateways that cannot serve are passed over while
+    /// there are others; one alone gets no second attempt.
+    func answer(to request: HTTPRequest) throws(CommandFailure) -> [UInt8] {
+        for _ in endpoints.dropFirst() {
+            do throws(CommandFailure) {
+                return try answerOnce(to: request)
+            } catch {
+                guard isWorthAnother else { throw error }
+                drop()
+            }
+        }
+        return try answerOnce(to: request)
+    }
+
+    private func answerOnce(to request: HTTPRequest) throws(CommandFailure) -> [UInt8] {
+        var head = HTTPResponseHead()
+        var body: [UInt8] = []
+        do throws(HTTPFailure) {
+            head = try send(request)
+            body = try collectBody(limit: Self.answerLimit)
+        } catch {
+            throw CommandFailure(.notReady, "\(error)")
+        }
+        guard (200..<300).contains(head.status) else {
+            throw ServiceRefusal(head, body).failure
+        }
+        try request.validateQuery(in: head)
+        return body
+    }
+
+    /// Sends the request of a command, and prints the answer as it is or as `describe` puts it for
+    /// people.
+    static func show(
+        _ request: HTTPRequest, _ arguments: Arguments,
+        _ describe: ([UInt8]) throws(CommandFailure) -> String
+    ) throws -> ExitCode {
+        let answer = try HTTPClient(arguments).answer(to: request)
+        StandardStream.output.write(
+            arguments.isSet("json")
+                ? answer + (answer.last == 0x0A ? [] : [0x0A])
+                : Array(try describe(answer).utf8))
+        return .done
+    }
+}

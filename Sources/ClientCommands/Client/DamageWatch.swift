@@ -1,0 +1,64 @@
+import JSON
+
+/// Follows the attempts of one streamed read, so that damaged storage is not reported as an outage.
+///
+/// Such a read is still repeated: another node may repair the damage meanwhile.
+struct DamageWatch {
+    /// Responses in a row that break off without progress before damage is suspected. One or two
+    /// do so when a gateway restarts.
+    private static let suspiciousBreaks: Int = 3
+
+    /// The refusal of the last attempt, if it named damage.
+    private var damage: ServiceRefusal?
+    private var breakCount: Int = 0
+    private var warnings: Warnings = .init()
+
+    mutating func noteProgress() { (damage, breakCount) = (nil, 0) }
+
+    /// An attempt got a refusal, or with nil no response at all.
+    mutating func noteFailure(_ refusal: ServiceRefusal?) {
+        noteProgress()
+        guard let refusal, refusal.isDamage else { return }
+        damage = refusal
+        warnings.printOnce("\(refusal.message). Retrying, in case another node repairs it")
+    }
+
+    /// A response that had begun broke off. That is all a gateway can do about damage at that point.
+    mutating func noteBreak() {
+        damage = nil
+        breakCount += 1
+        guard breakCount == Self.suspiciousBreaks else { return }
+        warnings.printOnce(
+            "the response keeps breaking off at the same place. Stored events may be damaged: "
+                + "run `daybook doctor`")
+    }
+
+    /// Why the read is given up; nil if damage is not known to be involved.
+    func failure(asking client: HTTPClient) -> CommandFailure? {
+        if let damage { return damage.failure }
+        guard breakCount > 0,
+            let body = try? client.answer(to: HTTPRequest(target: "/v1/cluster")),
+            let status = try? JSONAnswer(body)
+        else { return nil }
+        let root: Int = status.document.root
+        let leader: String = status.text("leader", root)
+        for node in status.elements("nodes", root) where status.text("id", node) == leader {
+            let entries: String = status.text("damaged_entries", node)
+            guard !EntryRanges(entries).isEmpty else { continue }
+            return CommandFailure(
+                damage: "the response broke off, and node \(leader) has damaged entries \(entries)")
+        }
+        return nil
+    }
+}
+
+extension CommandFailure {
+    /// A read has met damaged storage.
+    package init(damage: String) {
+        self.init(
+            .refused,
+            Printable.text(damage) + ". These events cannot be read until their file is repaired: "
+                + "run `daybook doctor`, and see \"A damaged segment\" in "
+                + "docs/guides/troubleshooting.md")
+    }
+}

@@ -1,0 +1,113 @@
+import JSON
+import Linux
+
+/// `daybook upgrade status | finish`: releases side by side, and the end of that.
+package enum UpgradeCommand {
+    package static let commands: [Command] = [
+        Command(
+            words: ["upgrade", "status"],
+            summary: "show each node's protocol, and whether an upgrade can be finished",
+            details: """
+                Until the upgrade is finished, nodes and gateways of two releases can run side by
+                side.
+                """,
+            flags: Flag.connection + [.json],
+            examples: [
+                "daybook upgrade status --token-file admin-token",
+                "daybook upgrade status --to http://gateway:7400 --json",
+            ], run: status),
+        Command(
+            words: ["upgrade", "finish"],
+            summary: "activate the new release's log rules, once all nodes run it",
+            details: """
+                Afterwards no node can be downgraded, and the cluster refuses the older release.
+                The command fails while a node runs the older release or is unreachable. Requires
+                an administrator token.
+                """,
+            flags: Flag.connection + [.json],
+            examples: [
+                "daybook upgrade finish --token-file admin-token",
+                "daybook upgrade finish --to http://gateway:7400 --json",
+            ], isDestructive: { _ in true }, run: finish),
+    ]
+
+    static let olderGateway = CommandFailure(
+        .refused, "the gateway runs an older release: upgrade it")
+
+    static func status(_ arguments: Arguments) throws -> ExitCode {
+        try HTTPClient.show(HTTPRequest(target: "/v1/cluster"), arguments, describe)
+    }
+
+    static func finish(_ arguments: Arguments) throws -> ExitCode {
+        let request = HTTPRequest(method: "POST", target: "/v1/cluster/upgrade")
+        do {
+            let code = try HTTPClient.show(request, arguments, describeRules)
+            if !arguments.isSet("json") { try showAccess(try HTTPClient(arguments)) }
+            return code
+        } catch let failure as CommandFailure where failure.description.hasPrefix("not-found") {
+            throw olderGateway
+        }
+    }
+
+    /// Pauses of a quarter of a second for which the gateway may not have heard of the rules yet.
+    private static let pauseLimit = 8
+
+    /// Who reaches what by these rules, for an administrator to look through.
+    private static func showAccess(_ client: HTTPClient) throws {
+        for _ in 0..<pauseLimit {
+            let answer = try JSONAnswer(client.answer(to: HTTPRequest(target: "/v1/cluster")))
+            if case let text = AccessLines.text(answer), !text.isEmpty {
+                return StandardStream.output.write(text + RetentionLines.baseline(answer))
+            }
+            client.pause(nanoseconds: 250_000_000)
+        }
+    }
+
+    private static func describeRules(_ body: [UInt8]) throws(CommandFailure) -> String {
+        let answer = try JSONAnswer(body)
+        let root = answer.document.root
+        let already = answer.isTrue("already", root) ? " already" : ""
+        return Printable.text(
+            "the log has rules \(answer.text("rules", root))\(already), since entry "
+                + answer.text("since", root)) + "\n"
+    }
+
+    /// What each node speaks, the log's rules, and what keeps it from newer ones.
+    static func describe(_ body: [UInt8]) throws(CommandFailure) -> String {
+        let answer = try JSONAnswer(body)
+        let root = answer.document.root
+        guard let upgrade = answer.member("upgrade", root) else {
+            throw olderGateway
+        }
+        var table = Table([("NODE", .right), ("ADDRESS", .left), ("PROTOCOL", .right)])
+        for node in answer.elements("nodes", root) {
+            table.append([
+                answer.text("id", node), answer.text("address", node),
+                answer.text("protocol", node),
+            ])
+        }
+        let (rules, newest) = (answer.text("rules", upgrade), answer.text("newest_rules", upgrade))
+        let obstacles = answer.elements("waits_for", upgrade).map {
+            answer.document.string($0, from: answer.bytes.span) ?? ""
+        }
+        let next =
+            if answer.text("leader", root) == "-" {
+                ["There is no leader, so the state of the upgrade is unknown."]
+            } else if rules == newest {
+                obstacles.isEmpty
+                    ? ["These are the newest rules of this release: nothing is to be done."]
+                    : ["The cluster refuses nodes that do not support these rules:"]
+                        + obstacles.map { "- " + $0 }
+            } else if obstacles.isEmpty {
+                [
+                    "`daybook upgrade finish` gives it rules \(newest). Until then every node can "
+                        + "go back to the older release."
+                ]
+            } else {
+                ["For rules \(newest) it waits:"] + obstacles.map { "- " + $0 }
+            }
+        let lines = ["The log has rules \(rules), since entry \(answer.text("since", upgrade))."]
+        return (lines + next).map { Printable.text($0) + "\n" }.joined()
+            + RetentionLines.baseline(answer) + table.text()
+    }
+}

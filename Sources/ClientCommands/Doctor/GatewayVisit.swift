@@ -1,0 +1,349 @@
+import HTTPWire
+import JSON
+import Linux
+import Records
+
+/// What gateways tell a doctor: which of them answer, and what the cluster behind them says of itself.
+struct GatewayVisit {
+    /// How long an election, a missed heartbeat or a lag may last before it counts as trouble.
+    private static let settleNanoseconds: UInt64 = 5_000_000_000
+    private static let pauseNanoseconds: UInt64 = 250_000_000
+    /// Longest silence of a gateway that is asked whether it is ready.
+    private static let silenceNanoseconds: UInt64 = 8_000_000_000
+    /// Shorter histories say nothing of the days that a disk has left.
+    private static let historyMicroseconds: Int64 = 6 * 3_600 * 1_000_000
+    /// Tokens of a cluster up to release 0.2.0, revoked ones included.
+    private static let olderTokenLimit: Int = 10_000
+
+    private let arguments: Arguments
+    private let gateways: Gateways
+    private let security: TLSContext?
+    /// The last answer to `GET /v1/cluster`; nil while there was none.
+    private(set) var cluster: JSONAnswer?
+
+    init(_ arguments: Arguments) throws {
+        self.arguments = arguments
+        gateways = try Gateways(arguments)
+        security = try gateways.security()
+    }
+
+    /// The flags that name the gateway in further commands, with a space in front.
+    static func flags(_ arguments: Arguments) -> String {
+        let overrides = ["to", "token-file", "ca"]
+        let names =
+            (try? Gateways(arguments))?.usesLogin ?? false
+            ? ["as"] + overrides.filter { arguments.origins[$0] == .flag } : overrides
+        return names.compactMap { name in
+            arguments.value(name).map { " --\(name) \(ShellWord.quoted($0))" }
+        }.joined()
+    }
+
+    mutating func diagnosis() throws -> Diagnosis {
+        let endpoints = gateways.endpoints
+        let states = endpoints.map { ($0, Self.state(of: $0, security)) }
+        let silent = states.compactMap { endpoint, state -> Finding? in
+            guard case .silent(let reason) = state else { return nil }
+            return Self.silence(of: endpoint, reason, isOnly: endpoints.count == 1)
+        }
+        let answering =
+            states.filter { $0.1 == .ready }.map(\.0)
+            + states.filter { if case .unready = $0.1 { true } else { false } }.map(\.0)
+        guard let first = answering.first else {
+            return Diagnosis(
+                serves: false, lookedAt: endpoints.map { "\($0.url), which does not answer" },
+                findings: silent)
+        }
+        let client = try HTTPClient(
+            answering, token: gateways.token, security: security)
+        let (answer, view) = try settled(client)
+        cluster = answer
+        var examination = ClusterExamination(
+            answer, view: view, flags: Self.flags(arguments), now: Timestamp.now)
+        examination.look()
+        var diagnosis = Diagnosis(serves: examination.takesEvents)
+        // The rest would be waited for in vain.
+        if diagnosis.serves { try askFurther(client, &examination, &diagnosis) }
+        diagnosis.findings = examination.findings + silent + unready(states, diagnosis.serves)
+        diagnosis.findings += Self.missingLibrary(of: first, answer)
+        diagnosis.findings += states.filter { $0.1 == .ready && $0.0.url != first.url }
+            .flatMap { findings(ofFurther: $0.0, view) }
+        diagnosis.warnings += SigningFindings(examination).warnings
+        diagnosis.warnings += RetentionLines.warnings(answer).map { "\($0)." }
+        if let retention = answer.member("retention", answer.document.root),
+            answer.text("policy", retention) != "-"
+        {
+            diagnosis.lookedAt.append("retention: \(RetentionLines.summary(retention, answer))")
+        }
+        if let unknown = LinkText.unknownLinks(view) { diagnosis.unseen.append(unknown) }
+        diagnosis.lookedAt.insert("\(first.url): \(examination.seen)", at: 0)
+        return diagnosis
+    }
+
+    /// What takes requests of its own.
+    private func askFurther(
+        _ client: HTTPClient, _ examination: inout ClusterExamination, _ diagnosis: inout Diagnosis
+    ) throws {
+        if examination.answer.text("pending_erasures", examination.compaction) != "0" {
+            examination.look(atErasures: try? lastErasure(client))
+        }
+        let rate = try? growth(client)
+        examination.look(atGrowth: rate)
+        if rate == nil { diagnosis.lookedAt.append("days until disks are full: not known yet") }
+        diagnosis.warnings += mailWarnings(examination) + backupWarnings(client, examination)
+        diagnosis.lookedAt.append("backups: not checked, `daybook doctor BACKUP` does that")
+        let limits = LimitWarnings(examination.answer)
+        do {
+            let tokens: (administrators: Int, all: Int) = try tokenCounts()
+            // A cluster that reports no limits counts revoked tokens too.
+            let isAtLimit: Bool = limits.isAtTokenLimit ?? (tokens.all >= Self.olderTokenLimit)
+            examination.look(atTokens: tokens.administrators, isAtLimit: isAtLimit)
+        } catch let failure as CommandFailure {
+            diagnosis.unseen.append("tokens (\(failure))")
+        }
+        diagnosis.warnings += limits.warnings
+        diagnosis.unseen += limits.unseen
+    }
+
+    // MARK: Warnings
+
+    /// Mail rules or monitors without a gateway to send their mail. Gateways that were not named are
+    /// unknown.
+    private func mailWarnings(_ examination: ClusterExamination) -> [String] {
+        let status = examination.answer
+        guard let mail = status.member("mail", examination.root) else { return [] }
+        // Older gateways do not say whether they need a mail server.
+        let hasRules: Bool =
+            examination.number("alerts", mail) > 0 || status.isTrue("welcome", mail)
+        guard hasRules || status.isTrue("needs_mail_server", mail),
+            status.text("needs_mail_server", mail) != "false",
+            gateways.endpoints.allSatisfy(lacksMailServer)
+        else { return [] }
+        return [
+            "Mail rules or monitors send mail, but none of the checked gateways has a mail server. "
+                + "Unless another gateway has one, no alert is sent: set --smtp-server "
+                + "(docs/guides/alerts.md)."
+        ]
+    }
+
+    /// False if the gateway does not say.
+    private func lacksMailServer(_ endpoint: Endpoint) -> Bool {
+        guard let client = try? HTTPClient([endpoint], token: gateways.token, security: security),
+            let status = try? JSONAnswer(client.answer(to: HTTPRequest(target: "/v1/cluster")))
+        else { return false }
+        return status.text("gateway_sends_mail", status.document.root) == "false"
+    }
+
+    /// The cluster keeps no record of backups. But each one seals the log, so a log without a
+    /// sealed segment has never had one.
+    private func backupWarnings(_ client: HTTPClient, _ examination: ClusterExamination) -> [String]
+    {
+        let isUnsealed = examination.nodes.filter(examination.isReachable).allSatisfy {
+            examination.answer.text("archived_through", $0) == "0"
+        }
+        guard isUnsealed,
+            let newest = try? client.answer(to: HTTPRequest(target: "/v1/events?newest=1")),
+            !newest.isEmpty
+        else { return [] }
+        return [
+            "The cluster has events, and no backup was ever made: run `daybook backup DIR` "
+                + "(docs/guides/backup.md)."
+        ]
+    }
+
+    // MARK: Gateways
+
+    private enum State: Equatable {
+        case ready
+        /// It answers and has no cluster that serves: why.
+        case unready(String)
+        case silent(String)
+    }
+
+    /// What the gateway says without a token.
+    private static func state(of endpoint: Endpoint, _ security: TLSContext?) -> State {
+        do {
+            let client = try HTTPClient([endpoint], token: nil, security: security)
+            let head = try client.send(
+                HTTPRequest(target: "/health/ready"), idleNanoseconds: Self.silenceNanoseconds)
+            let body = try client.collectBody(limit: 65_536)
+            guard head.status != 200 else { return .ready }
+            return .unready(String(decoding: body.prefix(500), as: UTF8.self))
+        } catch {
+            return .silent("\(error)")
+        }
+    }
+
+    private static func silence(of endpoint: Endpoint, _ reason: String, isOnly: Bool) -> Finding {
+        let remedy = TLSRemedy(reason, at: endpoint) {
+            guard let system = try? TLSContext.client(authority: nil) else { return false }
+            if case .silent = state(of: endpoint, system) { return false }
+            return true
+        }
+        if let remedy {
+            return Finding(
+                name: "gateway-silent",
+                problem:
+                    "The gateway \(endpoint.url) accepts connections, but TLS fails: \(reason).",
+                meaning: remedy.advice, host: remedy.host, command: remedy.command)
+        }
+        if let secure = secureEndpoint(insteadOf: endpoint, reason) {
+            return Finding(
+                name: "gateway-silent",
+                problem: "The gateway \(endpoint.url) expects TLS on this port.",
+                meaning: "Use https://, with --ca if its certificate is from a private authority.",
+                host: nil, command: "daybook doctor --to \(ShellWord.quoted(secure.url))")
+        }
+        return Finding(
+            name: "gateway-silent",
+            problem: "The gateway \(endpoint.url) does not answer: \(reason).",
+            meaning: isOnly
+                ? "Clients cannot post through it, and the cluster cannot be checked from here. "
+                    + "Acknowledged events are safe on the nodes."
+                : "Clients that use only this gateway cannot post.",
+            host: endpoint.host, command: "systemctl restart daybook-gateway")
+    }
+
+    /// The same address with https://, if it broke off a plain request and presents a certificate.
+    private static func secureEndpoint(insteadOf endpoint: Endpoint, _ reason: String) -> Endpoint?
+    {
+        guard !endpoint.isSecure,
+            ["was closed", "ECONNRESET", "no HTTP response"].contains(where: { reason.contains($0) }
+            ),
+            let secure = try? Endpoint.list("https://" + endpoint.authority).first,
+            let system = try? TLSContext.client(authority: nil)
+        else { return nil }
+        guard case .silent(let failure) = state(of: secure, system) else { return secure }
+        return ["certificate", "mismatch"].contains { failure.contains($0) } ? secure : nil
+    }
+
+    /// Gateways that do not reach the cluster, while others do.
+    private func unready(_ states: [(Endpoint, State)], _ serves: Bool) -> [Finding] {
+        guard serves, states.count > 1 else { return [] }
+        return states.compactMap { endpoint, state in
+            guard case .unready(let reason) = state else { return nil }
+            return Finding(
+                name: "gateway-unready",
+                problem: "The gateway \(endpoint.url) is not ready: \(Self.reasons(in: reason)).",
+                meaning: "Its clients cannot post, while other gateways reach the cluster.",
+                host: endpoint.host, command: "journalctl -u daybook-gateway -n 50")
+        }
+    }
+
+    /// The reasons in the body of `/health/ready`, of a gateway whose cluster serves.
+    private static func reasons(in body: String) -> String {
+        let reasons = body.split(separator: "\n").filter { $0.hasPrefix("- ") }.map { line in
+            line.hasPrefix("- no node leads") ? "it reaches no leader" : line.dropFirst(2)
+        }
+        return reasons.isEmpty ? "it gives no reason" : reasons.joined(separator: "; ")
+    }
+
+    /// What only this further gateway can tell: its links and its witnesses.
+    private func findings(ofFurther endpoint: Endpoint, _ first: ClusterView) -> [Finding] {
+        guard let client = try? HTTPClient([endpoint], token: gateways.token, security: security),
+            let (answer, view) = try? ClusterView.fetch(client)
+        else { return [] }
+        let signing = SigningFindings(
+            ClusterExamination(answer, view: view, flags: "", now: Timestamp.now))
+        return signing.witnesses(of: endpoint) + Self.missingLibrary(of: endpoint, answer)
+            + [missedNodes(of: endpoint, view, first)].compactMap(\.self)
+    }
+
+    /// A gateway that is set up to deliver, and has no libcurl that can.
+    private static func missingLibrary(of endpoint: Endpoint, _ status: JSONAnswer) -> [Finding] {
+        let name: StaticString = "gateway_library_error"
+        guard status.member(name, status.document.root) != nil else { return [] }
+        return [
+            Finding(
+                name: "gateway-lacks-libcurl",
+                problem: "The gateway \(endpoint.url) cannot deliver: "
+                    + "\(status.text(name, status.document.root)).",
+                meaning: "Its HTTP sinks, mail and witnesses wait until the library is installed.",
+                host: endpoint.host, command: "apt-get install libcurl4 ca-certificates")
+        ]
+    }
+
+    /// Nodes that the first gateway reaches, and this further one does not.
+    private func missedNodes(
+        of endpoint: Endpoint, _ view: ClusterView, _ first: ClusterView
+    ) -> Finding? {
+        let missed = view.nodes.filter {
+            !$0.isReachable && $0.answersLeader != false && first.node($0.id)?.isReachable == true
+        }
+        guard !missed.isEmpty else { return nil }
+        return Finding(
+            name: "gateway-misses-nodes",
+            problem: "The gateway \(endpoint.url) does not reach "
+                + "\(LinkText.nodes(missed.map(\.id))), which another gateway does.",
+            meaning: "Its clients cannot post while the leader is a node that it cannot reach. "
+                + "Check the network between them.",
+            host: endpoint.host, command: "journalctl -u daybook-gateway -n 50")
+    }
+
+    // MARK: The cluster
+
+    /// The cluster's state, after what may pass by itself: an election, a start, a short lag.
+    private func settled(_ client: HTTPClient) throws -> (JSONAnswer, ClusterView) {
+        let end = Clock.monotonicNanoseconds() + Self.settleNanoseconds
+        var first: ClusterView?
+        while true {
+            let (answer, fetched) = try ClusterView.fetch(client)
+            var view = fetched
+            let motionless = view.motionless(since: first ?? view)
+            first = first ?? view
+            let examination = ClusterExamination(answer, view: view, flags: "", now: Timestamp.now)
+            if examination.isSteady, view.isSettled, motionless.isEmpty { return (answer, view) }
+            if Clock.monotonicNanoseconds() >= end {
+                view.markStalled(motionless, milliseconds: Self.settleNanoseconds / 1_000_000)
+                return (answer, view)
+            }
+            client.pause(nanoseconds: Self.pauseNanoseconds)
+        }
+    }
+
+    /// When something was erased last; nil if nobody knows.
+    private func lastErasure(_ client: HTTPClient) throws -> String? {
+        let query = "resource=administration&newest=1&search.term=audit_events_fmp/erase"
+        let rows = try client.answer(to: HTTPRequest(target: "/v1/events?" + query))
+        guard !rows.isEmpty else { return nil }
+        let row = try JSONAnswer(rows)
+        return row.text("recorded_at", row.document.root)
+    }
+
+    /// Entries a day over the last week; nil while the log is younger than a few hours.
+    private func growth(_ client: HTTPClient) throws -> Double? {
+        let now = Timestamp.now
+        let week = now.advanced(byMicroseconds: -7 * 86_400 * 1_000_000)
+        func place(_ query: String) throws -> (time: Timestamp, sequence: Double, until: Double)? {
+            let answer = try JSONAnswer(
+                try client.answer(to: HTTPRequest(target: "/v1/volume?buckets=1" + query)))
+            let root = answer.document.root
+            guard let bucket = answer.elements("buckets", root).first,
+                let time = EventTimes.moment(answer.text("time", bucket)),
+                let sequence = Double(answer.text("sequence", bucket)),
+                let until = Double(answer.text("until", root))
+            else { return nil }
+            return (time, sequence, until)
+        }
+        guard var start = try place("") else { return nil }
+        if start.time < week {
+            let since = PercentEncoding.encode(RFC3339.text(week))
+            start = try place("&recorded_since=\(since)") ?? start
+        }
+        let age = now.microseconds - start.time.microseconds
+        guard age >= Self.historyMicroseconds else { return nil }
+        return (start.until - start.sequence) * 86_400_000_000 / Double(age)
+    }
+
+    /// How many administrator's tokens are valid, and how many tokens there are at all.
+    private func tokenCounts() throws -> (administrators: Int, all: Int) {
+        var count = 0
+        var total: Int = 0
+        try DirectoryCall.pages("tokens", arguments) { answer, rows in
+            total += rows.count
+            count += rows.count {
+                answer.text("kind", $0) == "admin" && answer.text("revoked_at", $0) == "-"
+            }
+        }
+        return (count, total)
+    }
+}

@@ -1,0 +1,98 @@
+import EventFiles
+import Linux
+
+/// `daybook append`: posts the events of a file in its order until each is recorded or refused.
+package enum AppendCommand {
+    package static let commands: [Command] = [
+        Command(
+            words: ["append"], operands: "FILE|-", operandCount: 1,
+            summary: "import events from a JSON, CSV or FileMaker file",
+            details: """
+                Sends the events in file order, and retries until each is recorded or refused.
+                Repeating a run is safe: events that are already recorded are not recorded again.
+                Events need unique_id, script_name, host_name, file_name and start_time. In --columns,
+                DATE+TIME joins two columns, notes may take several, notes.NAME renames one, and
+                =COLUMN leaves one out. See docs/guides/importing.md.
+                """,
+            flags: Flag.connection + [
+                Flag.wait,
+                .toggle(
+                    "dry-run", "validate the file and show its first events, without recording any"),
+                .toggle(
+                    "no-alerts", "raise no alerts for these events (needs events/suppress_alerts)"),
+                .value("checkpoint", "FILE", "save the position in FILE, and resume from it"),
+                .json,
+            ] + ImportFlags.all,
+            examples: [
+                "daybook append events.ndjson --token-file imports.token",
+                "daybook append spreadsheet.csv --application planox2 --dry-run",
+                "daybook append export.tab --encoding macintosh \\\n"
+                    + "    --columns unique_id,script_name,host_name,file_name,start_time",
+                "daybook append log.csv --columns script_name=Script,file_name=File,start_time=Date+Time \\\n"
+                    + "    --set host_name=fms1 --derive-id --other-to-notes --no-alerts",
+                "daybook append events.ndjson --checkpoint events.checkpoint --wait 600",
+                "tail -n +1 -F today.ndjson | daybook append -",
+            ], run: run)
+    ]
+
+    static func run(_ arguments: Arguments) throws -> ExitCode {
+        let input = arguments.positional[0]
+        let now = Clock.monotonicNanoseconds()
+        let isDryRun = arguments.isSet("dry-run")
+        let defaultWait = isDryRun ? 0 : Patience.standardSeconds
+        let wait = try arguments.number("wait", in: 0...86_400) ?? defaultWait
+        let fromLine = try ImportFlags.fromLine(arguments)
+        let options = try ImportFlags.options(arguments)
+        if isDryRun {
+            var run = try DryRun(arguments, options, waitSeconds: wait)
+            return try run.carryOut(fromLine: fromLine ?? 1)
+        }
+        var checkpoint = arguments.value("checkpoint").map {
+            AppendCheckpoint(path: $0, input: input, flags: ImportFlags.checksum(arguments))
+        }
+        let saved = try checkpoint?.read() ?? AppendCheckpoint.Place()
+        var start = fromLine.map { AppendCheckpoint.Place(nextLine: $0, file: nil) } ?? saved
+        let client = try HTTPClient(arguments)
+        let plan = try ImportPlan(arguments, client: client, waitSeconds: wait)
+        if let fromLine, fromLine > 1 {
+            // The skipped lines must not count as recorded in another log.
+            let consequence: String =
+                "Events before line \(fromLine) may be missing there. The checkpoint is not "
+                + "updated: run the command without --from-line to send them"
+            if checkpoint?.validate(saved, with: client, consequence: consequence) == false {
+                checkpoint = nil
+            }
+        } else if fromLine == nil,
+            checkpoint?.validate(saved, with: client, consequence: "Reading from line 1") == false
+        {
+            start = AppendCheckpoint.Place()
+        }
+        let reader = try EventReader(input, options, from: start.file)
+        let progress = ProgressLine(
+            total: reader.size, isShown: StandardStream.error.isTerminal, now: now)
+        var run = AppendRun(
+            client: client, reader: reader, plan: plan, patience: Patience(seconds: wait, now: now),
+            checkpoint: checkpoint, progress: progress, input: input)
+        let end = run.carryOut(from: start)
+        let milliseconds = (Clock.monotonicNanoseconds() - now) / 1_000_000
+        if arguments.isSet("json") {
+            StandardStream.output.write(
+                run.totals.json(milliseconds: milliseconds, nextLine: run.place.nextLine))
+        } else if run.totals.events > 0 || end == nil {
+            StandardStream.output.write(run.totals.text)
+        }
+        let advice: String =
+            arguments.value("checkpoint") != nil && input != "-"
+            ? "run the command again to continue" : "go on with --from-line \(run.place.nextLine)"
+        return try conclude(end, run.totals, advice: advice)
+    }
+
+    private static func conclude(
+        _ failure: CommandFailure?, _ totals: AppendTotals, advice: String
+    ) throws -> ExitCode {
+        guard let failure else { return totals.refused > 0 ? .refused : .done }
+        guard totals.events > 0 else { throw failure }
+        let reason = failure.description.dropLast(failure.description.hasSuffix(".") ? 1 : 0)
+        throw CommandFailure(failure.code, "\(reason); \(advice)")
+    }
+}

@@ -1,0 +1,99 @@
+import Bytes
+import EventFiles
+import JSON
+
+/// The members of an event that decide how it is read: its application and its times.
+struct EventMembers {
+    private var document = JSONDocument()
+    private var bytes: [UInt8] = []
+
+    /// False if `event` could not be read from its file.
+    mutating func read(_ event: FileEvent) -> Bool {
+        guard case .event(let content) = event.content else { return false }
+        bytes = content
+        return (try? document.parse(content.span)) != nil
+    }
+
+    /// Empty if it names none.
+    var application: String {
+        guard let node = member("application"), document.kind(node) != .null else { return "" }
+        return document.string(node, from: bytes.span)
+            ?? String(decoding: bytes[document[node].range], as: UTF8.self)
+    }
+
+    /// The start time and, if there is one, the stop time. Empty if both begin with a year of four
+    /// digits, which leaves no order open.
+    var timesInAnyOrder: [[UInt8]] {
+        guard let start = text("start_time") else { return [] }
+        let stop = text("stop_time")
+        guard !beginsWithYear(start) || stop.map(beginsWithYear) == false else { return [] }
+        return [start, stop].compactMap(\.self).map(unescaped)
+    }
+
+    /// For a row of an export: the moments that its start and stop were recorded as.
+    var recordedTimes: [[UInt8]] {
+        [text("start_time_utc"), text("stop_time_utc")].compactMap(\.self).filter(beginsWithYear)
+            .map(unescaped)
+    }
+
+    /// `event`, which was read last, with its stop on the next day if it came after midnight.
+    mutating func movingOvernightStop(of event: FileEvent, order: DateOrder) -> FileEvent {
+        guard let start = text("start_time"), let stop = text("stop_time"),
+            let moved: String = OvernightStop.moved(
+                start: unescaped(start), stop: unescaped(stop), order: order)
+        else { return event }
+        var content: [UInt8] = bytes
+        content.replaceSubrange(document[stop].range, with: "\"\(moved)\"".utf8)
+        let result = FileEvent(
+            line: event.line, .event(content), next: event.next, nextLine: event.nextLine)
+        return read(result) ? result : event
+    }
+
+    /// Whether the event names no application, or this one.
+    func fits(application slug: String) -> Bool {
+        let own: String = application
+        return own.isEmpty || own.hasSameBytes(as: slug)
+    }
+
+    /// `event`, which was read last, with `slug` as its application; a fault if it names another.
+    func event(_ event: FileEvent, application slug: String) -> FileEvent {
+        let result: FileEvent.Content =
+            fits(application: slug)
+            ? .event(content(application: slug))
+            : .fault("its application is \(Table.shorten(application, to: 64)), not \(slug)")
+        return FileEvent(line: event.line, result, next: event.next, nextLine: event.nextLine)
+    }
+
+    private func content(application slug: String) -> [UInt8] {
+        var value: [UInt8] = []
+        JSONWriter.append(slug, to: &value)
+        var content = bytes
+        if let node = member("application") {
+            content.replaceSubrange(document[node].range, with: value)
+        } else {
+            let comma = document.firstChild(of: document.root) == nil ? "" : ","
+            content.insert(contentsOf: Array("\"application\":".utf8) + value + comma.utf8, at: 1)
+        }
+        return content
+    }
+
+    private func member(_ name: StaticString) -> Int? {
+        document.member(name, of: document.root, in: bytes.span)
+    }
+
+    /// The node of a string that is not empty.
+    private func text(_ name: StaticString) -> Int? {
+        guard let node = member(name), document.kind(node) == .string else { return nil }
+        return document[node].content.isEmpty ? nil : node
+    }
+
+    private func unescaped(_ node: Int) -> [UInt8] {
+        var text: [UInt8] = []
+        document.appendUnescaped(node, from: bytes.span, to: &text)
+        return text
+    }
+
+    private func beginsWithYear(_ node: Int) -> Bool {
+        bytes[document[node].content].prefix(4).allSatisfy { (0x30...0x39).contains($0) }
+    }
+}

@@ -1,0 +1,40 @@
+import Linux
+import Records
+import Times
+
+/// When events ran, as people read it: by this machine's clock, with its offset from UTC, whatever
+/// form the times were sent in.
+enum EventTimes {
+    /// The time in the member `name` of a row, which is RFC 3339; `-` when the row has none.
+    static func local(_ name: StaticString, _ row: Int, _ answer: JSONAnswer) -> String {
+        let text = answer.text(name, row)
+        guard let time = moment(text) else { return text }
+        return RFC3339.text(time, secondsAhead: Clock.secondsAheadOfUTC(at: time.microseconds))
+    }
+
+    /// The moment that a text of the service names.
+    static func moment(_ text: String) -> Timestamp? {
+        let bytes = Array(text.utf8)
+        return try? TimeReading().moment(try WrittenTime(bytes.span, 0..<bytes.count))
+    }
+
+    /// When the event of a row started; as it was sent where an older node tells no more.
+    static func started(_ row: Int, _ answer: JSONAnswer) -> String {
+        answer.member("start_time_utc", row) == nil
+            ? answer.text("start_time", row) : local("start_time_utc", row, answer)
+    }
+
+    /// How long it took.
+    static func lasted(_ row: Int, _ answer: JSONAnswer) -> String {
+        guard answer.member("duration_seconds", row) != nil else {
+            return answer.text("stop_time", row)
+        }
+        let text = answer.text("duration_seconds", row)
+        guard let seconds = UInt64(text.prefix { $0 != "." }), seconds >= 60 else {
+            return text + " s"
+        }
+        let (minutes, hours, days) = (seconds / 60, seconds / 3_600, seconds / 86_400)
+        if hours == 0 { return "\(minutes) min \(seconds % 60) s" }
+        return days == 0 ? "\(hours) h \(minutes % 60) min" : "\(days) d \(hours % 24) h"
+    }
+}

@@ -1,0 +1,244 @@
+import ExportFormat
+import Linux
+
+/// `daybook export`: events in files for spreadsheets and other programs.
+package enum ExportCommand {
+    package static let commands: [Command] = [
+        Command(
+            words: ["export"], summary: "export events to a file for a spreadsheet or a program",
+            details: """
+                The file is named FILE.part until it is complete. Its last line summarizes the
+                contents. A table with too many rows for a spreadsheet continues in FILE-2. Each
+                export is recorded in the log.
+
+                --revisions all exports every matching revision. newest and history select events
+                by their newest revision, as search does; history adds their earlier revisions.
+                The last line says INCOMPLETE if compacted, erased or expired revisions have no row.
+
+                A tar proves that its events are unchanged. With --complete it also proves that
+                none is missing, and --wait defaults to 300.
+                """,
+            flags: Flag.connection + [
+                .value("recorded-since", "TIME", "recorded at or after this time"),
+                .value("recorded-until", "TIME", "recorded before this time"),
+                .value("from", "SEQ", "begin at this sequence"),
+                .value("until", "SEQ", "end before this sequence"),
+                .toggle(
+                    "complete", "export a whole period as a tar, with proof that nothing is missing"
+                ),
+                .query, .filter,
+                .value("search", "TERM", "only events that contain this text"),
+                .value("attribute", "NAME", "apply --search to this attribute only"),
+                .value("revisions", "WHICH", "all (default), newest or history"),
+                .toggle(
+                    "include-removed", "add rows for removed revisions that may match"),
+                .value("resource", "NAME", "audit_events_fmp (default), administration or all"),
+                .value(
+                    "format", "FORM",
+                    "csv, ndjson, json, or tar with a proof (default: FILE's extension, else csv)"
+                ),
+                .value("columns", "NAME", "add a last column to a CSV file: outcome"),
+                .value("out", "FILE", "new output file, also -o (default: standard output)"),
+                Flag.wait,
+            ],
+            examples: [
+                "daybook export --recorded-since 2026-11-01 --recorded-until 2026-12-01 -o november.csv",
+                "daybook export --complete --recorded-since 2026-11-01 --recorded-until 2026-12-01 -o november.tar",
+                "daybook export --filter host_name:fms01 --revisions newest -o fms01.csv",
+                "daybook export --query 'outcome:failed started:>-30d' --revisions newest -o failed.csv",
+                "daybook export --filter running --revisions history -o running.csv",
+                "daybook export --resource administration --format json -o administration.json",
+            ], run: run)
+    ]
+
+    /// A complete export may have to wait for a compaction and then for a checkpoint.
+    private static let completeWaitSeconds: UInt64 = 300
+
+    static func run(_ arguments: Arguments) throws -> ExitCode {
+        var query = try ReplayQuery(arguments)
+        query.isExport = true
+        let path = arguments.value("out")
+        query.isComplete = arguments.isSet("complete")
+        if query.isComplete { try validateComplete(arguments) }
+        let wait =
+            try arguments.number("wait", in: 0...86_400)
+            ?? (query.isComplete ? completeWaitSeconds : Patience.standardSeconds)
+        let isTar: Bool =
+            arguments.value("format").map { $0 == "tar" } ?? path?.hasSuffix(".tar") ?? false
+        let includesOutcome: Bool = try wantsOutcome(arguments, isTar: isTar || query.isComplete)
+        if isTar || query.isComplete {
+            guard let path else { throw UsageError("tar exports require --out") }
+            query.format = "tar"
+            var download = ProofDownload(
+                client: try HTTPClient(arguments), request: query.request, path: path,
+                patience: Patience(seconds: wait, now: Clock.monotonicNanoseconds()))
+            download.isComplete = query.isComplete
+            try download.carryOut()
+            return .done
+        }
+        let format = try format(arguments.value("format"), path)
+        let suffix: String = path?.split(separator: ".").last?.lowercased() ?? ""
+        if ["xlsx", "xls", "ods"].contains(suffix) {
+            StandardStream.error.write(
+                "warning: this writes \(format.rawValue), not \(suffix), and a spreadsheet may "
+                    + "refuse the file under this name. Name it FILE.\(format.rawValue)\n")
+        }
+        if query.revisions == nil, query.conditions.contains(where: { $0.name == "running" }) {
+            StandardStream.error.write(
+                "note: this exports the start of every run, also of finished ones. For the runs "
+                    + "that have not finished, add --revisions newest or --revisions history\n")
+        }
+        let files = try ExportFiles(
+            path, format, ofAdministration: query.resource == "administration",
+            includesRemoved: query.includesRemoved, includesOutcome: includesOutcome)
+        var run = ReplayRun(
+            client: try HTTPClient(arguments), query: query, output: files,
+            patience: Patience(seconds: wait, now: Clock.monotonicNanoseconds()))
+        try run.carryOut()
+        return .done
+    }
+
+    private static func wantsOutcome(
+        _ arguments: Arguments, isTar: Bool
+    ) throws(UsageError) -> Bool {
+        guard let name = arguments.value("columns") else { return false }
+        guard name == "outcome" else {
+            throw UsageError("--columns must be outcome, not \"\(name)\"")
+        }
+        guard !isTar, arguments.value("resource") != "administration",
+            try format(arguments.value("format"), arguments.value("out")) == .csv
+        else { throw UsageError("--columns applies only to audit events as CSV") }
+        return true
+    }
+
+    private static func validateComplete(_ arguments: Arguments) throws(UsageError) {
+        for flag in ["query", "filter", "search", "attribute", "resource", "revisions"] {
+            guard let value = arguments.value(flag) else { continue }
+            if value == "all", flag == "resource" || flag == "revisions" { continue }
+            throw UsageError("--complete exports all events of a period, so it takes no --\(flag)")
+        }
+        let path: String = arguments.value("out")?.lowercased() ?? ""
+        let isText: Bool = EventExport.Format.allCases.contains {
+            path.hasSuffix(".\($0.rawValue)")
+        }
+        guard arguments.value("format").map({ $0 == "tar" }) ?? !isText else {
+            throw UsageError("--complete writes a tar: use --out FILE.tar")
+        }
+    }
+
+    /// As asked, or as the file's name ends.
+    static func format(
+        _ name: String?, _ path: String?
+    ) throws(UsageError) -> EventExport.Format {
+        let formats = EventExport.Format.allCases
+        guard let name else {
+            let end = path?.split(separator: ".").last.map { $0.lowercased() }
+            return formats.first { $0.rawValue == end } ?? .csv
+        }
+        guard let format = EventExport.Format(rawValue: name) else {
+            let names = (formats.map(\.rawValue) + ["tar"]).joined(separator: ", ")
+            throw UsageError("--format must be one of \(names), not \"\(name)\"")
+        }
+        return format
+    }
+}
+
+/// Writes an export into a file, and into further ones where a spreadsheet would not open all of it.
+struct ExportFiles: ~Copyable, RowOutput {
+    private let path: String?
+    private var export: EventExport
+    private var file: OutputFile
+    private var fileCount = 1
+    private var earlierRows: UInt64 = 0
+    /// Sequences, of which it has the first once a row came.
+    private var span: (first: UInt64?, until: UInt64)?
+    private var progress: ProgressLine?
+
+    /// `path`: nil for standard output, which takes all.
+    init(
+        _ path: String?, _ format: EventExport.Format, ofAdministration: Bool,
+        includesRemoved: Bool, includesOutcome: Bool = false
+    ) throws(SystemError) {
+        self.path = path
+        if let path {
+            file = try OutputFile(finishing: path)
+        } else {
+            file = try OutputFile()
+        }
+        export = EventExport(
+            format, ofAdministration: ofAdministration, includesRemoved: includesRemoved,
+            includesOutcome: includesOutcome, rowLimit: path == nil ? .max : nil)
+    }
+
+    mutating func expect(until: UInt64) { span = span ?? (nil, until) }
+
+    mutating func expect(_ query: RequestedQuery) { export.query = query }
+
+    mutating func report(_ leftOut: LeftOut?, countsErasures: Bool) {
+        export.report(leftOut)
+        if !countsErasures { export.countsErasures = false }
+    }
+
+    mutating func write(_ rows: [UInt8], _ range: Range<Int>) throws(SystemError) {
+        var start = range.lowerBound
+        while start < range.upperBound {
+            var text: [UInt8] = []
+            start += export.append(rows.span.extracting(start..<range.upperBound), to: &text)
+            try file.write(text, 0..<text.count)
+            if export.next != nil { try goOn() }
+        }
+        drawProgress()
+    }
+
+    private mutating func drawProgress() {
+        // On the same terminal, the progress line would erase a row or run into one.
+        guard path != nil || !StandardStream.output.isTerminal else { return }
+        guard let until = span?.until, let last = export.lastSequence else { return }
+        let first = span?.first ?? export.firstSequence ?? last
+        span?.first = first
+        let now = Clock.monotonicNanoseconds()
+        var line =
+            progress
+            ?? ProgressLine(
+                total: until - min(first, until), isShown: StandardStream.error.isTerminal, now: now
+            )
+        line.draw(events: earlierRows + export.rowCount, bytes: last - min(first, last), now: now)
+        progress = line
+    }
+
+    /// Ends the file that is full, and begins another.
+    private mutating func goOn() throws(SystemError) {
+        try end()
+        earlierRows += export.rowCount
+        fileCount += 1
+        file = try OutputFile(finishing: Self.name(fileCount, of: path ?? ""))
+        let query: RequestedQuery? = export.query
+        export = export.following
+        export.query = query
+    }
+
+    mutating func finish() throws(SystemError) { try end() }
+
+    private mutating func end() throws(SystemError) {
+        var text: [UInt8] = []
+        export.finish(&text)
+        try file.write(text, 0..<text.count)
+        try file.finish()
+        progress?.clear()
+        guard let path else {
+            if let warning = export.warning { StandardStream.error.write("warning: \(warning)\n") }
+            return
+        }
+        StandardStream.error.write("\(Self.name(fileCount, of: path)): \(export.summary)\n")
+    }
+
+    /// `events.csv`, `events-2.csv`, …
+    static func name(_ number: Int, of path: String) -> String {
+        guard number > 1 else { return path }
+        let name = path.split(separator: "/", omittingEmptySubsequences: false).last ?? ""
+        guard let dot = name.lastIndex(of: "."), dot > name.startIndex else {
+            return "\(path)-\(number)"
+        }
+        return "\(path.dropLast(name[dot...].count))-\(number)\(name[dot...])"
+    }
+}

@@ -1,0 +1,122 @@
+import Linux
+
+/// `daybook run`: records a job without getting in its way. Only a malformed command line keeps the
+/// job from running.
+package enum RunCommand {
+    package static let commands: [Command] = [
+        Command(
+            words: ["run"], operands: "COMMAND…", operandCount: 1, isLastOptional: true,
+            repeatsLast: true, isWrapper: true,
+            summary: "run a job, and record its start, stop, exit code and the end of its output",
+            details: """
+                Input, output, signals and the exit code pass through. The job starts even if Daybook is
+                down: its events then wait in the spool, and go with the next run or with --flush.
+                """,
+            flags: flags + Flag.connection,
+            examples: [
+                "daybook run --script 'Nightly backup' -- /usr/local/bin/backup /srv",
+                "daybook run --flush",
+            ],
+            run: { try run($0) }, collectsProblems: true)
+    ]
+
+    private static let flags: [Flag] = [
+        .value(
+            "script", "NAME", "the job's name; required without --flush",
+            variable: "DAYBOOK_RUN_SCRIPT"),
+        .value(
+            "file", "NAME", "the events' file_name, which groups jobs",
+            variable: "DAYBOOK_RUN_FILE",
+            standard: JobRun.writer),
+        .value(
+            "host", "NAME", "the events' host_name (default: this host's name)",
+            variable: "DAYBOOK_RUN_HOST"),
+        .value(
+            "application", "SLUG", "record for this application (default: the token's)",
+            variable: "DAYBOOK_RUN_APPLICATION"),
+        .toggle("no-output", "do not record the end of the job's output"),
+        .value(
+            "spool", "DIR",
+            "where events wait (default: ~/.local/state/daybook/spool; for root /var/spool/daybook)"
+        ),
+        .value(
+            "spool-limit", "N", "runs that the spool keeps; beyond that it drops the oldest",
+            standard: "\(RunOptions.standardSpoolLimit)"),
+        .value(
+            "wait", "SECONDS",
+            "how long to wait for the gateway after the job (default: "
+                + "\(RunOptions.standardWaitSeconds)), or without progress in --flush (default: "
+                + "\(RunOptions.standardFlushSeconds))", variable: "DAYBOOK_RUN_WAIT"),
+        .toggle("flush", "send the events that wait in the spool, and run no job"),
+        .toggle("adopt", "with --flush: also send refused runs, and those of other connections"),
+        .toggle("json", "with --flush: print JSON"),
+    ]
+
+    /// Never waits for a reader of standard error.
+    static func warn(_ text: String) {
+        _ = StandardStream.error.offer("daybook: warning: \(Printable.text(text))\n")
+    }
+
+    /// Whether the command line itself sets the toggle. Jobs inherit variables, which must not do this.
+    static func hasFlag(_ name: String, _ arguments: Arguments) -> Bool {
+        arguments.isSet(name) && arguments.origins[name] == .flag
+    }
+
+    private static func run(_ arguments: Arguments) throws -> ExitCode {
+        JobProcess.prepare()
+        DirectorySync.allowUnsupported()
+        let options = try RunOptions(arguments)
+        let command: [String] = arguments.positional
+        if hasFlag("flush", arguments) {
+            guard command.isEmpty else {
+                throw UsageError("--flush runs no job: remove the command")
+            }
+            for warning in options.warnings { warn(warning) }
+            return try SpoolFlush.run(options, arguments)
+        }
+        guard !hasFlag("adopt", arguments) else { throw UsageError("--adopt needs --flush") }
+        let words: [String] = Process.arguments
+        guard let separator = words.firstIndex(of: "--"), !command.isEmpty,
+            words.count - separator - 1 == command.count
+        else { throw UsageError("give the job after `--`: daybook run --script NAME -- COMMAND…") }
+        guard arguments.value("script") != nil else { throw UsageError("--script is missing") }
+        for warning in options.warnings { warn(warning) }
+        wrap(argumentIndex: separator + 1, options, arguments).reproduce()
+    }
+
+    private static func wrap(
+        argumentIndex: Int, _ options: RunOptions, _ arguments: Arguments
+    ) -> JobEnding {
+        let job: JobProcess
+        do throws(SystemError) {
+            job = try JobProcess(argumentIndex: argumentIndex, keepsOutput: options.keepsOutput)
+        } catch {
+            warn("this run is not recorded: \(error)")
+            return explained(JobProcess.replaceThisProcess(argumentIndex: argumentIndex), arguments)
+        }
+        var recorder: JobRecorder?
+        do throws(SystemError) {
+            recorder = try JobRecorder(
+                job, script: options.script ?? "unnamed job", options, arguments)
+        } catch {
+            warn("this run is not recorded: \(error)")
+        }
+        let ending: JobEnding = explained(job.run(), arguments)
+        if recorder == nil { _ = job.finishOutput() }
+        do throws(SystemError) { try recorder?.finish(ending) } catch {
+            warn("the result of this run may not be recorded: \(error)")
+        }
+        // A job that failed has shown that by itself.
+        if ending == .exited(0), job.wasOutputDiscarded { warn(JobNote.discardedMessage) }
+        return ending
+    }
+
+    /// Says why a job could not be started, as a shell would.
+    private static func explained(_ ending: JobEnding, _ arguments: Arguments) -> JobEnding {
+        if case .notStarted(let error) = ending {
+            let program: String = Printable.text(arguments.positional[0])
+            _ = StandardStream.error.offer("daybook: cannot run \(program): \(error.text)\n")
+        }
+        return ending
+    }
+}

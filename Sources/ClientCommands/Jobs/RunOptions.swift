@@ -1,0 +1,81 @@
+import Linux
+import Records
+
+/// The flags of `daybook run`. A bad flag is an error. A bad variable must not keep a job from
+/// running: it gives a warning, and the default.
+struct RunOptions: Sendable {
+    static let standardWaitSeconds: UInt64 = 2
+    static let standardFlushSeconds: UInt64 = 10
+    static let longestWaitSeconds: UInt64 = 86_400
+    static let standardSpoolLimit: UInt64 = 10_000
+    static let largestSpoolLimit: UInt64 = 1_000_000
+
+    private(set) var script: String?
+    private(set) var file: String = JobRun.writer
+    private(set) var host: String = "localhost"
+    private(set) var application: String?
+    private(set) var waitSeconds: UInt64?
+    private(set) var spoolLimit: Int = .init(standardSpoolLimit)
+    private(set) var warnings: [String]
+    let keepsOutput: Bool
+    private let spoolPath: String?
+
+    init(
+        _ arguments: Arguments, environment: (String) -> String? = Environment.value
+    ) throws(UsageError) {
+        warnings = arguments.problems
+        // A variable that cannot be understood was probably set to keep secrets out.
+        keepsOutput =
+            arguments.value("no-output").map { $0 == "false" }
+            ?? (environment("DAYBOOK_NO_OUTPUT") ?? "").isEmpty
+        spoolPath =
+            arguments.value("spool")
+            ?? Spool.standardPath(isRoot: SystemUser.isRoot, environment: environment)
+        if spoolPath == "" { throw UsageError("--spool is empty") }
+        script = try name("script", limit: Limits.longStringBytes, arguments)
+        file = try name("file", limit: Limits.longStringBytes, arguments) ?? file
+        let ownHost: String = ThisHost.name
+        host =
+            try name("host", limit: Limits.shortStringBytes, arguments)
+            ?? (ownHost.isEmpty ? host : ownHost)
+        application = try name("application", limit: Limits.applicationBytes, arguments)
+        waitSeconds = try number("wait", in: 0...Self.longestWaitSeconds, arguments)
+        spoolLimit =
+            try number("spool-limit", in: 1...Self.largestSpoolLimit, arguments).map { Int($0) }
+            ?? spoolLimit
+    }
+
+    func spoolDirectory() throws(CommandFailure) -> String {
+        guard let spoolPath else {
+            throw CommandFailure(.local, "HOME is not set to an absolute path: give --spool DIR")
+        }
+        return spoolPath
+    }
+
+    private mutating func name(
+        _ flag: String, limit: Int, _ arguments: Arguments
+    ) throws(UsageError) -> String? {
+        guard let text = arguments.value(flag) else { return nil }
+        if (1...limit).contains(text.utf8.count) { return text }
+        try reject(
+            flag, UsageError("--\(flag) takes 1 to \(limit) bytes, not \(text.utf8.count)"),
+            arguments)
+        return nil
+    }
+
+    private mutating func number(
+        _ flag: String, in range: ClosedRange<UInt64>, _ arguments: Arguments
+    ) throws(UsageError) -> UInt64? {
+        do throws(UsageError) { return try arguments.number(flag, in: range) } catch {
+            try reject(flag, error, arguments)
+            return nil
+        }
+    }
+
+    private mutating func reject(
+        _ flag: String, _ error: UsageError, _ arguments: Arguments
+    ) throws(UsageError) {
+        guard case .variable(let variable)? = arguments.origins[flag] else { throw error }
+        warnings.append("\(variable) is ignored: \(error)")
+    }
+}

@@ -1,0 +1,99 @@
+import Bytes
+import Crypto
+import JSON
+import Linux
+
+/// For which cluster and writer a run's events are meant. It has no secret.
+struct SpoolDestination: Hashable, Sendable {
+    /// URLs; none if they could not be determined.
+    var gateways: [String] = []
+    var application: String?
+    /// The token's file or saved login.
+    var tokenSource: String?
+    /// A hash of the token; nil if it could not be read.
+    var tokenHash: String?
+
+    /// Whether its events may go through the connection of `other`. `identity` gives the cluster,
+    /// application and user of a token by its hash, if a gateway has ever confirmed them.
+    ///
+    /// Tokens are replaced, so another token may stand in if it has the same identity. Of a token that
+    /// never worked, only its source is known.
+    func accepts<Failure: Error>(
+        _ other: SpoolDestination, identity: (String) throws(Failure) -> String?
+    ) throws(Failure) -> Bool {
+        guard let otherHash = other.tokenHash, application == other.application,
+            gateways.isEmpty || gateways.contains(where: other.gateways.contains)
+        else { return false }
+        if tokenHash == otherHash { return true }
+        if let tokenHash, let own = try identity(tokenHash) {
+            return try identity(otherHash) == own
+        }
+        return tokenSource != nil && tokenSource == other.tokenSource
+    }
+
+    /// Part of file names, so that the runs of other destinations need not be opened.
+    var key: String {
+        var bytes: [UInt8] = []
+        var object = JSONObjectWriter(to: &bytes)
+        write(to: &object, &bytes)
+        return Hex.encode(Array(SHA256().hash(bytes).prefix(8)))
+    }
+
+    func write(to object: inout JSONObjectWriter, _ output: inout [UInt8]) {
+        object.member("gateways", gateways.joined(separator: ","), to: &output)
+        if let application { object.member("application", application, to: &output) }
+        if let tokenSource { object.member("token_source", tokenSource, to: &output) }
+        if let tokenHash { object.member("token_hash", tokenHash, to: &output) }
+    }
+}
+
+/// What the flags say about the connection, even if they give no usable one.
+struct JobConnection: Sendable {
+    let destination: SpoolDestination
+    let gateways: Result<Gateways, CommandFailure>
+
+    /// Reads the token, and so may block.
+    init(_ arguments: Arguments, application: String?) {
+        var destination: SpoolDestination = Self.assumedDestination(arguments, application)
+        do {
+            let found = try Gateways(arguments)
+            destination.gateways = found.endpoints.map { $0.url.lowercased() }
+            destination.tokenSource = Self.tokenSource(arguments, usesLogin: found.usesLogin)
+            let hash: [UInt8] = SHA256().hash(Array("daybook run\n\(found.token)".utf8))
+            destination.tokenHash = Hex.encode(Array(hash.prefix(16)))
+            gateways = .success(found)
+        } catch {
+            gateways = .failure(CommandFailure(error is UsageError ? .usage : .local, "\(error)"))
+        }
+        self.destination = destination
+    }
+
+    /// What is known without reading a file.
+    static func assumedDestination(
+        _ arguments: Arguments, _ application: String?
+    ) -> SpoolDestination {
+        let namesGateway: Bool = arguments.origins["to"] == .flag
+        let usesLogin: Bool =
+            arguments.value("as") != nil && (arguments.origins["as"] == .flag || !namesGateway)
+        let endpoints: [Endpoint]? =
+            usesLogin && !namesGateway
+            ? nil : try? Endpoint.list(arguments.value("to") ?? Endpoint.standard)
+        return SpoolDestination(
+            gateways: (endpoints ?? []).map { $0.url.lowercased() }, application: application,
+            tokenSource: tokenSource(arguments, usesLogin: usesLogin))
+    }
+
+    private static func tokenSource(_ arguments: Arguments, usesLogin: Bool) -> String? {
+        if usesLogin, arguments.origins["token-file"] != .flag {
+            return arguments.value("as").map { "login " + $0 }
+        }
+        guard let file = arguments.value("token-file"), let path = try? Paths.absolute(file) else {
+            return nil
+        }
+        // These mean another token in each process.
+        let isDescriptor: Bool = ["/dev/fd/", "/dev/stdin", "/proc/"].contains {
+            path.hasPrefix($0)
+        }
+        return isDescriptor ? nil : "file " + path
+    }
+}

@@ -1,0 +1,116 @@
+import Bytes
+import JSON
+import Linux
+
+/// `daybook run --flush`.
+enum SpoolFlush {
+    /// What was sent, and what remains, in runs.
+    struct Summary: Equatable {
+        var sent: Int = 0
+        var waiting: Int = 0
+        var running: Int = 0
+        var otherConnections: Int = 0
+        var refused: Int = 0
+        var damaged: Int = 0
+    }
+
+    static func run(_ options: RunOptions, _ arguments: Arguments) throws -> ExitCode {
+        let path: String = try options.spoolDirectory()
+        let seconds: UInt64 = options.waitSeconds ?? RunOptions.standardFlushSeconds
+        let connection = JobConnection(arguments, application: options.application)
+        let client = try JobClient(connection, idleSeconds: min(max(seconds, 2), 30))
+        if let ambiguity = try connection.gateways.get().ambiguity {
+            RunCommand.warn("\(ambiguity); using DAYBOOK_AS")
+        }
+        if SystemUser.readError(of: path)?.isAbsent == true {
+            print(Summary(), path: path + " (which does not exist)", arguments)
+            return .done
+        }
+        let spool = try Spool(path) { RunCommand.warn($0) }
+        let sender = SpoolSender(
+            spool, client, scope: RunCommand.hasFlag("adopt", arguments) ? .adopting : .all)
+        let failure: CommandFailure? = try send(sender, client, seconds: seconds)
+        let summary: Summary = try survey(spool, sender, isComplete: failure == nil)
+        print(summary, path: path, arguments)
+        if let failure { throw failure }
+        if summary.otherConnections > 0 {
+            throw CommandFailure(
+                .refused,
+                "some runs are meant for another gateway, token or --application, or for the cluster "
+                    + "before a restore: flush with their flags, or add --adopt to send them with these"
+            )
+        }
+        if spool.setAsideCount > 0 { return .refused }
+        return summary.waiting > 0 ? .notReady : .done
+    }
+
+    /// Returns why it gave up.
+    private static func send(
+        _ sender: SpoolSender, _ client: JobClient, seconds: UInt64
+    ) throws -> CommandFailure? {
+        var patience = Patience(seconds: seconds, now: Clock.monotonicNanoseconds())
+        while true {
+            let before: Int = sender.sentCount
+            do {
+                try sender.sendWaiting()
+                if sender.sentCount > 0 { try? sender.learnIdentity() }
+                return nil
+            } catch let failure as CommandFailure {
+                let now: UInt64 = Clock.monotonicNanoseconds()
+                if sender.sentCount > before { patience.progress(now: now) }
+                guard failure.code == .notReady, let pause = patience.pause(now: now) else {
+                    return failure
+                }
+                client.pause(nanoseconds: pause)
+            }
+        }
+    }
+
+    /// `isComplete`: whether the sender came through the spool. Otherwise it may not know whose runs
+    /// it can send, and all count as waiting.
+    private static func survey(
+        _ spool: Spool, _ sender: SpoolSender, isComplete: Bool
+    ) throws -> Summary {
+        var summary = Summary(sent: sender.sentCount)
+        for name in try spool.list()
+        where name.hasSuffix(Spool.Suffix.run) || name.hasSuffix(Spool.Suffix.dropped) {
+            guard let entry = try spool.open(name) else { continue }
+            if entry.state != .ended {
+                summary.running += 1
+            } else if try !isComplete
+                || sender.accepts(entry.record.destination, asksGateway: false)
+            {
+                summary.waiting += 1
+            } else {
+                summary.otherConnections += 1
+            }
+        }
+        let names: [String] = try spool.list()
+        summary.refused = names.count { $0.hasSuffix(Spool.Suffix.refused) }
+        summary.damaged = names.count { $0.hasSuffix(Spool.Suffix.damaged) }
+        return summary
+    }
+
+    private static func print(_ summary: Summary, path: String, _ arguments: Arguments) {
+        let remaining: [(member: StaticString, count: Int, words: String)] = [
+            ("running", summary.running, "still running"),
+            ("other_connections", summary.otherConnections, "for other connections"),
+            ("refused", summary.refused, "set aside as refused"),
+            ("damaged", summary.damaged, "set aside as damaged"),
+        ]
+        guard arguments.isSet("json") else {
+            let parts: [String] =
+                ["\(Counted.text(summary.sent, "run")) sent", "\(summary.waiting) waiting"]
+                + remaining.filter { $0.count > 0 }.map { "\($0.count) \($0.words)" }
+            return StandardStream.output.write(
+                "\(Printable.text(path)): \(parts.joined(separator: ", "))\n")
+        }
+        var output: [UInt8] = []
+        var object = JSONObjectWriter(to: &output)
+        object.member("sent", Int64(summary.sent), to: &output)
+        object.member("waiting", Int64(summary.waiting), to: &output)
+        for part in remaining { object.member(part.member, Int64(part.count), to: &output) }
+        object.close(to: &output)
+        StandardStream.output.write(output + [0x0A])
+    }
+}

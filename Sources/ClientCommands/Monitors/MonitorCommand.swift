@@ -1,0 +1,196 @@
+import Bytes
+import JSON
+import Linux
+import Records
+
+/// `daybook monitor …`: monitors, which open incidents about runs and notify targets.
+package enum MonitorCommand {
+    package static let commands: [Command] =
+        defining + [DueTimesCommand.due] + inspecting + controlling
+
+    private static let defining: [Command] = [
+        Command(
+            words: ["monitor", "create"], operands: "NAME", operandCount: 1,
+            summary: "create a monitor, which reports failed, missed, hung or slow runs",
+            details: """
+                A DURATION is written as 90s, 15m, 1h30m or 7d. A monitor has at most one of
+                --cron, --every and --observed-schedule. Try it first with `daybook monitor
+                preview`. See docs/guides/monitors.md.
+                """,
+            flags: Flag.connection + MonitorFlags.all + [.json],
+            examples: [
+                "daybook monitor create everything --all-scripts --notify slack:ops",
+                "daybook monitor create nightly --query 'script:Nightly' --cron '30 2 * * 1-5' "
+                    + "--time-zone Europe/Vienna --grace 15m --notify slack:ops",
+            ], run: create),
+        Command(
+            words: ["monitor", "update"], operands: "NAME", operandCount: 1,
+            summary: "change some settings of a monitor",
+            details: """
+                Other settings stay. A new schedule replaces the old one, and --notify replaces
+                all targets. Turn a switch off with =false, as in --hung=false.
+                """,
+            flags: Flag.connection + MonitorFlags.all + [MonitorFlags.clear, .json],
+            examples: [
+                "daybook monitor update nightly --grace 30m --misses 2",
+                "daybook monitor update nightly --clear cron --max-duration 2h",
+            ], run: update),
+        Command(
+            words: ["monitor", "preview"], operands: "[NAME]", operandCount: 1,
+            isLastOptional: true,
+            summary: "show what a new monitor would have reported, and create nothing",
+            details: "It takes the arguments of `daybook monitor create`.",
+            flags: Flag.connection + MonitorFlags.all + [.json],
+            examples: [
+                "daybook monitor preview --all-scripts",
+                "daybook monitor preview --query 'script:Sync' --every 15m --grace 5m",
+            ], run: preview),
+    ]
+
+    private static let inspecting: [Command] = [
+        Command(
+            words: ["monitor", "list"], summary: "list monitors with their open incidents",
+            flags: Flag.connection + [.json],
+            examples: ["daybook monitor list", "daybook monitor list --json"], run: list),
+        Command(
+            words: ["monitor", "show"], operands: "NAME", operandCount: 1,
+            summary: "show a monitor's settings and next due times",
+            flags: Flag.connection + [.json],
+            examples: ["daybook monitor show nightly", "daybook monitor show nightly --json"],
+            run: show),
+    ]
+
+    private static let controlling: [Command] = [
+        Command(
+            words: ["monitor", "test"], operands: "NAME", operandCount: 1,
+            summary: "queue a test message for each of a monitor's targets",
+            flags: Flag.connection + [.json],
+            examples: ["daybook monitor test nightly", "daybook monitor test nightly --json"],
+            run: test),
+        Command(
+            words: ["monitor", "mute"], operands: "NAME", operandCount: 1,
+            summary: "hold a monitor's messages for some time; it still opens incidents",
+            flags: Flag.connection + [
+                .value("for", "DURATION", "from now, such as 2h or 7d"),
+                .value(
+                    "until", "TIME", "a time with its offset, such as 2027-01-04T08:00:00+01:00"),
+                .json,
+            ],
+            examples: [
+                "daybook monitor mute nightly --for 2h",
+                "daybook monitor mute nightly --until 2030-01-07T08:00:00+01:00",
+            ], run: mute),
+        Command(
+            words: ["monitor", "unmute"], operands: "NAME", operandCount: 1,
+            summary: "let a muted monitor send messages again", flags: Flag.connection + [.json],
+            examples: ["daybook monitor unmute nightly", "daybook monitor unmute nightly --json"],
+            run: unmute),
+        Command(
+            words: ["monitor", "delete"], operands: "NAME", operandCount: 1,
+            summary: "delete a monitor and close its incidents", flags: Flag.connection + [.json],
+            examples: ["daybook monitor delete nightly", "daybook monitor delete nightly --json"],
+            isDestructive: { _ in true }, run: delete),
+    ]
+
+    private static func create(_ arguments: Arguments) throws -> ExitCode {
+        let body: [UInt8] = try MonitorFlags.body(name: arguments.positional[0], arguments) ?? []
+        return try show(IdempotentRequest.post("/v1/monitors", body), arguments, verb: "created ")
+    }
+
+    private static func update(_ arguments: Arguments) throws -> ExitCode {
+        guard let body = try MonitorFlags.body(name: nil, arguments) else {
+            throw UsageError("nothing to change: give a setting, or --clear")
+        }
+        let request: HTTPRequest = IdempotentRequest.post(try path(arguments) + "/update", body)
+        return try show(request, arguments, verb: "updated ")
+    }
+
+    private static func preview(_ arguments: Arguments) throws -> ExitCode {
+        let name: String = arguments.positional.first ?? "preview"
+        let body: [UInt8] = try MonitorFlags.body(name: name, arguments) ?? []
+        let request: HTTPRequest = IdempotentRequest.post("/v1/monitor-previews", body)
+        return try HTTPClient.show(request, arguments) { body throws(CommandFailure) in
+            MonitorPreviewText.lines(try JSONAnswer(body), zone: arguments.value("time-zone"))
+        }
+    }
+
+    private static func list(_ arguments: Arguments) throws -> ExitCode {
+        try HTTPClient.show(HTTPRequest(target: "/v1/monitors"), arguments) {
+            body throws(CommandFailure) in
+            MonitorText.list(try JSONAnswer(body))
+        }
+    }
+
+    private static func show(_ arguments: Arguments) throws -> ExitCode {
+        try show(HTTPRequest(target: try path(arguments)), arguments, verb: "")
+    }
+
+    private static func test(_ arguments: Arguments) throws -> ExitCode {
+        try HTTPClient.show(try action("test", arguments), arguments) {
+            body throws(CommandFailure) in
+            let response = try JSONAnswer(body)
+            let targets: [String] = response.texts("queued", response.document.root)
+            return "queued \(Counted.text(targets.count, "test message")) for "
+                + Printable.text(targets.joined(separator: ", "))
+                + "\nCheck there for the message. `daybook notification list` shows failed "
+                + "deliveries.\n"
+        }
+    }
+
+    private static func mute(_ arguments: Arguments) throws -> ExitCode {
+        let until: String
+        switch (arguments.value("for"), arguments.value("until")) {
+        case (let text?, nil):
+            let seconds: UInt64 = try WrittenDuration.seconds(text, flag: "for")
+            let end: Int64 = Clock.wallMicroseconds() + Int64(seconds) * 1_000_000
+            until = RFC3339.text(Timestamp(microseconds: end))
+        case (nil, let text?): until = text
+        default: throw UsageError("give either --for DURATION or --until TIME")
+        }
+        let request: HTTPRequest = IdempotentRequest.post(
+            try path(arguments) + "/mute", [("until", until)])
+        return try showState(request, arguments)
+    }
+
+    private static func unmute(_ arguments: Arguments) throws -> ExitCode {
+        try showState(try action("unmute", arguments), arguments)
+    }
+
+    private static func delete(_ arguments: Arguments) throws -> ExitCode {
+        let request = HTTPRequest(
+            method: "DELETE", target: try path(arguments), headers: [IdempotentRequest.key])
+        return try HTTPClient.show(request, arguments) { _ in "deleted\n" }
+    }
+
+    private static func path(_ arguments: Arguments) throws(UsageError) -> String {
+        guard !arguments.positional[0].isEmpty else { throw UsageError("NAME is empty") }
+        return "/v1/monitors/" + PercentEncoding.encode(arguments.positional[0])
+    }
+
+    private static func action(
+        _ name: String, _ arguments: Arguments
+    ) throws(UsageError) -> HTTPRequest {
+        HTTPRequest(
+            method: "POST", target: try path(arguments) + "/" + name,
+            headers: [IdempotentRequest.key])
+    }
+
+    /// Prints the monitor that the request returns.
+    private static func show(
+        _ request: HTTPRequest, _ arguments: Arguments, verb: String
+    ) throws -> ExitCode {
+        try HTTPClient.show(request, arguments) { body throws(CommandFailure) in
+            verb + MonitorText(try JSONAnswer(body)).lines
+        }
+    }
+
+    private static func showState(
+        _ request: HTTPRequest, _ arguments: Arguments
+    ) throws -> ExitCode {
+        try HTTPClient.show(request, arguments) { body throws(CommandFailure) in
+            let monitor = MonitorText(try JSONAnswer(body))
+            return Printable.text("monitor \(monitor.name): \(monitor.muting ?? "not muted")")
+                + "\n"
+        }
+    }
+}

@@ -1,0 +1,185 @@
+import Bytes
+import JSON
+import Linux
+import Records
+import Times
+
+/// A monitor of a response, for people.
+struct MonitorText {
+    private static let zones: TimeZones =
+        (try? ZoneDatabase.read(ZoneDatabase.standardPath).zones) ?? .utc
+
+    private let response: JSONAnswer
+    private let node: Int
+
+    /// Without `node`, the response is the monitor.
+    init(_ response: JSONAnswer, node: Int? = nil) {
+        self.response = response
+        self.node = node ?? response.document.root
+    }
+
+    /// The table of `GET /v1/monitors`.
+    static func list(_ response: JSONAnswer) -> String {
+        let root: Int = response.document.root
+        let monitors: [MonitorText] = response.elements("monitors", root).map {
+            MonitorText(response, node: $0)
+        }
+        guard !monitors.isEmpty else {
+            return "no monitors; try `daybook monitor preview --all-scripts`\n"
+        }
+        var table = Table([
+            ("NAME", .left), ("OPEN", .right), ("SCHEDULE", .left), ("NEXT DUE", .left),
+            ("TARGETS", .left), ("RUNS", .left),
+        ])
+        var notes: [String] = []
+        for monitor in monitors {
+            table.append([
+                monitor.name, response.text("open_incidents", monitor.node),
+                monitor.schedule ?? "-", monitor.dueTimes.first ?? "-", monitor.targets ?? "-",
+                monitor.runs,
+            ])
+            for case let note? in [monitor.muting, monitor.text("error")] {
+                notes.append("\(monitor.name): \(note)")
+            }
+        }
+        if !response.isTrue("evaluated", root) {
+            notes.append(
+                "No gateway evaluates monitors at the moment, so no incident opens or closes. "
+                    + "If this lasts, run `daybook doctor`.")
+        }
+        return table.text() + notes.map { Printable.text($0) + "\n" }.joined()
+    }
+
+    /// A time of a response with its offset: in `zone` if this machine knows it, else by its clock.
+    static func local(_ text: String, in zone: String? = nil) -> String {
+        guard let time = EventTimes.moment(text) else { return text }
+        let offset: Int =
+            zone.flatMap { zones[$0] }?.secondsAhead(at: time)
+            ?? Clock.secondsAheadOfUTC(at: time.microseconds)
+        return RFC3339.text(time, secondsAhead: offset)
+    }
+
+    var name: String { response.text("name", node) }
+
+    var muting: String? { text("muted_until").map { "muted until \(Self.local($0))" } }
+
+    /// All settings, one a line.
+    var lines: String {
+        let reminders: String? = duration("reminder_seconds").map { "every \($0)" }
+        let rows: [(label: String, value: String?)] = [
+            ("runs", runs), ("schedule", schedule), ("grace", duration("grace_seconds")),
+            ("next due", dueTimes.isEmpty ? nil : dueTimes.joined(separator: ", ")),
+            ("reports", reports), ("failed if", text("failed_query")),
+            ("notifies", targets ?? "nobody; `daybook incidents` lists what it finds"),
+            ("mail from", text("from")), ("reminders", reminders),
+            ("notes", response.isTrue("include_notes", node) ? "in messages" : nil),
+            ("messages", muting), ("incidents", "\(response.text("open_incidents", node)) open"),
+            ("error", text("error")),
+        ]
+        var output: String = Printable.text("monitor \(name)") + "\n"
+        for case (let label, let value?) in rows {
+            let padding = String(repeating: " ", count: 11 - label.count)
+            output += "  \(label)\(padding)\(Printable.text(value))\n"
+        }
+        return output
+    }
+
+    private var runs: String {
+        let grouping: String =
+            switch response.text("per", node) {
+            case "script": "per script"
+            case "host": "per script and host"
+            default: "as one job"
+            }
+        let owner: String = text("application").map { " of \($0)" } ?? ""
+        return "\(text("query") ?? "all")\(owner), \(grouping)"
+    }
+
+    private var schedule: String? {
+        if let cron = text("cron") {
+            return "\(cron) (\(response.text("time_zone_in_effect", node)))"
+        }
+        if let interval = duration("interval_seconds") { return "every \(interval)" }
+        return response.isTrue("observed_schedule", node) ? "as observed" : nil
+    }
+
+    private var dueTimes: [String] {
+        response.texts("next_due", node).map { Self.local($0, in: text("time_zone_in_effect")) }
+    }
+
+    private var reports: String {
+        var problems: [String] = []
+        let failures: String = response.text("failures", node)
+        let misses: String = response.text("misses", node)
+        if failures != "0" {
+            problems.append(failures == "1" ? "a failure" : "\(failures) failures in a row")
+        }
+        if schedule != nil {
+            problems.append(misses == "1" ? "a missed run" : "\(misses) missed runs in a row")
+        }
+        if let limit = duration("max_duration_seconds") { problems.append("a run over \(limit)") }
+        if response.isTrue("hung", node) { problems.append("a hung run") }
+        if response.isTrue("slower", node) { problems.append("a slowdown") }
+        return problems.joined(separator: ", ")
+    }
+
+    private var targets: String? {
+        let targets: [String] = response.texts("targets", node)
+        return targets.isEmpty ? nil : targets.joined(separator: ", ")
+    }
+
+    /// nil if it is missing or empty.
+    private func text(_ name: StaticString) -> String? {
+        response.optionalText(name, node).flatMap { $0.isEmpty ? nil : $0 }
+    }
+
+    private func duration(_ name: StaticString) -> String? {
+        UInt64(response.text(name, node)).map { WrittenDuration.text(seconds: $0) }
+    }
+}
+
+/// The response to `POST /v1/monitor-previews`, for people.
+enum MonitorPreviewText {
+    /// `zone` is that of the due times.
+    static func lines(_ response: JSONAnswer, zone: String?) -> String {
+        let root: Int = response.document.root
+        var lines: [String] = []
+        let dueTimes: [String] = response.texts("next_due", root).map {
+            MonitorText.local($0, in: zone)
+        }
+        if !dueTimes.isEmpty { lines = ["next due:"] + dueTimes.map { "  \($0)" } }
+        let period: String = "in the last \(Counted.text(response.text("days", root), "day"))"
+        lines.append(
+            "\(period): \(Counted.text(response.text("runs", root), "run")) of "
+                + Counted.text(response.text("scripts", root), "script"))
+        if let counts = response.member("incidents", root) {
+            let problems: [StaticString] = ["failing", "overdue", "hung", "slower"]
+            let parts: [String] = problems.map { "\(response.text($0, counts)) \($0)" }
+            lines.append("incidents it would have opened: \(parts.joined(separator: ", "))")
+        }
+        for example in response.elements("examples", root) {
+            let script: String = response.optionalText("script_name", example) ?? ""
+            let host: String = response.optionalText("host_name", example).map { " on \($0)" } ?? ""
+            lines.append(
+                "  \(MonitorText.local(response.text("at", example)))  "
+                    + response.text("problem", example) + (script.isEmpty ? "" : "  \(script)")
+                    + host)
+        }
+        if !response.isTrue("complete", root) {
+            lines.append("Not all runs were read, so these numbers are incomplete.")
+        }
+        return lines.map { Printable.text($0) + "\n" }.joined()
+    }
+}
+
+extension JSONAnswer {
+    /// nil if the member is missing or no string.
+    func optionalText(_ name: StaticString, _ object: Int) -> String? {
+        member(name, object).flatMap { document.string($0, from: bytes.span) }
+    }
+
+    /// The strings of the array in member `name`.
+    func texts(_ name: StaticString, _ object: Int) -> [String] {
+        elements(name, object).compactMap { document.string($0, from: bytes.span) }
+    }
+}

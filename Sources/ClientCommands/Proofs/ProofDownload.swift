@@ -1,0 +1,103 @@
+import HTTPWire
+import Linux
+
+/// Fetches an export that proves its period, as the gateway makes it: whole, or once more from the beginning.
+struct ProofDownload {
+    private struct Interruption: Error {
+        let reason: String
+        var retryAfterSeconds: UInt64?
+    }
+
+    /// For how long the gateway is asked to wait until the period is signed: each attempt goes on record.
+    private static let signingSeconds: UInt64 = 90
+    /// How long a complete export may take to begin: the gateway first looks for its removal records.
+    private static let searchSeconds: UInt64 = 900
+
+    let client: HTTPClient
+    let request: HTTPRequest
+    let path: String
+    var patience: Patience
+    /// Of the attempt that got furthest. The same bytes once more are no progress.
+    var mostByteCount = 0
+    var isComplete: Bool = false
+    var damage: DamageWatch = .init()
+
+    mutating func carryOut() throws {
+        var attempts: UInt64 = 0
+        var lastReason: String = ""
+        while true {
+            do {
+                let byteCount = try fetch()
+                StandardStream.error.write("\(path): \(byteCount) bytes\n")
+                return
+            } catch let interruption as Interruption {
+                // Each attempt goes on record, and that of a complete export reads much.
+                attempts += 1
+                let seconds: UInt64 = max(
+                    interruption.retryAfterSeconds ?? 0, isComplete ? attempts : 0)
+                let pause = patience.pause(
+                    now: Clock.monotonicNanoseconds(), retryAfterSeconds: seconds)
+                guard let pause else {
+                    if let failure = damage.failure(asking: client) { throw failure }
+                    throw CommandFailure(
+                        .notReady,
+                        Printable.text("no progress for too long (\(interruption.reason))"))
+                }
+                if isComplete, interruption.reason != lastReason {
+                    lastReason = interruption.reason
+                    StandardStream.error.write("will try again: \(Printable.text(lastReason))\n")
+                }
+                client.pause(nanoseconds: pause)
+            }
+        }
+    }
+
+    private mutating func fetch() throws -> Int {
+        var hasBegun: Bool = false
+        do {
+            let seconds: UInt64 = Self.signingSeconds + (isComplete ? Self.searchSeconds : 0)
+            var waiting: HTTPRequest = request
+            waiting.headers.append(("Prefer", "wait=\(Self.signingSeconds)"))
+            let head = try client.send(
+                waiting,
+                idleNanoseconds: seconds * 1_000_000_000 + HTTPClient.idleNanoseconds)
+            guard head.status == 200 else {
+                let body = try client.collectBody(limit: HTTPClient.answerLimit)
+                let refusal = ServiceRefusal(head, body)
+                guard refusal.isTransient else { throw refusal.failure }
+                damage.noteFailure(refusal)
+                throw Interruption(
+                    reason: refusal.description, retryAfterSeconds: refusal.retryAfterSeconds)
+            }
+            guard !isComplete || head.value("daybook-complete") != nil else {
+                client.drop()
+                throw CommandFailure(
+                    .refused,
+                    "the gateway runs an older release, which does not support --complete: "
+                        + "upgrade it"
+                )
+            }
+            try request.validateQuery(in: head)
+            hasBegun = true
+            var file = try OutputFile(finishing: path)
+            var byteCount = 0
+            var bytes: [UInt8] = []
+            while try client.readBody(into: &bytes) {
+                try file.write(bytes, 0..<bytes.count)
+                byteCount += bytes.count
+                bytes.removeAll(keepingCapacity: true)
+                guard byteCount > mostByteCount else { continue }
+                mostByteCount = byteCount
+                damage.noteProgress()
+                patience.progress(now: Clock.monotonicNanoseconds())
+            }
+            try file.finish()
+            return byteCount
+        } catch let failure as HTTPFailure {
+            if hasBegun { damage.noteBreak() } else { damage.noteFailure(nil) }
+            throw Interruption(reason: "\(failure)")
+        } catch let error as SystemError {
+            throw CommandFailure(.local, "\(error)")
+        }
+    }
+}

@@ -1,0 +1,399 @@
+import ExportFormat
+import HTTPWire
+import JSON
+import Linux
+import Records
+
+/// `daybook replay`: the log's events as rows, each printed once and whole.
+package enum ReplayCommand {
+    package static let commands: [Command] = [
+        Command(
+            words: ["replay"], summary: "print events in log order, one JSON object per line",
+            details: "If the connection is lost, it reconnects and continues after the last row.",
+            flags: Flag.connection + [
+                .value("from", "SEQ", "begin at this sequence"),
+                .value(
+                    "log", "NAME",
+                    "fail unless the gateway serves this log (see the header Daybook-Log)"),
+                .value("until", "SEQ", "end before this sequence"),
+                .value("newest", "N", "begin with the last N matching events"),
+                .value("unique-id", "ID", "only the revisions of this event"),
+                .value("resource", "NAME", "audit_events_fmp (default), administration or all"),
+                .query,
+                .value(
+                    "query-time", "TIME", "count relative times in --query from here (default: now)"
+                ),
+                .filter,
+                .value("search", "TERM", "only events that contain this text"),
+                .value("attribute", "NAME", "apply --search to this attribute only"),
+                .toggle("follow", "keep printing events as they are recorded"),
+                .toggle("stale", "read from one node without a majority; may miss recent events"),
+                .value(
+                    "out", "FILE", "output file, which must not exist (default: standard output)"),
+                Flag.wait,
+            ],
+            examples: [
+                "daybook replay --from 1000 --until 2000 > part.ndjson",
+                "daybook replay --unique-id nightly-import-17",
+                "daybook replay --follow --newest 20",
+                "daybook replay --follow --resource all",
+                "daybook replay --filter host_name:fms01 --filter longer_than:60",
+                "daybook replay --follow --query 'outcome:failed -script:Test*'",
+            ], run: run)
+    ]
+
+    static func run(_ arguments: Arguments) throws -> ExitCode {
+        let query = try ReplayQuery(arguments)
+        let now = Clock.monotonicNanoseconds()
+        let wait = try arguments.number("wait", in: 0...86_400) ?? Patience.standardSeconds
+        let log: LogName? = try arguments.value("log").map { text throws(UsageError) in
+            guard let name = LogName(text) else {
+                throw UsageError("--log takes 32 hexadecimal digits, as in the header Daybook-Log")
+            }
+            return name
+        }
+        let client = try HTTPClient(arguments)
+        client.log = log
+        let output =
+            try arguments.value("out").map { path throws(SystemError) in
+                try OutputFile(creating: path)
+            } ?? OutputFile()
+        var run = ReplayRun(
+            client: client, query: query, output: output,
+            patience: Patience(seconds: wait, now: now))
+        try run.carryOut()
+        return .done
+    }
+}
+
+/// Where the rows of a replay go.
+protocol RowOutput: ~Copyable {
+    /// The rows end in front of this sequence.
+    mutating func expect(until: UInt64)
+    /// The rows are selected by this query.
+    mutating func expect(_ query: RequestedQuery)
+    /// Takes whole rows.
+    mutating func write(_ rows: [UInt8], _ range: Range<Int>) throws(SystemError)
+    /// What the last line of an export says is missing; nil if it does not say.
+    mutating func report(_ leftOut: LeftOut?, countsErasures: Bool)
+    /// All rows came.
+    mutating func finish() throws(SystemError)
+}
+
+extension RowOutput where Self: ~Copyable {
+    mutating func expect(_ query: RequestedQuery) {}
+    mutating func report(_ leftOut: LeftOut?, countsErasures: Bool) {}
+}
+
+extension OutputFile: RowOutput {
+    func expect(until: UInt64) {}
+}
+
+/// What is asked for.
+struct ReplayQuery: Sendable {
+    /// Whether it is an export, which ends with a line that says so and shows one moment of the log.
+    var isExport = false
+    /// The route of a replay.
+    var path: String = "/v1/events"
+    /// Of an export.
+    var format = "ndjson"
+    var revisions: String?
+    var isComplete: Bool = false
+    var omitsNames: Bool = false
+    var includesRemoved: Bool = false
+    /// Where an export began that has moved on.
+    var countFrom: UInt64?
+    /// The sequence that comes next; nil from the beginning.
+    var from: UInt64?
+    var until: UInt64?
+    /// Begin with so many before the end; nil once a row has come.
+    var newest: UInt64?
+    var uniqueID: String?
+    var resource: String?
+    /// `q`.
+    var text: String = ""
+    /// The moment from which its relative times count; that of the first response, unless given.
+    var queryTime: String?
+    /// Names and values of further parameters.
+    var conditions: [(name: String, value: String)] = []
+    var isFollowing = false
+    var isStale = false
+
+    init() {}
+
+    init(_ arguments: Arguments) throws(UsageError) {
+        from = try arguments.number("from", in: 0...(.max - 1))
+        until = try arguments.number("until", in: 0...(.max - 1))
+        newest = try arguments.number("newest", in: 0...UInt64(UInt32.max))
+        uniqueID = arguments.value("unique-id")
+        text = arguments.value("query") ?? ""
+        queryTime = arguments.value("query-time")
+        resource = arguments.value("resource")
+        revisions = arguments.value("revisions")
+        includesRemoved = arguments.isSet("include-removed")
+        let resources = ["audit_events_fmp", "administration", "all"]
+        if let resource, !resources.contains(resource) {
+            throw UsageError("--resource must be one of \(resources.joined(separator: ", "))")
+        }
+        for text in RelativeFilter.all(in: arguments) {
+            let filter = try FilterArgument(text)
+            guard !conditions.contains(where: { $0.name == filter.name }) else {
+                throw UsageError("--filter \(filter.name) can be given only once")
+            }
+            conditions.append((filter.name, filter.value))
+        }
+        if let term = arguments.value("search") { conditions.append(("search.term", term)) }
+        if let name = arguments.value("attribute") {
+            conditions.append(("search.attributes", name))
+        }
+        for (flag, name) in [
+            ("recorded-since", "recorded_since"), ("recorded-until", "recorded_until"),
+        ] {
+            guard let time = arguments.value(flag) else { continue }
+            conditions.append((name, time))
+        }
+        isFollowing = arguments.isSet("follow")
+        isStale = arguments.isSet("stale")
+    }
+
+    var request: HTTPRequest {
+        let hasOutcome: Bool = conditions.contains { $0.name == "outcome" }
+        return HTTPRequest(target: target, hasQuery: !text.isEmpty || hasOutcome)
+    }
+
+    private var target: String {
+        var parts = [isExport ? "format=\(format)" : "keep_alive=true"]
+        if isComplete { parts.append("complete=true") }
+        if omitsNames { parts.append("omit_names=true") }
+        if let revisions { parts.append("revisions=\(revisions)") }
+        if includesRemoved { parts.append("include_removed=true") }
+        if let countFrom { parts.append("count_from=\(countFrom)") }
+        if let from { parts.append("from=\(from)") }
+        if let until { parts.append("until=\(until)") }
+        if let newest { parts.append("newest=\(newest)") }
+        if let uniqueID { parts.append("unique_id=\(PercentEncoding.encode(uniqueID))") }
+        if let resource { parts.append("resource=\(resource)") }
+        if !text.isEmpty { parts.append("q=\(PercentEncoding.encode(text))") }
+        if let queryTime { parts.append("query_time=\(PercentEncoding.encode(queryTime))") }
+        for (name, value) in conditions {
+            parts.append("\(PercentEncoding.encode(name))=\(PercentEncoding.encode(value))")
+        }
+        if isFollowing { parts.append("follow=true") }
+        if isStale { parts.append("stale=true") }
+        let path = isExport ? "/v1/export" : self.path
+        return "\(path)?\(parts.joined(separator: "&"))"
+    }
+}
+
+/// One replay over as many connections as it takes.
+struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
+    /// Bytes of a row. A longer one is no row of this service.
+    static var rowLimit: Int { 4 * 1_024 * 1_024 }
+    /// Silence after which a followed stream is asked for again: its connection may be dead.
+    static var followNanoseconds: UInt64 { 60_000_000_000 }
+    /// What the last line of an export begins with.
+    private static var exportEnd: [UInt8] { Array("{\"export\":".utf8) }
+
+    private let client: HTTPClient
+    private var query: ReplayQuery
+    private var output: Output
+    private var patience: Patience
+    /// Whether the line came that ends an export.
+    private var isWhole = false
+    private var hasWarned: Bool = false
+    private var warnings = Warnings()
+    private var damage: DamageWatch = .init()
+
+    init(
+        client: HTTPClient, query: ReplayQuery, output: consuming Output, patience: Patience
+    ) {
+        self.client = client
+        self.query = query
+        self.output = output
+        self.patience = patience
+    }
+
+    /// Prints until the end. With `follow` there is one only where `until` sets it.
+    mutating func carryOut() throws {
+        while true {
+            let interruption = try printRows()
+            guard let interruption else { break }
+            let now = Clock.monotonicNanoseconds()
+            guard
+                let pause = patience.pause(
+                    now: now, retryAfterSeconds: interruption.retryAfterSeconds)
+            else { throw giveUp(interruption.reason) }
+            client.pause(nanoseconds: pause)
+        }
+        try output.finish()
+    }
+
+    private struct Interruption {
+        let reason: String
+        var retryAfterSeconds: UInt64?
+    }
+
+    /// Prints what one connection brings. Returns why it ended too early, nil at the end.
+    private mutating func printRows() throws -> Interruption? {
+        let idle = query.isFollowing ? Self.followNanoseconds : HTTPClient.idleNanoseconds
+        var bytes: [UInt8] = []
+        var hasBegun: Bool = false
+        do {
+            let head = try client.send(query.request)
+            guard head.status == 200 else {
+                let body = try client.collectBody(limit: HTTPClient.answerLimit)
+                let refusal = ServiceRefusal(head, body)
+                if refusal.isOtherLog { throw otherLogFailure(refusal) }
+                guard refusal.isTransient else { throw refusal.failure }
+                damage.noteFailure(refusal)
+                return Interruption(
+                    reason: refusal.description, retryAfterSeconds: refusal.retryAfterSeconds)
+            }
+            try keepQueryTime(of: head)
+            hasBegun = true
+            if query.isExport, let until = head.value("daybook-until").flatMap({ UInt64($0) }) {
+                query.until = until
+                output.expect(until: until)
+            }
+            warnIfBeyondEnd(head)
+            if !query.isExport { warnIfExpired(head) }
+            if let log = client.log, LogName(head) == nil {
+                warnings.printOnce(
+                    "the gateway names no log (release 0.2 or older), so these events may not be "
+                        + "from the log \(log)")
+            }
+            if query.isFollowing { patience.progress(now: Clock.monotonicNanoseconds()) }
+            while try client.readBody(into: &bytes, idleNanoseconds: idle) {
+                try printWhole(&bytes)
+            }
+        } catch let failure as HTTPFailure {
+            if hasBegun { damage.noteBreak() } else { damage.noteFailure(nil) }
+            return Interruption(reason: "\(failure)")
+        }
+        damage.noteProgress()
+        guard bytes.isEmpty else { return Interruption(reason: "the last row is incomplete") }
+        guard !query.isExport || isWhole else {
+            return Interruption(reason: "the export's last line is missing")
+        }
+        let isOver = !query.isFollowing || query.until != nil
+        return isOver ? nil : Interruption(reason: "the stream ended")
+    }
+
+    /// Has later connections count relative times from the same moment.
+    private mutating func keepQueryTime(of head: HTTPResponseHead) throws(CommandFailure) {
+        try query.request.validateQuery(in: head)
+        guard !query.text.isEmpty, let text = head.value("daybook-query-time"),
+            let time = RFC3339.timestamp(text)
+        else { return }
+        query.queryTime = text
+        output.expect(RequestedQuery(query.text, time: time))
+    }
+
+    /// Prints the rows that are whole and takes them out of `bytes`.
+    private mutating func printWhole(_ bytes: inout [UInt8]) throws {
+        // An empty line says that the search goes on.
+        let signs = bytes.prefix { $0 == 0x0A }.count
+        if signs > 0 {
+            patience.progress(now: Clock.monotonicNanoseconds())
+            damage.noteProgress()
+        }
+        bytes.removeFirst(signs)
+        guard let feed = bytes.lastIndex(of: 0x0A) else {
+            guard bytes.count <= Self.rowLimit else { throw HTTPFailure.tooLong(Self.rowLimit) }
+            return
+        }
+        let start = bytes[..<feed].lastIndex(of: 0x0A).map { $0 + 1 } ?? 0
+        var next = query.from
+        isWhole = query.isExport && bytes[start...].starts(with: Self.exportEnd)
+        if isWhole {
+            let (leftOut, countsErasures) = try Self.removals(in: Array(bytes[start..<feed]))
+            output.report(leftOut, countsErasures: countsErasures)
+        } else {
+            let last = try JSONAnswer(Array(bytes[start..<feed]))
+            guard let sequence = UInt64(last.text("sequence", last.document.root)), sequence < .max
+            else {
+                throw CommandFailure(.notReady, "the gateway sent a row without a valid sequence")
+            }
+            next = sequence + 1
+        }
+        do throws(SystemError) {
+            try output.write(bytes, 0..<(isWhole ? start : feed + 1))
+        } catch {
+            throw CommandFailure(.local, "\(error)\(place)")
+        }
+        if next != query.from {
+            if query.isExport { query.countFrom = query.countFrom ?? query.from ?? 0 }
+            query.from = next
+            query.newest = nil
+            damage.noteProgress()
+        }
+        bytes.removeSubrange(0...feed)
+        patience.progress(now: Clock.monotonicNanoseconds())
+    }
+
+    /// What the last line of an export says of removed revisions.
+    private static func removals(
+        in line: [UInt8]
+    ) throws(CommandFailure) -> (leftOut: LeftOut?, countsErasures: Bool) {
+        let end = try JSONAnswer(line)
+        guard let totals = end.member("export", end.document.root),
+            let counts = end.member("left_out", totals),
+            let compacted = UInt64(end.text("compacted", counts)),
+            let erased = UInt64(end.text("erased", counts))
+        else { return (nil, true) }
+        let countsErasures: Bool = end.member("erasures_counted", totals) == nil
+        var leftOut = LeftOut(
+            compacted: compacted, erased: erased, expired: UInt64(end.text("expired", counts)) ?? 0)
+        if let expired = end.member("expired", totals) {
+            leftOut.noteExpiry(
+                before: end.text("before_sequence", expired),
+                recordedThrough: end.text("recorded_through", expired))
+        }
+        return (leftOut, countsErasures)
+    }
+
+    private mutating func warnIfExpired(_ head: HTTPResponseHead) {
+        var leftOut = LeftOut()
+        leftOut.noteExpiry(
+            before: head.value("daybook-expired-before") ?? "",
+            recordedThrough: head.value("daybook-expired-through") ?? "")
+        if let warning = leftOut.expiryWarning { warnings.printOnce(warning) }
+    }
+
+    private mutating func warnIfBeyondEnd(_ head: HTTPResponseHead) {
+        guard !hasWarned, let from = query.from,
+            let end = head.value("daybook-end").flatMap({ UInt64($0) })
+        else { return }
+        hasWarned = true
+        StandardStream.error.write(
+            "warning: --from \(from) is beyond the end of the log, whose next sequence is \(end). "
+                + "If the log was restored, new events are skipped\n")
+    }
+
+    private func otherLogFailure(_ refusal: ServiceRefusal) -> CommandFailure {
+        let advice: String =
+            query.isFollowing || query.from != nil && !query.isExport
+            ? "A restored log reuses sequences, starting at its cluster-restored event: replay "
+                + "from that event, or from 0"
+            : "Run the command again, without --log if you gave it"
+        return CommandFailure(.refused, "\(refusal.failure) \(advice)")
+    }
+
+    private func giveUp(_ reason: String) -> CommandFailure {
+        if let failure = damage.failure(asking: client) {
+            let next: String = resumingFlags.map { ". After the repair, continue with \($0)" } ?? ""
+            return CommandFailure(failure.code, "\(failure)\(next)")
+        }
+        return CommandFailure(
+            .notReady, Printable.text("no progress for too long (\(reason))\(place)"))
+    }
+
+    /// Where a later run goes on.
+    private var place: String { resumingFlags.map { "; go on with \($0)" } ?? "" }
+
+    private var resumingFlags: String? {
+        guard let from = query.from, !query.isExport else { return nil }
+        let time: String = query.queryTime.map { " --query-time \($0)" } ?? ""
+        return "--from \(from)" + (client.log.map { " --log \($0)" } ?? "") + time
+    }
+}

@@ -1,0 +1,272 @@
+import Bytes
+import JSON
+import Linux
+import Records
+import Times
+
+/// `daybook report`: what events come to, drawn in the terminal.
+package enum ReportCommand {
+    package static let commands: [Command] = [
+        Command(
+            words: ["report"], operands: "[WHAT]", operandCount: 1, isLastOptional: true,
+            summary: "count events by script, host or time, and show which scripts run longest",
+            details: """
+                WHAT is scripts (default), hosts, files, applications, slowest, longest, running,
+                failed, minutes, hours, days, weeks, months or recorded. recorded shows how much all
+                applications recorded over time. The other reports count each event once.
+                """,
+            flags: Flag.connection + [
+                .query, .filter, .value("search", "TEXT", "only events that contain this text"),
+                .value("limit", "N", "number of rows (default: 20; all for minutes to months)"),
+                .value(
+                    "time-zone", "ZONE",
+                    "time zone of rows, filters and the query (default: the application's)"),
+                .toggle("empty-buckets", "also list minutes to months without events"), .json,
+            ],
+            examples: [
+                "daybook report slowest --filter since:2026-11-24",
+                "daybook report hours --filter script_name:Import --time-zone Europe/Vienna",
+                "daybook report weeks --query outcome:failed --empty-buckets",
+                "daybook report recorded --filter recorded_since:2026-11-01 --limit 30",
+            ], run: run)
+    ]
+
+    /// What can be reported: by which attribute or time, and the order of the rows.
+    private struct Kind {
+        let name: String
+        var by: String?
+        var every: String?
+        var order = "count"
+        /// The member that a bar stands for.
+        var bar: StaticString = "count"
+    }
+
+    private static let kinds = [
+        Kind(name: "scripts", by: "script_name"), Kind(name: "hosts", by: "host_name"),
+        Kind(name: "files", by: "file_name"), Kind(name: "applications", by: "application"),
+        Kind(name: "slowest", by: "script_name", order: "average", bar: "average"),
+        Kind(name: "longest", by: "script_name", order: "longest", bar: "longest_seconds"),
+        Kind(name: "running", by: "script_name", order: "running", bar: "running"),
+        Kind(name: "failed", by: "script_name", order: "failed", bar: "failed"),
+        Kind(name: "minutes", every: "minute"), Kind(name: "hours", every: "hour"),
+        Kind(name: "days", every: "day"), Kind(name: "weeks", every: "week"),
+        Kind(name: "months", every: "month"),
+    ]
+    /// Characters of the longest bar.
+    private static let barWidth = 40
+
+    static func run(_ arguments: Arguments) throws -> ExitCode {
+        let name = arguments.positional.first ?? "scripts"
+        if name == "recorded" { return try volume(arguments) }
+        guard let kind = kinds.first(where: { $0.name == name }) else {
+            let names = kinds.map(\.name).joined(separator: ", ")
+            throw UsageError("WHAT must be one of \(names) or recorded, not \"\(name)\"")
+        }
+        guard kind.every != nil || !arguments.isSet("empty-buckets") else {
+            throw UsageError("--empty-buckets needs minutes, hours, days, weeks or months")
+        }
+        let answer = try JSONAnswer(
+            try HTTPClient(arguments).answer(to: try request(kind, arguments)))
+        guard !arguments.isSet("json") else {
+            StandardStream.output.write(answer.bytes + [0x0A])
+            return .done
+        }
+        let data = try DirectoryCall.data(answer)
+        try printRows(kind, answer, data, arguments)
+        // Beside older nodes a newer gateway refuses the parameter; an older one ignores it.
+        if arguments.isSet("empty-buckets"), answer.member("failed", data) == nil {
+            StandardStream.error.write(
+                "the gateway runs an older release, which does not list empty buckets\n")
+        }
+        ExpiryWarning(answer, data)?.print()
+        if answer.member("too_many_values", data) != nil {
+            StandardStream.error.write(
+                "this list may lack frequent values: there are too many distinct ones to count. "
+                    + "Narrow it with --filter\n")
+        }
+        if answer.member("searched", data) != nil {
+            StandardStream.error.write(
+                "the report is incomplete: it timed out after a minute. Narrow it, for example "
+                    + "with --filter recorded_since:TIME\n")
+        }
+        return .done
+    }
+
+    /// Prints the table, and says if it leaves rows out.
+    private static func printRows(
+        _ kind: Kind, _ answer: JSONAnswer, _ data: Int, _ arguments: Arguments
+    ) throws(UsageError) {
+        let limit: Int? = try arguments.number("limit", in: 1...1_000).map { Int($0) }
+        guard kind.by != nil else {
+            let all: [Int] = answer.elements("buckets", data)
+            let rows: [Int] = all.suffix(limit ?? all.count)
+            StandardStream.output.write(times(rows, answer))
+            guard rows.count < all.count else { return }
+            StandardStream.error.write("these are the last \(rows.count) of \(all.count) rows\n")
+            return
+        }
+        let rows: [Int] = answer.onlyElements(of: "values", data)
+        StandardStream.output.write(values(rows, kind, answer, data, zone: zone(arguments)))
+        let listed: Double = rows.reduce(0) { $0 + answer.amount("count", $1) }
+        let others: Double = answer.amount("count", data) - listed
+        guard rows.count >= limit ?? 20, others > 0, others < 1e17 else { return }
+        StandardStream.error.write(
+            "not listed: other values with \(Counted.text(Int(others), "event")); "
+                + "--limit takes up to 1000\n")
+    }
+
+    private static func request(
+        _ kind: Kind, _ arguments: Arguments
+    ) throws -> HTTPRequest {
+        var body: [UInt8] = []
+        var object = JSONObjectWriter(to: &body)
+        if let by = kind.by { object.member("by", by, to: &body) }
+        if let every = kind.every { object.member("every", every, to: &body) }
+        object.member("sort.by", kind.order, to: &body)
+        let limit = try arguments.number("limit", in: 1...1_000) ?? 20
+        object.member("page.size", limit, to: &body)
+        if let term = arguments.value("search") { object.member("search.term", term, to: &body) }
+        let query: String = arguments.value("query") ?? ""
+        if !query.isEmpty { object.member("q", query, to: &body) }
+        if let zone = arguments.value("time-zone") {
+            object.member("time_zone", zone, to: &body)
+            object.member("filters_in_time_zone", true, to: &body)
+        }
+        if arguments.isSet("empty-buckets") { object.member("empty_buckets", true, to: &body) }
+        object.member("filters", RelativeFilter.all(in: arguments), to: &body)
+        object.close(to: &body)
+        return HTTPRequest(
+            method: "POST", target: "/api/v1/audit_events_fmp/counts",
+            contentType: "application/json", body: body, hasQuery: !query.isEmpty)
+    }
+
+    /// The rules of `--time-zone`, a name that the gateway has accepted; nil if this machine lacks them.
+    private static func zone(_ arguments: Arguments) -> ZoneRules? {
+        guard let name = arguments.value("time-zone") else { return nil }
+        let path: String = "\(ZoneDatabase.standardPath)/\(name)"
+        guard let file = try? SmallFile.read(path, limit: ZoneFile.byteLimit) else {
+            return TimeZones.utc[name]
+        }
+        return try? ZoneFile.rules(file.span)
+    }
+
+    private static func values(
+        _ rows: [Int], _ kind: Kind, _ answer: JSONAnswer, _ data: Int, zone: ZoneRules?
+    ) -> String {
+        func number(_ name: StaticString, _ row: Int) -> Double {
+            answer.amount(name, row)
+        }
+        func average(_ row: Int) -> Double {
+            number("seconds", row) / max(number("count", row) - number("running", row), 1)
+        }
+        func time(_ name: StaticString, _ row: Int) -> String {
+            guard let zone, let time = EventTimes.moment(answer.text(name, row)) else {
+                return EventTimes.local(name, row, answer)
+            }
+            return RFC3339.text(time, secondsAhead: zone.secondsAhead(at: time))
+        }
+        let lengths = rows.map { kind.order == "average" ? average($0) : number(kind.bar, $0) }
+        var table = Table([
+            ("EVENTS", .right), ("RUNNING", .right), ("AVERAGE", .right), ("LONGEST", .right),
+            ("VALUE", .left), ("", .left), ("FAILED", .right), ("MEDIAN", .right), ("P95", .right),
+            ("FIRST START", .left), ("LAST START", .left),
+        ])
+        for (row, length) in zip(rows, lengths) {
+            let value = answer.text("value", row)
+            table.append([
+                answer.text("count", row), answer.text("running", row), seconds(average(row)),
+                seconds(number("longest_seconds", row)), value.isEmpty ? "-" : value,
+                bar(length, of: lengths.max() ?? 0), answer.text("failed", row),
+                duration("median_seconds", row, answer), duration("p95_seconds", row, answer),
+                time("first_start_time", row), time("last_start_time", row),
+            ])
+        }
+        let total = answer.text("count", data)
+        return table.text()
+            + Counted.text(total, "event") + "\n"
+    }
+
+    private static func times(_ rows: [Int], _ answer: JSONAnswer) -> String {
+        let counts = rows.map { answer.amount("count", $0) }
+        let highest: Double = counts.max() ?? 0
+        var table = Table([
+            ("TIME", .left), ("EVENTS", .right), ("", .left), ("FAILED", .right),
+            ("RUNNING", .right), ("MEDIAN", .right), ("P95", .right),
+        ])
+        for (row, count) in zip(rows, counts) {
+            table.append([
+                answer.text("time", row), answer.text("count", row),
+                bar(count, of: highest), answer.text("failed", row), answer.text("running", row),
+                duration("median_seconds", row, answer), duration("p95_seconds", row, answer),
+            ])
+        }
+        return table.text()
+    }
+
+    /// `-` if no run has finished, or an older server does not send the member.
+    private static func duration(_ name: StaticString, _ row: Int, _ answer: JSONAnswer) -> String {
+        answer.member(name, row) == nil ? "-" : seconds(answer.amount(name, row))
+    }
+
+    /// What was recorded over time, whoever did.
+    private static func volume(_ arguments: Arguments) throws -> ExitCode {
+        guard arguments.value("query") == nil else {
+            throw UsageError("`report recorded` does not support --query")
+        }
+        var query = ["buckets=\(try arguments.number("limit", in: 1...1_000) ?? 20)"]
+        for filter in RelativeFilter.all(in: arguments) {
+            let filter = try FilterArgument(filter)
+            guard filter.name.hasPrefix("recorded_") else {
+                throw UsageError(
+                    "`report recorded` supports only the filters recorded_since and recorded_until")
+            }
+            query.append("\(filter.name)=\(PercentEncoding.encode(filter.value))")
+        }
+        let target = "/v1/volume?" + query.joined(separator: "&")
+        return try HTTPClient.show(HTTPRequest(target: target), arguments) {
+            body throws(CommandFailure) in
+            let answer = try JSONAnswer(body)
+            ExpiryWarning(answer, answer.document.root)?.print()
+            let rows = answer.elements("buckets", answer.document.root)
+            let ends = rows.map { answer.amount("sequence", $0) }
+            let last = answer.amount("until", answer.document.root)
+            let counts = zip(ends.dropFirst() + [last], ends).map { $0 - $1 }
+            var table = Table([("RECORDED FROM", .left), ("ENTRIES", .right), ("", .left)])
+            for (row, count) in zip(rows, counts) {
+                table.append([
+                    String(answer.text("time", row).prefix(19)), "\(Int(count))",
+                    bar(count, of: counts.max() ?? 0),
+                ])
+            }
+            return table.text()
+        }
+    }
+
+    private static func bar(_ length: Double, of longest: Double) -> String {
+        guard length > 0, longest > 0 else { return "" }
+        return String(repeating: "#", count: max(Int(length / longest * Double(barWidth)), 1))
+    }
+
+    /// With as many digits as people read.
+    static func seconds(_ seconds: Double) -> String {
+        if seconds >= 3_600 { return "\(Int(seconds / 360) / 10).\(Int(seconds / 360) % 10) h" }
+        if seconds >= 60 { return "\(Int(seconds / 6) / 10).\(Int(seconds / 6) % 10) min" }
+        return "\(Int(seconds * 10) / 10).\(Int(seconds * 10) % 10) s"
+    }
+}
+
+extension JSONAnswer {
+    /// A count or duration, clamped so that ten times as much fits an `Int`; 0 if it is no number.
+    fileprivate func amount(_ name: StaticString, _ object: Int) -> Double {
+        guard let value = Double(text(name, object)), !value.isNaN else { return 0 }
+        return min(max(value, -1e17), 1e17)
+    }
+
+    /// The elements of the array that is the only member of a member.
+    fileprivate func onlyElements(of name: StaticString, _ object: Int) -> [Int] {
+        guard let parent = member(name, object), let first = document.firstChild(of: parent) else {
+            return []
+        }
+        return elements(of: document.value(of: first))
+    }
+}

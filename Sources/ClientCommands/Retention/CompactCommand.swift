@@ -1,0 +1,142 @@
+import Bytes
+import JSON
+import Linux
+import Records
+
+/// `daybook compact`: a run of compactions over the whole log, or what one would do.
+package enum CompactCommand {
+    package static let commands: [Command] = [
+        Command(
+            words: ["compact"],
+            summary: "remove the revisions that a retention policy does not keep",
+            details: """
+                Compacts everything recorded so far, on all nodes. A removed revision leaves a
+                stub, so a repeated post is still recognized as a duplicate. expire:DAYS removes
+                the stubs too and frees their space; a repeated post is then recorded as new.
+                Requires an administrator token.
+                """,
+            flags: Flag.connection + [
+                .value("policy", "POLICY", "latest (default), newer-than:DAYS or expire:DAYS"),
+                .toggle("dry-run", "show what would be removed, and change nothing"), .waitForNodes,
+                .json,
+            ],
+            examples: [
+                "daybook compact --dry-run --token-file admin-token",
+                "daybook compact --wait", "daybook compact --policy newer-than:365 --wait --json",
+            ], isDestructive: { !$0.isSet("dry-run") }, run: run)
+    ]
+
+    static func run(_ arguments: Arguments) throws -> ExitCode {
+        let policy = arguments.value("policy") ?? "latest"
+        let kind: CompactionPolicy = try parse(policy: policy)
+        let client = try HTTPClient(arguments)
+        if arguments.isSet("dry-run") {
+            let total: EstimateSum = try CompactionPreview.fetch(policy: policy, client)
+            StandardStream.output.write(arguments.isSet("json") ? total.json(policy) : total.text)
+            CompactionPreview.warn(kind, client)
+            return .done
+        }
+        LaggingReaders.warn(kind, client)
+        let answer = try JSONAnswer(
+            try client.answer(to: IdempotentRequest.post("/v1/compactions", [("policy", policy)])))
+        let run = answer.text("run", answer.document.root)
+        guard arguments.isSet("wait") else {
+            StandardStream.output.write(
+                arguments.isSet("json")
+                    ? String(decoding: answer.bytes, as: UTF8.self) + "\n"
+                    : "run \(run) has begun; `daybook status` shows how far it is\n")
+            return .done
+        }
+        let result = try Settling.wait(client) { state in state.isOver(run: run) }
+        let summary = RunSummary(run: run, result)
+        StandardStream.output.write(arguments.isSet("json") ? summary.json : summary.text)
+        return summary.state == "completed" ? .done : .refused
+    }
+
+    /// Validates the value of `--policy`.
+    static func parse(policy: String) throws(UsageError) -> CompactionPolicy {
+        guard let order = CompactionOrder(policy, sealsFirst: true) else {
+            throw UsageError("--policy must be \(CompactionOrder.policySyntax), not \"\(policy)\"")
+        }
+        return order.policy
+    }
+}
+
+/// How a run has ended, as the node knows that has seen most of it.
+struct RunSummary {
+    let run: String
+    let state: String
+    private let policy: String
+    private let segments: String
+    private var compacted: UInt64 = 0
+    private var erased: UInt64 = 0
+    private var expired: UInt64 = 0
+    private var before: UInt64 = 0
+    private var after: UInt64 = 0
+    /// A sentence for each node that took no part because of its clock.
+    private var withheld: [String] = []
+    private let files: CheckedNodes
+
+    init(run: String, _ cluster: ClusterState) {
+        self.run = run
+        (state, policy, segments) = cluster.run(run)
+        let answer = cluster.answer
+        files = CheckedNodes(cluster)
+        for node in answer.elements("nodes", answer.document.root) {
+            guard let part = answer.member("compaction", node), answer.text("run", part) == run
+            else { continue }
+            if let ahead = Int64(answer.text("clock_ahead_ms", part)) {
+                withheld.append(
+                    "node \(answer.text("id", node)) took no part: its clock was "
+                        + "\(ahead.magnitude / 1_000) s \(ahead < 0 ? "behind" : "ahead of") "
+                        + "the log's time")
+            }
+            func number(_ name: StaticString) -> UInt64 { UInt64(answer.text(name, part)) ?? 0 }
+            guard number("bytes_before") >= before else { continue }
+            compacted = number("events_compacted")
+            erased = number("events_erased")
+            expired = number("events_expired")
+            before = number("bytes_before")
+            after = number("bytes_after")
+        }
+    }
+
+    private var removed: String {
+        policy == "expire"
+            ? "\(Counted.text(expired, "event")) expired, \(compacted) compacted away"
+            : "\(Counted.text(compacted, "event")) compacted away"
+    }
+
+    var text: String {
+        Printable.text(
+            "run \(run) (\(policy)) \(state): \(Counted.text(segments, "segment")), "
+                + "\(removed), \(erased) erased, \(before) bytes became \(after)") + "\n"
+            + files.warnings(mayHave: "its old files")
+            + withheld.map { Printable.text($0) + "\n" }.joined()
+            + (state == "no-majority" && withheld.isEmpty ? Self.noMajorityHint : "")
+    }
+
+    private static let noMajorityHint: String =
+        "too few nodes could make the new files; their logs name the cause, such as a full disk or a "
+        + "damaged segment\n"
+
+    var json: String {
+        var line: [UInt8] = []
+        var object = JSONObjectWriter(to: &line)
+        object.member("run", UInt64(run) ?? 0, to: &line)
+        object.member("policy", policy, to: &line)
+        object.member("state", state, to: &line)
+        object.member("segments", UInt64(segments) ?? 0, to: &line)
+        object.member("events_compacted", compacted, to: &line)
+        object.member("events_erased", erased, to: &line)
+        object.member("bytes_before", before, to: &line)
+        object.member("bytes_after", after, to: &line)
+        object.member("events_expired", expired, to: &line)
+        files.append(&object, to: &line)
+        if !withheld.isEmpty {
+            object.member("because", withheld.joined(separator: "; "), to: &line)
+        }
+        object.close(to: &line)
+        return String(decoding: line, as: UTF8.self) + "\n"
+    }
+}

@@ -1,0 +1,385 @@
+import Bytes
+import HTTPWire
+import JSON
+import Linux
+import Records
+
+/// `daybook erase`: takes unique_ids with all their revisions out of the store, for good.
+package enum EraseCommand {
+    package static let commands: [Command] = [
+        Command(
+            words: ["erase"], operands: "[UNIQUE_ID...]", operandCount: 1, isLastOptional: true,
+            repeatsLast: true,
+            summary: "permanently erase events with all their revisions",
+            details: """
+                The events are hidden at once, and removed from the files of all nodes soon after.
+                Nothing more can be recorded under their unique_ids. Events under a legal hold are
+                not erased.
+
+                Confirm the number of several UNIQUE_IDs with --at-most, or list them in a file.
+                With --ids-from, --dry-run shows how the file is read, and asks no server.
+
+                Without UNIQUE_ID, --search and --filter select the events of which any revision
+                matches. List them with --dry-run, then confirm their number with --at-most.
+
+                With --query, each text and field may match a different revision. Outcome,
+                duration and negations are tested on the newest one.
+
+                --search and --query also erase the records of exports, reads and subscriptions
+                that quote the text, and list where else the text remains.
+                """,
+            flags: Flag.connection + [
+                .reason,
+                .value(
+                    "ids-from", "FILE", "erase these unique_ids, one a line (- for standard input)"),
+                .value("search", "TERM", "only events that contain this text"),
+                .value("attribute", "NAME", "apply --search to this attribute only"), .filter,
+                .query,
+                .toggle("dry-run", "list the unique_ids that would be erased, and change nothing"),
+                .value("at-most", "N", "erase nothing if more than N unique_ids match"),
+                .value(
+                    "receipt", "FILE", "save a signed proof of the erasure, for `daybook verify`"),
+                .waitForNodes, .json,
+            ],
+            examples: [
+                "daybook erase nightly-import-17 --reason 'request 12' --wait",
+                "daybook erase --ids-from ids.txt --reason 'request 12' --receipt receipt.tar",
+                "daybook erase --search ada@example.com --dry-run",
+                "daybook erase --search ada@example.com --at-most 1277 --reason 'request 12'",
+                "daybook erase --query 'ada@example.com OR \"Ada Lovelace\"' --dry-run",
+            ], isDestructive: { !$0.isSet("dry-run") }, run: run)
+    ]
+
+    static func run(_ arguments: Arguments) throws -> ExitCode {
+        if let query = arguments.value("query") { return try erase(matching: query, arguments) }
+        let selects =
+            arguments.value("search") != nil || !arguments.all("filter").isEmpty
+        let file: String? = arguments.value("ids-from")
+        guard file != nil || !arguments.positional.isEmpty else {
+            guard selects else {
+                throw UsageError(
+                    "nothing to erase: give a UNIQUE_ID, --ids-from, --search, --query or --filter")
+            }
+            return try eraseMatching(arguments)
+        }
+        guard file != nil || !selects && !arguments.isSet("dry-run") else {
+            throw UsageError("UNIQUE_ID cannot be combined with --search, --filter or --dry-run")
+        }
+        guard !selects else {
+            throw UsageError("--ids-from cannot be combined with --search or --filter")
+        }
+        guard arguments.value("attribute") == nil else {
+            throw UsageError(
+                "--attribute only limits --search. A single attribute cannot be erased: "
+                    + "without --attribute, the whole event is")
+        }
+        guard arguments.value("at-most").flatMap({ UInt64($0) }) != 0 else {
+            throw UsageError("--at-most 0 allows no erasure, so nothing was erased")
+        }
+        guard file == nil, arguments.positional.count == 1 else {
+            return try eraseListed(in: file, arguments)
+        }
+        return try eraseOne(arguments.positional[0], arguments)
+    }
+
+    private static func eraseListed(in file: String?, _ arguments: Arguments) throws -> ExitCode {
+        let most: UInt64? = try arguments.number("at-most", in: 1...UInt64(MatchedEvents.limit))
+        guard file == nil || arguments.positional.isEmpty else {
+            throw UsageError("UNIQUE_ID cannot be combined with --ids-from")
+        }
+        // The words of a reason without quotes must not be taken for unique_ids.
+        guard file != nil || most != nil else {
+            throw UsageError(
+                "unexpected argument \"\(arguments.positional[1])\" for `erase`: to erase "
+                    + "several unique_ids, confirm their number with --at-most")
+        }
+        if let file, arguments.isSet("dry-run") {
+            let listed = try ListedIDs(file: file)
+            StandardStream.output.write(arguments.isSet("json") ? listed.json : listed.text)
+            return .done
+        }
+        let reason: String = try reason(arguments)
+        let ids: [String] =
+            try file.map { try ListedIDs(file: $0).ids }
+            ?? ListedIDs(operands: arguments.positional).ids
+        if let most, ids.count > most {
+            throw CommandFailure(
+                .refused,
+                "\(ids.count) unique_ids are given, more than --at-most \(most): nothing was erased"
+            )
+        }
+        try ErasureReceipt.validate(path: arguments.value("receipt"))
+        return try erase(ids, foundBy: nil, reason, try HTTPClient(arguments), arguments)
+    }
+
+    private static func reason(_ arguments: Arguments) throws(UsageError) -> String {
+        guard let reason = arguments.value("reason") else {
+            throw UsageError("--reason is missing")
+        }
+        return reason
+    }
+
+    private static func eraseOne(_ id: String, _ arguments: Arguments) throws -> ExitCode {
+        let reason = try reason(arguments)
+        try ErasureReceipt.validate(path: arguments.value("receipt"))
+        let client = try HTTPClient(arguments)
+        let answer = try JSONAnswer(try client.answer(to: ErasureRun.request(id, reason)))
+        let events = answer.text("events", answer.document.root)
+        let files: CheckedNodes? = try settle(through: logIndex(answer), client, arguments)
+        if arguments.isSet("json") {
+            StandardStream.output.write(json(answer, files) + [0x0A])
+        } else {
+            StandardStream.output.write(
+                "erased: \(Counted.text(events, "event is", "events are")) hidden\(ending(files))")
+        }
+        try saveReceipt(of: [id], files, client, arguments)
+        return .done
+    }
+
+    /// The gateway's response, with the nodes that were checked.
+    private static func json(_ answer: JSONAnswer, _ files: CheckedNodes?) -> [UInt8] {
+        guard let files else { return answer.bytes }
+        var output: [UInt8] = []
+        var object = JSONObjectWriter(to: &output)
+        let names: [StaticString] = ["erased", "events", "log_index"]
+        for name in names {
+            guard let value = answer.member(name, answer.document.root) else { continue }
+            object.name(name, to: &output)
+            output += answer.raw(value).utf8
+        }
+        files.append(&object, to: &output)
+        object.close(to: &output)
+        return output
+    }
+
+    /// An entry at or after the erasure; 0 from an older gateway.
+    private static func logIndex(_ answer: JSONAnswer) -> UInt64 {
+        UInt64(answer.text("log_index", answer.document.root)) ?? 0
+    }
+
+    private static func saveReceipt(
+        of ids: [String], events: [UInt64] = [], records: [UInt64] = [], _ files: CheckedNodes?,
+        _ client: HTTPClient,
+        _ arguments: Arguments
+    ) throws {
+        guard let path = arguments.value("receipt") else { return }
+        guard !ids.isEmpty || !events.isEmpty || !records.isEmpty else {
+            return StandardStream.error.write("no receipt was written: nothing was erased\n")
+        }
+        try ErasureReceipt.save(of: ids, events: events, records: records, to: path, client)
+        if let files { ErasureReceipt.save(files, beside: path) }
+    }
+
+    /// Waits for the files of the nodes that respond; nil if that was not asked for.
+    /// Without an index, it waits for all erasures so far.
+    private static func settle(
+        through index: UInt64?, _ client: HTTPClient, _ arguments: Arguments
+    ) throws -> CheckedNodes? {
+        guard arguments.isSet("wait") else { return nil }
+        let end: UInt64 =
+            index == nil ? try nextSequence(client, consequence: "no node was checked") ?? 0 : 0
+        // What others erase after this entry is not waited for.
+        var last: UInt64?
+        let state: ClusterState = try Settling.wait(client) { state in
+            guard state.includes(entry: index ?? 0), state.includes(eventsBefore: end) else {
+                return false
+            }
+            last = last ?? state.applied
+            return state.hasErased(through: last ?? .max)
+        }
+        return CheckedNodes(state)
+    }
+
+    /// The end of the log, which a replay from beyond it reports; nil from an older gateway.
+    /// `consequence` ends the message of a failure.
+    static func nextSequence(_ client: HTTPClient, consequence: String) throws -> UInt64? {
+        do {
+            let head = try client.send(HTTPRequest(target: "/v1/events?from=\(UInt64(1) << 52)"))
+            let body: [UInt8] = try client.collectBody(limit: HTTPClient.answerLimit)
+            guard head.status == 200 else { throw ServiceRefusal(head, body).failure }
+            return head.value("daybook-end").flatMap { UInt64($0) }
+        } catch let failure as HTTPFailure {
+            throw CommandFailure(.notReady, "\(failure); \(consequence)")
+        }
+    }
+
+    /// The end of a sentence that says how far it is, and a line for each unchecked node.
+    private static func ending(_ files: CheckedNodes?, bytes: String = "the bytes") -> String {
+        guard let files else { return "; the bytes are being taken out of the files\n" }
+        return ", and no file of a node that answers has \(bytes)\n"
+            + files.warnings(mayHave: bytes)
+    }
+
+    // MARK: By conditions
+
+    private static func erase(matching query: String, _ arguments: Arguments) throws -> ExitCode {
+        guard arguments.positional.isEmpty, arguments.value("ids-from") == nil else {
+            throw UsageError(
+                "--query cannot be combined with UNIQUE_ID or --ids-from; put the query in quotes")
+        }
+        guard !query.allSatisfy(\.isWhitespace) else {
+            throw UsageError("--query is blank, and would match every event")
+        }
+        guard arguments.value("attribute") == nil || arguments.value("search") != nil else {
+            throw UsageError("--attribute only limits --search: name the field in the query")
+        }
+        return try eraseMatching(arguments)
+    }
+
+    private static func eraseMatching(_ arguments: Arguments) throws -> ExitCode {
+        let isTrial = arguments.isSet("dry-run")
+        let most = try arguments.number("at-most", in: 1...UInt64(MatchedEvents.limit))
+        let reason = isTrial ? "" : try reason(arguments)
+        guard isTrial || most != nil else {
+            throw UsageError(
+                "--at-most is missing: run with --dry-run to count the matching unique_ids, then "
+                    + "pass that number"
+            )
+        }
+        if !isTrial { try ErasureReceipt.validate(path: arguments.value("receipt")) }
+        let client = try HTTPClient(arguments)
+        let search = try ErasureSelection(arguments, client)
+        search.printWarnings(reason: arguments.value("reason") ?? "")
+        let matched: MatchedEvents = try search.events()
+        if isTrial {
+            let quotes: ErasedQuotes = try search.quotes(erasingFor: nil, retries: false)
+            StandardStream.output.write(
+                arguments.isSet("json") ? matched.json(quotes) : Array(matched.text(quotes).utf8))
+            return .done
+        }
+        guard matched.ids.count <= most ?? 0 else {
+            throw CommandFailure(
+                .refused,
+                "\(Counted.text(matched.ids.count, "unique_id matches", "unique_ids match")), more than "
+                    + "--at-most \(most ?? 0): nothing was erased")
+        }
+        return try erase(matched.ids, foundBy: search, reason, client, arguments)
+    }
+
+    /// If a search found the unique_ids, none of them was erased before.
+    private static func erase(
+        _ ids: [String], foundBy search: ErasureSelection?, _ reason: String, _ client: HTTPClient,
+        _ arguments: Arguments
+    ) throws -> ExitCode {
+        let areMatches: Bool = search != nil
+        var run = ErasureRun(ids, reason: reason, client)
+        try run.run()
+        // Who looked for an event that has to stay is part of its history.
+        var quotes: ErasedQuotes =
+            try search?.quotes(
+                erasingFor: run.refused.isEmpty ? reason : nil, retries: run.erasedCount > 0)
+            ?? ErasedQuotes()
+        if !run.refused.isEmpty { quotes.keep(because: "they are kept while a matching event is") }
+        let index: UInt64 = max(run.logIndex, quotes.logIndex)
+        // Also if nothing matched: what an earlier command hid may still be in files.
+        let files: CheckedNodes? = try settle(
+            through: run.erasedCount > 0 || index > 0 ? index : nil, client, arguments)
+        report(
+            (run.erasedCount, run.eventCount, run.refused), areMatches ? quotes : nil, files,
+            isJSON: arguments.isSet("json"))
+        // The records of matches lie between those of the first and the last request.
+        let unlocated: [String] = run.unlocatedIDs
+        let margin: Int = run.usesBatches ? ErasureBatch.limit : 1
+        let needsAll: Bool = !areMatches || unlocated.count <= 2 * margin
+        try saveReceipt(
+            of: needsAll ? unlocated : Array(unlocated.prefix(margin) + unlocated.suffix(margin)),
+            events: run.newestEvents, records: quotes.erasedSequences, files, client, arguments)
+        return run.refused.isEmpty ? .done : .refused
+    }
+
+    private static func report(
+        _ result: (ids: Int, events: UInt64, refused: [String]), _ searched: ErasedQuotes?,
+        _ files: CheckedNodes?, isJSON: Bool
+    ) {
+        if isJSON {
+            var output: [UInt8] = []
+            var object = JSONObjectWriter(to: &output)
+            object.member("erased", UInt64(result.ids), to: &output)
+            object.member("events", result.events, to: &output)
+            object.member("refused", result.refused, to: &output)
+            files?.append(&object, to: &output)
+            searched?.append(&object, to: &output)
+            object.close(to: &output)
+            StandardStream.output.write(output + [0x0A])
+            return
+        }
+        let quotes: ErasedQuotes = searched ?? ErasedQuotes()
+        let bytes: String = result.ids > 0 ? "the bytes" : "bytes of earlier erasures"
+        var end: String = result.ids > 0 || files != nil ? ending(files, bytes: bytes) : "\n"
+        if let files, quotes.isIncomplete {
+            end =
+                ", and out of the files of the nodes that answer, but the text may remain "
+                + "elsewhere\n"
+                + files.warnings(mayHave: bytes)
+        }
+        StandardStream.output.write(
+            quotes.result + "erased \(Counted.text(result.ids, "unique_id")): "
+                + "\(Counted.text(result.events, "event is", "events are")) hidden\(end)"
+                + quotes.warnings)
+    }
+}
+
+/// The unique_ids of events that match, each once, in the order of the log.
+final class MatchedEvents {
+    /// Most that one command erases.
+    static let limit = 1_000_000
+
+    private(set) var ids: [String]
+    private var known: Set<[UInt8]> = []
+    private var revisions: Int
+
+    /// Without arguments, it is filled by `take`.
+    init(ids: [String] = [], revisions: Int = 0) {
+        self.ids = ids
+        self.revisions = revisions
+    }
+
+    func take(_ row: [UInt8]) {
+        guard let answer = try? JSONAnswer(row) else { return }
+        let root = answer.document.root
+        // What is left of an event that was erased has no text.
+        guard
+            let id = answer.member("unique_id", root).flatMap({
+                answer.document.string($0, from: answer.bytes.span)
+            }), !answer.isTrue("erased", root)
+        else { return }
+        revisions += 1
+        if known.insert(Array(id.utf8)).inserted { ids.append(id) }
+    }
+
+    func text(_ quotes: ErasedQuotes) -> String {
+        let advice: String = ". To erase them: --at-most \(max(ids.count, 1)) --reason TEXT\n"
+        return ids.map { Printable.identifier($0) + "\n" }.joined() + quotes.preview
+            + quotes.warnings
+            + "\(Counted.text(ids.count, "unique_id")) with "
+            + "\(Counted.text(revisions, "revision that matches", "revisions that match")); nothing was "
+            + "changed"
+            + (ids.isEmpty && quotes.isEmpty ? "\n" : advice)
+    }
+
+    func json(_ quotes: ErasedQuotes) -> [UInt8] {
+        var output: [UInt8] = []
+        var object = JSONObjectWriter(to: &output)
+        object.member("dry_run", true, to: &output)
+        object.member("unique_ids", ids, to: &output)
+        object.member("revisions", UInt64(revisions), to: &output)
+        quotes.append(&object, to: &output)
+        object.close(to: &output)
+        return output + [0x0A]
+    }
+}
+
+/// Collects them from a replay.
+struct MatchedRows: RowOutput {
+    private let matched: MatchedEvents
+
+    init(_ matched: MatchedEvents) { self.matched = matched }
+
+    func expect(until: UInt64) {}
+
+    func write(_ rows: [UInt8], _ range: Range<Int>) throws(SystemError) {
+        for row in rows[range].split(separator: 0x0A) { matched.take(Array(row)) }
+    }
+
+    func finish() throws(SystemError) {}
+}

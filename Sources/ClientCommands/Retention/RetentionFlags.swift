@@ -1,0 +1,7 @@
+extension Flag {
+    /// `--wait` of the commands that change the files of all nodes.
+    static let waitForNodes: Flag = .toggle(
+        "wait", "wait until all reachable nodes are done, and list the unreachable ones")
+    package static let reason: Flag = .value(
+        "reason", "TEXT", "reason, kept in the log permanently")
+}

@@ -1,0 +1,92 @@
+import JSON
+
+/// Asks a gateway about scripts.
+struct ScriptRequests {
+    /// The members of a row that name its script.
+    static let keyMembers: [StaticString] = ["application", "file_name", "script_name"]
+
+    let client: HTTPClient
+
+    init(_ arguments: Arguments) throws { client = try HTTPClient(arguments) }
+
+    /// The row of the only script that the operand, `--file` and `--application` name.
+    func find(_ arguments: Arguments) throws -> (overview: JSONAnswer, row: Int) {
+        let name: String = arguments.positional[0]
+        let response: JSONAnswer = try overview([("search", name), ("days", "1")])
+        let wanted: [(StaticString, String?)] = [
+            ("script_name", name), ("file_name", arguments.value("file")),
+            ("application", arguments.value("application")),
+        ]
+        let rows: [Int] = response.elements("scripts", response.document.root).filter { row in
+            wanted.allSatisfy { member, value in
+                value?.utf8.elementsEqual(response.text(member, row).utf8) ?? true
+            }
+        }
+        guard let row = rows.first else {
+            throw CommandFailure(
+                .refused, "found no script named \"\(name)\": `daybook scripts` lists them")
+        }
+        guard rows.count == 1 else {
+            let choices: [String] = rows.prefix(10).map {
+                "--application \(ShellWord.quoted(response.text("application", $0))) "
+                    + "--file \(ShellWord.quoted(response.text("file_name", $0)))"
+            }
+            throw UsageError(
+                "\(rows.count) scripts are named \"\(name)\": add \(choices.joined(separator: ", or "))"
+            )
+        }
+        return (response, row)
+    }
+
+    func get(
+        _ path: String, _ query: [(String, String?)]
+    ) throws(CommandFailure) -> JSONAnswer {
+        let pairs: [String] = query.compactMap { name, value in
+            value.map { "\(name)=\(PercentEncoding.encode($0))" }
+        }
+        let target: String = path + "?" + pairs.joined(separator: "&")
+        return try JSONAnswer(try client.answer(to: HTTPRequest(target: target)))
+    }
+
+    /// The first page of the overview, with the rows of all pages. Each page is of its own moment, so a
+    /// script can move between them: it is listed once, and a missing one makes the result incomplete.
+    func overview(
+        _ query: [(String, String?)]
+    ) throws(CommandFailure) -> JSONAnswer {
+        let query: [(String, String?)] = query + [("limit", "1000")]
+        let first: JSONAnswer = try get("/v1/scripts", query)
+        guard first.member("next_offset", first.document.root) != nil else { return first }
+        var (page, offset): (JSONAnswer, Int) = (first, 0)
+        var rows: [String] = []
+        var seen: Set<[[UInt8]]> = []
+        var isComplete: Bool = true
+        while true {
+            let root: Int = page.document.root
+            for row in page.elements("scripts", root) {
+                let key: [[UInt8]] = Self.keyMembers.map { Array(page.text($0, row).utf8) }
+                if seen.insert(key).inserted { rows.append(page.raw(row)) }
+            }
+            if !page.isTrue("complete", root) { isComplete = false }
+            guard let next = Int(page.text("next_offset", root)), next > offset else { break }
+            (page, offset) = (try get("/v1/scripts", query + [("offset", "\(next)")]), next)
+        }
+        if Int(page.text("total", page.document.root)) != rows.count { isComplete = false }
+        return try JSONAnswer(Self.join(first, rows, isComplete: isComplete))
+    }
+
+    private static func join(_ first: JSONAnswer, _ rows: [String], isComplete: Bool) -> [UInt8] {
+        var body: [UInt8] = []
+        var object = JSONObjectWriter(to: &body)
+        for name in ["as_of", "counts", "time_zone", "days", "expired"] as [StaticString] {
+            guard let value = first.member(name, first.document.root) else { continue }
+            object.name(name, to: &body)
+            body += first.raw(value).utf8
+        }
+        object.member("complete", isComplete, to: &body)
+        object.member("total", UInt64(rows.count), to: &body)
+        object.name("scripts", to: &body)
+        body += "[\(rows.joined(separator: ","))]".utf8
+        object.close(to: &body)
+        return body
+    }
+}

@@ -1,0 +1,88 @@
+import JSON
+import Linux
+import Records
+
+/// `daybook scripts`: what failed, did not run, hangs or got slower.
+package enum ScriptsCommand {
+    private static let zone: Flag = .value(
+        "time-zone", "ZONE", "time zone of the days and times (default: the application's)")
+
+    package static let commands: [Command] = [
+        Command(
+            words: ["scripts"],
+            summary: "list scripts, and what failed, is overdue, hangs or is slower",
+            details: """
+                Needs no set-up: schedules and usual durations are learned from the recorded runs.
+                Scripts with problems come first. `daybook scripts show NAME` shows one script.
+                """,
+            flags: Flag.connection + [
+                .value(
+                    "problem", "PROBLEM", "only scripts that are failing, overdue, hung or slower"),
+                .value(
+                    "search", "TEXT", "only scripts whose name, file or host contains this text"),
+                .value("application", "NAME", "only the scripts of this application"), zone,
+                .value("days", "N", "days to count, with today", standard: "14"), .json,
+            ],
+            examples: ["daybook scripts", "daybook scripts --problem overdue --json"], run: list),
+        Command(
+            words: ["scripts", "show"], operands: "NAME", operandCount: 1,
+            summary: "show one script's problems, hosts, failures, days and recent runs",
+            flags: Flag.connection + [
+                .value("file", "NAME", "the script's file, if several have this script"),
+                .value("application", "NAME", "its application, if several have this script"), zone,
+                .value("days", "N", "days to count, with today", standard: "14"), .json,
+            ],
+            examples: [
+                "daybook scripts show 'Nightly import'",
+                "daybook scripts show Backup --file Sales --days 70 --json",
+            ], run: show),
+    ]
+
+    private static func list(_ arguments: Arguments) throws -> ExitCode {
+        let problems: [String] = ScriptProblem.allCases.map(\.slug)
+        if let problem = arguments.value("problem"), !problems.contains(problem) {
+            throw UsageError("--problem must be one of \(problems.joined(separator: ", "))")
+        }
+        let query: [(String, String?)] =
+            ["problem", "search", "application"].map { ($0, arguments.value($0)) }
+            + (try period(arguments))
+        let response: JSONAnswer = try ScriptRequests(arguments).overview(query)
+        return print(response, arguments) { $0.overview }
+    }
+
+    private static func show(_ arguments: Arguments) throws -> ExitCode {
+        let period: [(String, String?)] = try period(arguments)
+        guard !arguments.positional[0].isEmpty else { throw UsageError("NAME is empty") }
+        let requests = try ScriptRequests(arguments)
+        let (overview, row): (JSONAnswer, Int) = try requests.find(arguments)
+        let script: [(String, String?)] = ScriptRequests.keyMembers.map {
+            ("\($0)", overview.text($0, row))
+        }
+        let response: JSONAnswer = try requests.get("/v1/scripts/detail", script + period)
+        return print(response, arguments) { $0.page }
+    }
+
+    private static func period(_ arguments: Arguments) throws(UsageError) -> [(String, String?)] {
+        let days: UInt64 = try arguments.number("days", in: 1...400) ?? 14
+        return [("days", "\(days)"), ("time_zone", arguments.value("time-zone"))]
+    }
+
+    private static func print(
+        _ response: JSONAnswer, _ arguments: Arguments, _ text: (ScriptTables) -> String
+    ) -> ExitCode {
+        let root: Int = response.document.root
+        if arguments.isSet("json") {
+            StandardStream.output.write(response.bytes + [0x0A])
+        } else {
+            StandardStream.output.write(text(ScriptTables(response)))
+        }
+        ExpiryWarning(response, root)?.print()
+        if !response.isTrue("complete", root) {
+            Warnings.print(
+                "warning: this is incomplete, so figures and problems may be wrong: a limit or the "
+                    + "timeout was reached, or the gateway does not know an application's time zone"
+            )
+        }
+        return .done
+    }
+}

@@ -1,0 +1,28 @@
+import Queries
+
+extension Flag {
+    /// `--filter`, the same for searches and replays.
+    package static let filter = Flag.repeated(
+        "filter", "FILTER",
+        "condition such as running, host_name:fms01, not_script_name:Test, "
+            + "since:24h, recorded_since:TIME or longer_than:SECONDS; if repeated, all must match")
+
+    /// `--query`, the same wherever events are selected.
+    static let query: Flag = Flag.value(
+        "query", "QUERY", "only events that match, such as 'host:fm1 (error OR timeout)'")
+}
+
+/// One `--filter`, as a parameter of a replay.
+struct FilterArgument: Equatable, Sendable {
+    let name: String
+    let value: String
+
+    /// Names are judged here: a replay passes over parameters that it does not know.
+    init(_ text: String) throws(UsageError) {
+        guard let (condition, value) = EventCondition.named(in: text) else {
+            throw UsageError("--filter \(text): expected one of \(EventCondition.forms)")
+        }
+        name = "\(condition.name)"
+        self.value = value ?? "true"
+    }
+}

@@ -1,0 +1,52 @@
+package import Records
+package import Times
+
+/// A query in the language of docs/reference/query-language.md.
+package struct EventQuery: Equatable, Sendable {
+    /// Its times are absolute.
+    package let expression: QueryExpression
+    /// Whether the expression depends on `now`.
+    package let hasRelativeTime: Bool
+
+    /// Without `now`, a relative time is an error.
+    package init(parsing text: String, now: Timestamp?, times: TimeReading) throws(QueryError) {
+        var scanner = try QueryScanner(text)
+        scanner.skipSpace()
+        var parser = QueryParser(scanner, ranges: RangeParser(now: now, times: times))
+        expression = scanner.isAtEnd ? .all([]) : try parser.query()
+        hasRelativeTime = parser.ranges.hasRelativeTime
+    }
+
+    /// Whether the text had no condition.
+    package var isBlank: Bool { expression == .all([]) }
+
+    /// The phrase or value that stands for exactly this text.
+    package static func quote(_ text: String) -> String {
+        var quoted: String = "\""
+        for scalar in text.unicodeScalars {
+            quoted.unicodeScalars.append(scalar)
+            if scalar == "\"" { quoted.unicodeScalars.append(scalar) }
+        }
+        return quoted + "\""
+    }
+}
+
+/// Why a text is not a query.
+package struct QueryError: Error, Equatable, Sendable, CustomStringConvertible {
+    /// In Unicode scalars, from 1.
+    package let position: Int
+    package let message: String
+    /// What to write in place of the term.
+    package let suggestion: String?
+
+    /// `offset` counts from 0.
+    init(at offset: Int, _ message: String, suggestion: String? = nil) {
+        position = offset + 1
+        self.message = message
+        self.suggestion = suggestion
+    }
+
+    package var description: String {
+        "at character \(position): \(message)" + (suggestion.map { "; try \($0)" } ?? "")
+    }
+}

@@ -1,0 +1,34 @@
+import Records
+
+/// What may stand before the colon of a term.
+enum QueryField: Equatable, Sendable {
+    case attribute(AttributeValue.Attribute)
+    case notes
+    case member(path: [[UInt8]])
+    case duration
+    case started
+    case recorded
+    case outcome
+
+    private static let named: [(name: String, field: QueryField)] = [
+        ("script", .attribute(.scriptName)), ("script_name", .attribute(.scriptName)),
+        ("host", .attribute(.hostName)), ("host_name", .attribute(.hostName)),
+        ("file", .attribute(.fileName)), ("file_name", .attribute(.fileName)),
+        ("id", .attribute(.uniqueID)), ("unique_id", .attribute(.uniqueID)),
+        ("updated_in", .attribute(.updatedIn)), ("application", .attribute(.application)),
+        ("notes", .notes), ("duration", .duration), ("outcome", .outcome),
+        ("started", .started), ("start_time", .started),
+        ("recorded", .recorded), ("recorded_at", .recorded),
+    ]
+
+    /// `name` is in lower case.
+    init?(name: String) {
+        guard let known = Self.named.first(where: { $0.name == name }) else { return nil }
+        self = known.field
+    }
+
+    /// The field that `name` is a misspelling of.
+    static func nearest(to name: String) -> String? {
+        Spelling.nearest(to: name, among: named.map(\.name))
+    }
+}

@@ -1,0 +1,173 @@
+import Records
+
+/// The lexer of queries. The parser drives it, because a value is read by other rules than a word.
+struct QueryScanner {
+    /// What follows a field's colon.
+    struct Value {
+        let start: Int
+        /// The texts between its wildcards, without their quotes.
+        let parts: [String]
+
+        /// With its wildcards as characters.
+        var text: String { parts.joined(separator: "*") }
+        var pattern: TextPattern { TextPattern(parts: parts.map { Array($0.utf8) }) }
+    }
+
+    private let scalars: [Unicode.Scalar]
+    var offset: Int = 0
+
+    init(_ text: String) throws(QueryError) {
+        var scalars: [Unicode.Scalar] = []
+        var byteCount: Int = 0
+        for scalar in text.unicodeScalars {
+            byteCount += UTF8.width(scalar)
+            guard byteCount <= QueryLimits.bytes else {
+                throw QueryError(
+                    at: scalars.count, "a query has at most \(QueryLimits.bytes) bytes")
+            }
+            scalars.append(scalar)
+        }
+        self.scalars = scalars
+    }
+
+    var isAtEnd: Bool { offset == scalars.count }
+
+    /// Whether the end, a space or a closing parenthesis is next.
+    var isAtBoundary: Bool { peek().map { Self.isSpace($0) || $0 == ")" } ?? true }
+
+    func peek(_ distance: Int = 0) -> Unicode.Scalar? {
+        offset + distance < scalars.count ? scalars[offset + distance] : nil
+    }
+
+    /// What was read since `start`.
+    func text(from start: Int) -> String {
+        var text: String = ""
+        text.unicodeScalars.append(contentsOf: scalars[start..<offset])
+        return text
+    }
+
+    private static func isSpace(_ scalar: Unicode.Scalar) -> Bool {
+        scalar == " " || (9...13).contains(scalar.value) || scalar == "\u{A0}"
+            || scalar == "\u{3000}"
+    }
+
+    mutating func skipSpace() {
+        while let next = peek(), Self.isSpace(next) { offset += 1 }
+    }
+
+    mutating func take(_ scalar: Unicode.Scalar) -> Bool {
+        guard peek() == scalar else { return false }
+        offset += 1
+        return true
+    }
+
+    // MARK: Operators
+
+    /// Whether the operator is next, as a word of its own.
+    func isAt(_ keyword: String) -> Bool {
+        var ahead: QueryScanner = self
+        return ahead.take(keyword: keyword)
+    }
+
+    mutating func take(keyword: String) -> Bool {
+        var ahead: QueryScanner = self
+        for scalar in keyword.unicodeScalars {
+            guard ahead.take(scalar) else { return false }
+        }
+        guard ahead.isAtBoundary || ahead.peek() == "(" || ahead.peek() == "\"" else {
+            return false
+        }
+        self = ahead
+        return true
+    }
+
+    /// Takes a minus that negates what follows it. A dash on its own and `--force` are words.
+    mutating func takeMinus() -> Bool {
+        var ahead: QueryScanner = self
+        guard ahead.take("-"), !ahead.isAtBoundary, ahead.peek() != "-" else { return false }
+        self = ahead
+        return true
+    }
+
+    mutating func comparison() -> QueryComparison? {
+        if take("<") { return take("=") ? .lessOrEqual : .less }
+        if take(">") { return take("=") ? .greaterOrEqual : .greater }
+        return nil
+    }
+
+    // MARK: Words and values
+
+    /// ASCII letters and underscores; may be empty.
+    mutating func name() -> String {
+        let start: Int = offset
+        while let next = peek(), next.isASCII, next.properties.isAlphabetic || next == "_" {
+            offset += 1
+        }
+        return text(from: start)
+    }
+
+    /// Reads to a space, or to a closing parenthesis that the word did not open.
+    mutating func word() -> String {
+        let start: Int = offset
+        var depth: Int = 0
+        while takeCharacter(&depth) != nil {}
+        return text(from: start)
+    }
+
+    private mutating func takeCharacter(_ depth: inout Int) -> Unicode.Scalar? {
+        guard let next = peek(), !Self.isSpace(next), next != ")" || depth > 0 else { return nil }
+        if next == "(" { depth += 1 }
+        if next == ")" { depth -= 1 }
+        offset += 1
+        return next
+    }
+
+    /// The text between quotes, in which a quote is doubled. nil if no quote is next.
+    mutating func quoted() throws(QueryError) -> String? {
+        let start: Int = offset
+        guard take("\"") else { return nil }
+        var content: String = ""
+        while let next = peek() {
+            offset += 1
+            if next == "\"", !take("\"") { return content }
+            content.unicodeScalars.append(next)
+        }
+        throw QueryError(
+            at: start, "this quote is not closed", suggestion: text(from: start) + "\"")
+    }
+
+    /// Like a word, but it may have quoted pieces and wildcards.
+    mutating func value() throws(QueryError) -> Value {
+        let start: Int = offset
+        var parts: [String] = [""]
+        var depth: Int = 0
+        while true {
+            if let piece = try quoted() {
+                parts[parts.count - 1] += piece
+            } else if take("*") {
+                parts.append("")
+            } else if let next = takeCharacter(&depth) {
+                parts[parts.count - 1].unicodeScalars.append(next)
+            } else {
+                guard offset > start else { throw QueryError(at: start, "a value is missing") }
+                return Value(start: start, parts: parts)
+            }
+        }
+    }
+
+    /// The names in `.a."b c":`, and the colon. nil if something else is next.
+    mutating func path() throws(QueryError) -> [[UInt8]]? {
+        var names: [[UInt8]] = []
+        while take(".") {
+            if let name = try quoted() {
+                names.append(Array(name.utf8))
+                continue
+            }
+            let start: Int = offset
+            while !isAtBoundary, peek() != ".", peek() != ":" { offset += 1 }
+            guard offset > start else { return nil }
+            names.append(Array(text(from: start).utf8))
+        }
+        return take(":") ? names : nil
+    }
+}

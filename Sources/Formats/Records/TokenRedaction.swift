@@ -1,0 +1,33 @@
+/// Keeps the secrets of tokens out of records that quote a request.
+package enum TokenRedaction {
+    private static let prefix: [UInt8] = Array("dbk_".utf8)
+    /// Characters of a secret, and of the shortest and the longest token.
+    private static let secretLength: Int = 43
+    private static let tokenLengths: ClosedRange<Int> = 68...70
+
+    /// `text` with `[redacted]` for the secret of each token in it. The token's id stays.
+    package static func redact(_ text: [UInt8]) -> [UInt8] {
+        var output: [UInt8] = []
+        var offset: Int = 0
+        while offset < text.count {
+            if let end = endOfToken(at: offset, in: text) {
+                output += text[offset..<(end - secretLength)]
+                output += "[redacted]".utf8
+                offset = end
+            } else {
+                output.append(text[offset])
+                offset += 1
+            }
+        }
+        return output
+    }
+
+    private static func endOfToken(at start: Int, in text: [UInt8]) -> Int? {
+        guard text[start] == prefix[0], text[start...].starts(with: prefix) else { return nil }
+        for length in tokenLengths where start + length <= text.count {
+            let candidate: [UInt8] = Array(text[start..<(start + length)])
+            if TokenText(parsing: candidate.span) != nil { return start + length }
+        }
+        return nil
+    }
+}

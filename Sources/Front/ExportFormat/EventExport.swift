@@ -1,0 +1,199 @@
+import Bytes
+import JSON
+import PeerWire
+import Records
+
+/// Writes rows, as nodes tell them, into a file for people and other programs. Its end says what the file
+/// holds, so that one which broke off does not look whole.
+package struct EventExport: Sendable {
+    package enum Format: String, CaseIterable, Sendable { case csv, ndjson, json }
+
+    /// Rows of events in a table: with the header and the end as many as Excel and LibreOffice take.
+    static let sheetRows: UInt64 = 1_048_574
+
+    package let format: Format
+    private let ofAdministration: Bool
+    private let includesRemoved: Bool
+    /// Whether a table has the column `outcome`.
+    private let includesOutcome: Bool
+    private let rowLimit: UInt64
+    private var sheet: EventSheet
+    private var hasBegun = false
+    package private(set) var rowCount: UInt64 = 0
+    package private(set) var firstSequence: UInt64?
+    package private(set) var lastSequence: UInt64?
+    /// The sequence of the first row that had no room: another file begins with it.
+    package private(set) var next: UInt64?
+    /// What the end says of removed revisions. The tables of a tar say nothing: it has a line for each.
+    private var removals: Removals = .unmentioned
+
+    /// False for a reader who sees only part of the log: nothing says whose an erased revision was.
+    package var countsErasures: Bool = true
+    /// The query that selected the rows, which the end states.
+    package var query: RequestedQuery?
+
+    private enum Removals {
+        case unmentioned, uncounted
+        case counted(LeftOut)
+    }
+
+    package init(
+        _ format: Format, ofAdministration: Bool, includesRemoved: Bool = false,
+        includesOutcome: Bool = false, rowLimit: UInt64? = nil
+    ) {
+        self.includesOutcome = includesOutcome
+        self.includesRemoved = includesRemoved
+        self.format = format
+        self.ofAdministration = ofAdministration
+        self.rowLimit = rowLimit ?? (format == .csv ? Self.sheetRows : .max)
+        sheet = EventSheet(
+            ofAdministration: ofAdministration, includesRemoved: includesRemoved,
+            includesOutcome: includesOutcome, guardsInnerSigns: true)
+    }
+
+    /// A table inside a tar. Verifiers, also released ones, rebuild it and compare the bytes, so its
+    /// cells never change: only the start of a text is guarded against formulas.
+    static func proofTable(ofAdministration: Bool) -> EventExport {
+        var table = EventExport(.csv, ofAdministration: ofAdministration)
+        table.sheet = EventSheet(
+            ofAdministration: ofAdministration, includesRemoved: false, guardsInnerSigns: false)
+        return table
+    }
+
+    /// A file like this one for the rows that had no room.
+    package var following: EventExport {
+        EventExport(
+            format, ofAdministration: ofAdministration, includesRemoved: includesRemoved,
+            includesOutcome: includesOutcome, rowLimit: rowLimit)
+    }
+
+    package var contentType: StaticString {
+        switch format {
+        case .csv: "text/csv; charset=utf-8; header=present"
+        case .ndjson: "application/x-ndjson"
+        case .json: "application/json; charset=utf-8"
+        }
+    }
+
+    /// Appends rows, each ended by a line feed, until one has no room. Returns the bytes of those that had.
+    @discardableResult
+    package mutating func append(_ rows: Span<UInt8>, to output: inout [UInt8]) -> Int {
+        begin(&output)
+        var start = 0
+        var lastRow: Range<Int>?
+        while start < rows.count {
+            let end = rows.lineFeed(from: start, end: rows.count)
+            let row = rows.extracting(start..<end)
+            guard row.count > 0 else {
+                start = end + 1
+                continue
+            }
+            guard rowCount < rowLimit else {
+                next = RowSequence(row).value
+                break
+            }
+            append(row: row, to: &output)
+            lastRow = start..<end
+            start = end + 1
+        }
+        if let lastRow { lastSequence = RowSequence(rows.extracting(lastRow)).value }
+        return start
+    }
+
+    private mutating func begin(_ output: inout [UInt8]) {
+        guard !hasBegun else { return }
+        hasBegun = true
+        switch format {
+        case .csv: output += sheet.header
+        case .ndjson: break
+        case .json: JSONWriter.appendRaw("{\"events\":[", to: &output)
+        }
+    }
+
+    private mutating func append(row: Span<UInt8>, to output: inout [UInt8]) {
+        switch format {
+        case .csv: sheet.append(row, to: &output)
+        case .ndjson:
+            output.append(row)
+            output.append(0x0A)
+        case .json:
+            JSONWriter.appendRaw(rowCount == 0 ? "\n" : ",\n", to: &output)
+            output.append(row)
+        }
+        rowCount += 1
+        if firstSequence == nil { firstSequence = RowSequence(row).value }
+    }
+
+    /// Has the end say what is missing. nil: the servers could not count that.
+    package mutating func report(_ leftOut: LeftOut?) {
+        removals = leftOut.map(Removals.counted) ?? .uncounted
+    }
+
+    /// For people; nil if no row is missing.
+    package var warning: String? {
+        switch removals {
+        case .unmentioned: return nil
+        case .uncounted: return "servers of an older release did not count removed revisions"
+        case .counted(let leftOut):
+            let parts: [String] = [
+                leftOut.isEmpty ? nil : leftOut.warning, leftOut.expiryWarning,
+            ]
+            .compactMap { $0 }
+            return parts.isEmpty ? nil : parts.joined(separator: "; ")
+        }
+    }
+
+    /// Appends the end.
+    package mutating func finish(_ output: inout [UInt8]) {
+        begin(&output)
+        switch format {
+        case .csv: sheet.append(line: Array(summary.utf8), to: &output)
+        case .ndjson:
+            JSONWriter.appendRaw("{\"export\":", to: &output)
+            appendTotals(to: &output)
+            JSONWriter.appendRaw("}\n", to: &output)
+        case .json:
+            JSONWriter.appendRaw("\n],\"export\":", to: &output)
+            appendTotals(to: &output)
+            JSONWriter.appendRaw("}\n", to: &output)
+        }
+    }
+
+    private func appendTotals(to output: inout [UInt8]) {
+        var object = JSONObjectWriter(to: &output)
+        object.member("rows", rowCount, to: &output)
+        if let firstSequence, let lastSequence {
+            object.member("first_sequence", firstSequence, to: &output)
+            object.member("last_sequence", lastSequence, to: &output)
+        }
+        if case .counted(let leftOut) = removals {
+            object.name("left_out", to: &output)
+            leftOut.append(to: &output)
+            if !countsErasures { object.member("erasures_counted", false, to: &output) }
+            leftOut.horizon?.append(in: &object, to: &output)
+        }
+        if let query, !query.text.isEmpty {
+            object.member("query", query.text, to: &output)
+            object.member("query_time", RFC3339.text(query.time), to: &output)
+        }
+        object.close(to: &output)
+    }
+
+    /// What the file holds, for people.
+    package var summary: String {
+        var text = next == nil ? "End of the export: " : "To be continued: "
+        text += "\(rowCount) \(rowCount == 1 ? "row" : "rows")"
+        if let firstSequence, let lastSequence {
+            text += ", sequences \(firstSequence) to \(lastSequence)"
+        }
+        let (changed, cut) = (sheet.cells.changedCount, sheet.cells.cutCount)
+        if changed > 0 {
+            text += "; texts changed for spreadsheets: \(changed), of these cut: \(cut)"
+        }
+        if let warning { text += "; \(warning)" }
+        if !countsErasures { text += "; erasures are not counted for this reader" }
+        if let next { text += "; the next file begins with from=\(next)" }
+        if let query, !query.text.isEmpty { text += "; \(query.statement)" }
+        return text
+    }
+}

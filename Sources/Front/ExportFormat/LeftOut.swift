@@ -1,0 +1,71 @@
+package import JSON
+package import PeerWire
+import Records
+
+/// Removed revisions that an export has no row for, although they may have met its conditions.
+package struct LeftOut: Equatable, Sendable {
+    package var compacted: UInt64
+    package var erased: UInt64
+    package var expired: UInt64
+    /// nil unless events of the export may have expired. It is there even if they cannot be counted.
+    package var horizon: ExpiryHorizon?
+
+    package init(
+        compacted: UInt64 = 0, erased: UInt64 = 0, expired: UInt64 = 0,
+        horizon: ExpiryHorizon? = nil
+    ) {
+        self.compacted = compacted
+        self.erased = erased
+        self.expired = expired
+        self.horizon = horizon
+    }
+
+    package var isEmpty: Bool { compacted == 0 && erased == 0 && expired == 0 }
+
+    /// For people.
+    package var warning: String {
+        "INCOMPLETE: removed revisions that may belong here have no row: "
+            + "\(compacted) compacted, \(erased) erased"
+            + (expired > 0 ? ", \(expired) expired" : "")
+    }
+
+    /// For people; nil unless events may have expired.
+    package var expiryWarning: String? { horizon?.warning }
+
+    /// Takes the horizon from the texts of a response's headers or members, if they are valid.
+    package mutating func noteExpiry(before: String, recordedThrough: String) {
+        guard let sequence = UInt64(before), let time = RFC3339.timestamp(recordedThrough) else {
+            return
+        }
+        horizon = ExpiryHorizon(before: Sequence(sequence), recordedThrough: time)
+    }
+
+    package func append(to output: inout [UInt8]) {
+        var object = JSONObjectWriter(to: &output)
+        object.member("compacted", compacted, to: &output)
+        object.member("erased", erased, to: &output)
+        if expired > 0 { object.member("expired", expired, to: &output) }
+        object.close(to: &output)
+    }
+}
+
+extension ExpiryHorizon {
+    /// For people.
+    package var warning: String {
+        "events recorded through \(RFC3339.text(recordedThrough)) (before sequence \(before)) "
+            + "may have expired"
+    }
+
+    /// Appends the member `expired`.
+    package func append(in object: inout JSONObjectWriter, to output: inout [UInt8]) {
+        object.name("expired", to: &output)
+        append(to: &output)
+    }
+
+    package func append(to output: inout [UInt8]) {
+        var object = JSONObjectWriter(to: &output)
+        object.member("before_sequence", before.value, to: &output)
+        object.member("recorded_through", RFC3339.text(recordedThrough), to: &output)
+        object.close(to: &output)
+    }
+}

@@ -1,0 +1,26 @@
+import ExportFormat
+import PeerWire
+
+extension EventExport {
+    /// Of the format `json`.
+    static let schema: Schema = .object([
+        .required(
+            "events",
+            .array(.either([EventJSON.schema, EventJSON.administration, EventJSON.expired]))),
+        .required(
+            "export",
+            .object([
+                .required("rows", .integer()), .optional("first_sequence", .integer()),
+                .optional("last_sequence", .integer()), .optional("left_out", LeftOut.schema),
+                .optional("erasures_counted", .flag), .optional("expired", ExpiryHorizon.schema),
+                .optional("query", .text()), .optional("query_time", .time),
+            ])),
+    ])
+}
+
+extension LeftOut {
+    static let schema: Schema = .object([
+        .required("compacted", .integer()), .required("erased", .integer()),
+        .optional("expired", .integer()),
+    ])
+}

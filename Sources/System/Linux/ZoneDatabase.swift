@@ -1,0 +1,39 @@
+package import Times
+
+/// The machine's tz database: a directory with a file for each zone.
+package enum ZoneDatabase {
+    /// Where Linux systems have it.
+    package static let standardPath = "/usr/share/zoneinfo"
+    /// Parts of a name, such as America/Argentina/Salta.
+    private static let nameParts = 3
+    /// Copies of the whole database, and the machine's own zone.
+    private static let passedOver = ["posix", "right", "posixrules", "localtime"]
+
+    /// The zones of the database at `path`, and the files that say they are one and are damaged.
+    /// Throws when there is no such directory.
+    package static func read(
+        _ path: String
+    ) throws(SystemError) -> (zones: TimeZones, damaged: [String]) {
+        var rules: [String: ZoneRules] = [:]
+        var damaged: [String] = []
+        var names = try SmallFile.names(in: path).filter { !passedOver.contains($0) }
+        while let name = names.popLast() {
+            guard let bytes = try? SmallFile.read("\(path)/\(name)", limit: ZoneFile.byteLimit)
+            else {
+                // A directory, or something that is no zone.
+                guard name.split(separator: "/").count < nameParts else { continue }
+                names += ((try? SmallFile.names(in: "\(path)/\(name)")) ?? []).map {
+                    "\(name)/\($0)"
+                }
+                continue
+            }
+            guard ZoneFile.isOne(bytes.span) else { continue }
+            if let read = try? ZoneFile.rules(bytes.span) {
+                rules[name] = read
+            } else {
+                damaged.append(name)
+            }
+        }
+        return (TimeZones(rules), damaged)
+    }
+}

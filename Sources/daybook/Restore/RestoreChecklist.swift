@@ -1,0 +1,131 @@
+import Bytes
+import ClientCommands
+import Records
+import Restoration
+import SegmentLog
+
+/// What a restore did not bring back, and what the operator has to do about it.
+struct RestoreChecklist {
+    private static let columns: Int = 100
+
+    private(set) var items: [String] = []
+
+    /// `hasNewTLS`: the command has made a new certificate authority.
+    init(_ restored: Restored, lostNode: DiskIdentity?, hasNewTLS: Bool) {
+        addHistory(of: restored, lostNode)
+        addReaders(of: restored)
+        addSettings(of: restored, hasNewTLS: hasNewTLS)
+    }
+
+    var text: String { "\nNot restored:\n" + items.map(Self.wrapped).joined() }
+
+    private mutating func addHistory(of restored: Restored, _ lostNode: DiskIdentity?) {
+        let end: String = restored.lastRecordedAt.map(RFC3339.text) ?? "the backup"
+        if let lostNode {
+            items.append(
+                "Events: the log of node \(lostNode.nodeID) ends at \(end). Events that only the "
+                    + "other nodes stored are missing, and its last events may never have been "
+                    + "acknowledged. Have clients post again; duplicates are detected.")
+        }
+        // `--until` cuts only the events: erasures, holds and users are those of the whole source.
+        let isCut: Bool = restored.parent.droppedEvents > 0
+        if lostNode == nil || isCut {
+            let kept: String? = isCut ? restored.lastKeptAt.map(RFC3339.text) : end
+            let events: String = kept.map { "Events recorded after \($0)" } ?? "All events"
+            items.append("\(events). Have clients post again; duplicates are detected.")
+        }
+        if let cut = restored.cut { items.append("\(cut): everything after it is missing.") }
+        if case let dropped = restored.parent.droppedEvents, dropped > 0 {
+            items.append(
+                "--until left out \(Counted.text(dropped, "event")), from sequence "
+                    + "\(restored.size) on. Checkpoints of the old log may still cover them.")
+        }
+        if let first = restored.losses.compacted.first {
+            items.append(
+                "The content of \(Counted.text(restored.losses.compacted.count, "event")) before "
+                    + "sequence \(restored.size), the first at \(first): a compaction removed it, and "
+                    + "--until left out the later revisions. Posting the same content again does "
+                    + "not bring it back. Restore a backup from before that compaction.")
+        }
+        if case let expired = Int(clamping: restored.losses.expiredEvents), expired > 0 {
+            items.append(
+                "\(Counted.text(expired, "event")) that had expired. Only backups from before the "
+                    + "expiry have them. If clients post them again, they are recorded as new.")
+        }
+        items.append(
+            "Erasures after \(end): those events are readable again. Erase them again. Also repeat "
+                + "later legal holds, token revocations, and changes or deletions of users.")
+    }
+
+    private mutating func addReaders(of restored: Restored) {
+        for row in restored.losses.rewound {
+            let reader: String =
+                row.sink == nil ? "subscription \(row.name)" : "sink \(row.name)"
+            let owner: String =
+                row.sink == nil && !row.application.isEmpty ? " of \(row.application)" : ""
+            items.append(
+                "The position of \(reader)\(owner) was cut from \(row.position) to "
+                    + "\(restored.size), the end of the restored log.")
+        }
+        items.append(
+            "Sequences from \(restored.size) on will belong to new events. Readers and receivers "
+                + "that remember sequences have to continue from there.")
+        let secrets: [(owners: String, names: [String])] = [
+            ("sinks", restored.losses.sinks), ("alert targets", restored.losses.targets),
+        ]
+        for (owners, names) in secrets where !names.isEmpty {
+            items.append(
+                "Secrets of \(owners) (\(names.joined(separator: ", "))): put them into the "
+                    + "--sink-secrets directory of each gateway.")
+        }
+    }
+
+    private mutating func addSettings(of restored: Restored, hasNewTLS: Bool) {
+        if case let tokens = restored.losses.voidedTokens, tokens > 0 {
+            items.append(
+                "Tokens: \(Counted.text(tokens, "token")) of the old cluster and all sessions are "
+                    + "no longer valid. Old events show only the id of the token that wrote them, "
+                    + "not its name. Create new tokens, or restore again with --keep-tokens. "
+                    + "With a new token, spooled runs need `daybook run --flush --adopt`.")
+        }
+        if case let mails = restored.losses.droppedMails, mails > 0 {
+            let chat: String = restored.losses.targets.isEmpty ? "" : ", chat alerts included"
+            items.append("Mail: \(Counted.text(mails, "unsent mail")) will not be sent\(chat).")
+        }
+        if case let watches = restored.losses.droppedWatches, watches > 0 {
+            items.append(
+                "Alerts: \(Counted.text(watches, "pending `no stop_time` alert")) will not be sent. "
+                    + "Check the scripts that were running.")
+        }
+        items.append(
+            "The log's signing key: proofs of the new log do not verify with the key of "
+                + "\(restored.parent.logName). Give auditors and witnesses the new one, from "
+                + "/tlog/vkey.")
+        items.append(
+            hasNewTLS
+                ? "TLS certificates: the authority is new. Give clients the new ca.pem, and install "
+                    + "certificates of other authorities again."
+                : "TLS certificates and their authority: reuse the old files, or make new ones.")
+        if let policy = restored.losses.suspendedPolicy {
+            items.append(
+                "Scheduled compactions: the retention setting (\(policy)) is suspended. Add missing "
+                    + "legal holds, preview it with `daybook retention set`, and resume it with "
+                    + "--confirm.")
+        }
+        items.append(
+            "Settings in .conf files and flags: retention (--compact-every, --compact-policy), mail "
+                + "logins, witnesses and limits. Until you set them again, the defaults apply.")
+        items.append(
+            "Backups: back up the new cluster into a new directory, and keep the old backup.")
+    }
+
+    /// One item as lines that fit a terminal.
+    private static func wrapped(_ item: String) -> String {
+        var lines: [String] = ["  [ ]"]
+        for word in Printable.text(item).split(separator: " ") {
+            if lines[lines.count - 1].count + 1 + word.count > columns { lines.append("     ") }
+            lines[lines.count - 1] += " \(word)"
+        }
+        return lines.joined(separator: "\n") + "\n"
+    }
+}

@@ -1,0 +1,206 @@
+import Bytes
+import ClientCommands
+import Linux
+import Maintenance
+import Records
+import Restoration
+import RevisionTables
+import SegmentInspection
+import SegmentLog
+import Server
+
+/// What `restore` and `setup --restore` read: a backup, or the directory of a stopped node.
+final class RestoreSource {
+    /// The node whose directory it is; nil for a backup.
+    let lostNode: DiskIdentity?
+    private let path: String
+    /// The directory that the command makes.
+    private let output: String
+    private let backup: OpenedBackup
+    private let until: UInt64?
+    private let keepsTokens: Bool
+    private let byteCount: Int
+    private let lock: FileLock?
+
+    /// Opens and validates the source, before anything is written. Call `close` afterwards.
+    init(_ path: String, _ arguments: Arguments, output: String) throws {
+        let until: UInt64? = try arguments.number("until", in: 0...(.max >> 2))
+        let backup = try OpenedBackup(
+            path, unpackingIn: Self.existingDirectory(above: output))
+        var isOpen: Bool = false
+        defer { if !isOpen { backup.close() } }
+        let node: DiskIdentity? = try Self.lostNode(backup.directory)
+        let lock: FileLock? = if node == nil { nil } else { try Self.lock(backup.directory) }
+        byteCount = try Self.totalBytes(backup.directory, until: node == nil ? until : nil, path)
+        try backup.validate(until: until)
+        if let until {
+            do throws(RestorationFailure) {
+                try RestorePoint.validate(Sequence(until), on: backup.directory.disk)
+            } catch { throw Self.failure(error, path, "", output: "") }
+        }
+        isOpen = true
+        self.path = path
+        self.output = output
+        self.backup = backup
+        self.until = until
+        self.lock = lock
+        lostNode = node
+        keepsTokens = arguments.isSet("keep-tokens")
+    }
+
+    func close() { backup.close() }
+
+    /// The nearest directory above `path` that exists.
+    static func existingDirectory(above path: String) -> String {
+        let parent: String = SmallFile.parent(of: path)
+        return parent == path || SmallFile.exists(parent)
+            ? parent : existingDirectory(above: parent)
+    }
+
+    /// Writes the log of the cluster that `genesis` founds, without an identity. Durable on return.
+    func restore(into target: DirectoryDisk, founding genesis: Entry) throws -> Restored {
+        let restoration: Restoration<DirectoryDisk, DirectoryDisk> = try Restoration(
+            from: backup.directory.disk, of: lostNode, to: target, founding: genesis,
+            until: until.map { Sequence($0) }, keepsTokens: keepsTokens)
+        var progress = ScanProgress("restoring", total: byteCount)
+        defer { progress.clear() }
+        let restored: Restored
+        do throws(RestorationFailure) {
+            restored = try restoration.run { progress.add($0) }
+        } catch { throw failure(error, writing: target) }
+        try Self.describe(restored.manifest, on: target, target.path)
+        return restored
+    }
+
+    /// Makes a restored log the directory of `node`. Durable on return.
+    static func identify(
+        _ disk: DirectoryDisk, as node: NodeID, _ manifest: Manifest
+    ) throws(DiskError) {
+        let identity = DiskIdentity(
+            clusterID: manifest.clusterID, nodeID: node,
+            incarnation: RestoreMark(log: manifest.restoreDigest).makeIncarnation())
+        try LogDirectory.initialize(disk: disk, identity: identity, archive: manifest)
+    }
+
+    // MARK: Directories
+
+    /// The node whose directory it is; nil for a backup.
+    private static func lostNode(
+        _ directory: InspectedDirectory
+    ) throws(CommandFailure) -> DiskIdentity? {
+        guard !SmallFile.exists("\(directory.path)/\(directory.prefix)\(BackupMarker.name)") else {
+            return nil
+        }
+        let identity: [UInt8]?
+        do throws(DiskError) {
+            identity = try directory.disk.smallFile(FileName.identity)
+        } catch { throw directory.failure(error) }
+        guard let node = identity.flatMap(NodeFiles.identity) else {
+            throw CommandFailure(
+                .local,
+                "\(directory.path) is neither a complete backup nor a data directory"
+            )
+        }
+        return node
+    }
+
+    /// Keeps the node from starting while its directory is read; nil on a read-only file system, where it
+    /// cannot.
+    private static func lock(_ directory: InspectedDirectory) throws(CommandFailure) -> FileLock? {
+        do throws(SystemError) {
+            return try FileLock("\(directory.path)/\(directory.prefix)lock")
+        } catch {
+            if error.isReadOnly { return nil }
+            guard error.isInUse else { throw .local(error) }
+            throw CommandFailure(
+                .local,
+                "\(directory.path) is in use by a running node: copy a running cluster with "
+                    + "`daybook backup`, or stop the node if its cluster is lost"
+            )
+        }
+    }
+
+    /// Refuses an `until` that the backup does not reach, before anything is written.
+    private static func totalBytes(
+        _ directory: InspectedDirectory, until: UInt64?, _ backup: String
+    ) throws(CommandFailure) -> Int {
+        let files: SegmentFiles
+        let byteCount: Int
+        do throws(DiskError) {
+            files = try SegmentFiles(disk: directory.disk)
+            byteCount = try files.byteCount(on: directory.disk)
+        } catch { throw directory.failure(error) }
+        if let until, let end = files.manifest?.nextSequence, until > end.value {
+            throw failure(.beyondEnd(end), backup, "", output: "")
+        }
+        return byteCount
+    }
+
+    /// Writes the places of all segments.
+    private static func describe(
+        _ manifest: Manifest, on disk: DirectoryDisk, _ path: String
+    ) throws(CommandFailure) {
+        // The index is built by the first start.
+        var maintainer = Maintainer(
+            disk: disk, manifest: manifest, tables: IndexTables(seed: RevisionKey.Seed(0)))
+        var before: SegmentDescriptor?
+        for segment in manifest.segments {
+            do throws(ReadFailure) {
+                _ = try maintainer.perform(.describe(segment, after: before))
+            } catch {
+                throw CommandFailure(
+                    .local, "\(path)/\(segment.file) cannot be read back: \(error)")
+            }
+            before = segment
+        }
+    }
+
+    // MARK: Errors
+
+    func failure(_ error: RestorationFailure, writing target: DirectoryDisk) -> CommandFailure {
+        Self.failure(error, path, target.path, output: output)
+    }
+
+    static func incomplete(_ data: String) -> String {
+        ". \(data) is incomplete and cannot be started: remove it"
+    }
+
+    private static func failure(
+        _ failure: RestorationFailure, _ backup: String, _ data: String, output: String
+    ) -> CommandFailure {
+        func system(_ error: DiskError, _ path: String) -> String {
+            "\(SystemError(call: "\(error.operation) \(path)/\(error.file)", code: error.code))"
+        }
+        let incomplete = incomplete(output)
+        return switch failure {
+        case .source(let error): CommandFailure(.local, system(error, backup) + incomplete)
+        case .target(let error): CommandFailure(.local, system(error, data) + incomplete)
+        case .noBackup: CommandFailure(.local, "\(backup) has no valid manifest")
+        case .damaged(let file, let offset, let reason):
+            CommandFailure(
+                .refused, "\(backup)/\(file) is damaged at offset \(offset): \(reason)" + incomplete
+            )
+        case .noState(let file):
+            CommandFailure(.refused, "\(backup)/\(file) is missing or damaged" + incomplete)
+        case .newer(let file):
+            CommandFailure(
+                .refused,
+                "a later release wrote \(backup)/\(file). The file is intact: restore the backup "
+                    + "with that release" + incomplete)
+        case .beyondEnd(let end):
+            CommandFailure(
+                .refused, "the backup ends before sequence \(end): --until may be \(end) at most")
+        case .expired(let events):
+            CommandFailure(
+                .refused,
+                "--until lies among events \(events.lowerBound) to \(events.upperBound.value - 1), "
+                    + "which have expired in \(backup). Restore a backup from before that expiry, "
+                    + "or give a later sequence")
+        case .sameCluster:
+            CommandFailure(
+                .refused,
+                "the genesis file belongs to the cluster that was backed up, and a restore needs a "
+                    + "new one: create it with `daybook init cluster`")
+        }
+    }
+}

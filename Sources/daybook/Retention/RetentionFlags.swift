@@ -1,6 +1,0 @@
-extension Flag {
-    /// `--wait` of the commands that change the files of all nodes.
-    static let waitForNodes: Flag = .toggle(
-        "wait", "wait until all reachable nodes are done, and list the unreachable ones")
-    static let reason: Flag = .value("reason", "TEXT", "reason, kept in the log permanently")
-}
