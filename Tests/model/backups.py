@@ -126,6 +126,7 @@ def restore(world, source, model, until, topology=None):
     expect(row["action"], "cluster-restored", "a restored log does not say so")
     told = (row["details"]["parent_size"], row["details"]["dropped_events"])
     expect(told, (end, dropped), "a restored log miscounts the old one", "truthful")
+    model.move_future_incidents(model.log[end].recorded_at)
     for sink in model.sinks.values():
         sink.note_restore(end, len(world.receiver.deliveries(sink.path)))
 

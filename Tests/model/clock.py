@@ -3,17 +3,11 @@
 import contextlib
 import os
 import time
-from pathlib import Path
 
+from support.fake_clock import find_library
 from times import SECOND
 
 PROCESSES = ("serve", "gateway", "node-1", "node-2", "node-3", "command")
-
-
-def find_library():
-    patterns = ("lib/*/faketime", "lib/faketime", "lib64/faketime", "local/lib/faketime")
-    found = (path for pattern in patterns for path in Path("/usr").glob(f"{pattern}/libfaketimeMT.so.1"))
-    return next(found, None)
 
 
 class Clock:

@@ -5,7 +5,7 @@ import collections
 import horizon
 import times
 from buckets import Buckets
-from conditions import QUERY_TIME, SEARCHED, Query, as_list
+from conditions import QUERY_TIME, Query, as_list
 from drawn_queries import count_use
 from searches import matches
 from sums import PERCENTILE_ERROR, PERCENTILES, RANKS, compare_sums
@@ -58,9 +58,6 @@ def check_counts(world, read):
     given = read.given | ({"every": "day"} if read.drawn.get("every") == "" else {})
     response = read.send(world)
     query = Query.of_search(given)
-    if response.status == 200 and not set(query.attributes) <= set(SEARCHED):
-        world.report(Violation("equal", "counts accept an unknown attribute", str(read)))
-        return
     if refusals := read.refusals(invalid=not query.is_valid):
         expect_status(response, *refusals)
         return

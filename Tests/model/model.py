@@ -253,6 +253,11 @@ class Model:
         del self.log[until:]
         self.index_events()
 
+    def move_future_incidents(self, restored_at: int) -> None:
+        """A clock may have been ahead. No incident of a restored log opened after the seal that follows its record."""
+        for incident in self.incidents.values():
+            incident["opened_at"] = times.to_text(min(times.parse(incident["opened_at"]), restored_at + 1))
+
     def index_events(self) -> None:
         self.events = {}
         for entry in self.revisions():

@@ -231,7 +231,7 @@ def read_routes(document):
             required = [parameter["name"] for parameter in listed if parameter.get("required")]
         else:
             continue
-        # It changes nothing for known parameters; Tests/cluster/strict.py covers it.
+        # It changes nothing for known parameters; Tests/cluster/gateway/test_strict.py covers it.
         schemas.pop("strict", None)
         for name, schema in schemas.items():
             known = PARAMETERS.get(path, {}).get(name)

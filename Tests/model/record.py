@@ -4,7 +4,6 @@ import collections
 import time
 from typing import NamedTuple
 
-import known_faults
 from violations import Violation
 
 # The fixed seeds have to reach each of these.
@@ -50,8 +49,6 @@ class Record:
         # The streaks of failures whose incidents were compared, each with its monitor.
         self.streaks: set[tuple[int, int]] = set()
         self.failures = []
-        # Pairs of a known fault and its finding.
-        self.expected = []
         self.begin()
 
     def begin(self):
@@ -64,21 +61,16 @@ class Record:
     def is_over(self):
         return self.has_ended or (self.deadline is not None and time.monotonic() > self.deadline)
 
-    def expects(self, violation):
-        return None if self.options.strict else known_faults.match(violation)
-
     def add(self, violation):
         finding = Finding(violation, list(self.steps), time.monotonic())
-        if fault := self.expects(violation):
-            self.expected.append((fault, finding))
-        elif self.options.shrink:
+        if self.options.shrink:
             self.failures = [finding]
         else:
             self.failures.append(finding)
 
     def tolerate(self, violation):
         """Whether the run goes on after a violation that leaves the model usable."""
-        if not (self.expects(violation) or self.options.keep_going):
+        if not self.options.keep_going:
             return False
         self.add(violation)
         self.steps.append(f"    ! {violation.title}")
@@ -89,8 +81,7 @@ class Record:
         self.has_ended = True
 
     def passed(self):
-        """The invariants that were checked and held. One that met an expected failure did not."""
+        """The invariants that were checked and held."""
         if self.has_ended:
             return set()
-        findings = (*self.failures, *(finding for _, finding in self.expected))
-        return self.checked - {finding.violation.invariant for finding in findings}
+        return self.checked - {finding.violation.invariant for finding in self.failures}

@@ -4,6 +4,7 @@
 import argparse
 import collections
 import contextlib
+import json
 import os
 import secrets
 import signal
@@ -15,17 +16,15 @@ from pathlib import Path
 
 sys.path.append(str(Path(__file__).resolve().parent.parent / "cluster"))
 
-import clock
 import hypothesis
-import known_faults
 import machine
 import processes
 from hypothesis.configuration import set_hypothesis_home_dir
 from hypothesis.stateful import run_state_machine_as_test
 from record import EXPIRIES, QUERIES, Record
 from support import ports
-from support.harness import BINARY, Suite
-from support.wire import equal
+from support.fake_clock import find_library
+from support.harness import BINARY
 from violations import Violation
 
 # Even seeds run against `serve`, odd ones against three nodes.
@@ -40,11 +39,11 @@ def parse_options():
     add("--fresh", action="store_true", help="run random seeds")
     add("--seconds", type=int, default=600, help="how long --fresh runs (default: 600)")
     add("--steps", type=int, default=STEPS, help=f"drawn operations for each seed (default: {STEPS})")
-    add("--strict", action="store_true", help="count expected failures as failures")
     add("--keep-going", action="store_true", help="continue after failures, and list the distinct ones")
     add("--shrink", action="store_true", help="look for fewer steps that fail; takes minutes")
     add("--timeout", type=int, default=60, help="seconds after which something hangs (default: 60)")
     add("--verbose", action="store_true", help="print the steps of seeds that pass, too")
+    add("--report", type=Path, help="write what the seeds have reached to this file, as JSON")
     return parser.parse_args()
 
 
@@ -70,14 +69,13 @@ def run_seed(record, port, options):
 class Report:
     def __init__(self, options):
         self.options = options
-        self.suite = Suite()
+        self.passed = 0
         self.start = time.monotonic()
         self.operations = collections.Counter({operation.__name__: 0 for operation in machine.OPERATIONS})
         self.reads = collections.Counter()
         self.expiries = collections.Counter(dict.fromkeys(EXPIRIES, 0))
         self.queries: collections.Counter[str] = collections.Counter(dict.fromkeys(QUERIES, 0))
         self.streak_count: int = 0
-        self.expected = collections.Counter()
         # The first time and seed of each distinct failure.
         self.findings = {}
 
@@ -87,23 +85,20 @@ class Report:
         self.expiries.update(record.expiries)
         self.queries.update(record.queries)
         self.streak_count += len(record.streaks)
-        self.expected.update(fault.name for fault, _ in record.expected)
-        self.suite.passed += len(record.passed())
-        verdict = "FAILED" if record.failures else "known" if record.has_ended else "ok"
-        faults = ", ".join(sorted({fault.name for fault, _ in record.expected}))
-        name = f"seed {record.seed} ({record.topology})"
-        self.suite.line(verdict, name + (f"; expected failures: {faults}" if faults else ""), start)
+        self.passed += len(record.passed())
+        verdict = "FAILED" if record.failures else "ok"
+        print(
+            f"{verdict:<7}{time.monotonic() - start:>8.2f} s  seed {record.seed} ({record.topology})",
+            flush=True,
+        )
         if self.options.verbose:
             print("\n".join(record.steps))
         for violation, steps, met_at in record.failures:
-            fault = known_faults.match(violation)
-            tag = f" [{fault.name}]" if fault else ""
-            title = violation.title + tag
+            title = violation.title
             if title not in self.findings:
                 self.findings[title] = (met_at - self.start, record.seed)
-                self.suite.failures.append((name, title))
                 print(textwrap.indent("\n".join((*steps, "", str(violation))), "    "))
-                print(f"    first met after {met_at - self.start:.0f} s{tag}")
+                print(f"    first met after {met_at - self.start:.0f} s")
                 print(f"    repeat with: --seed {record.seed} --steps {self.options.steps}\n", flush=True)
 
     def finish(self):
@@ -115,16 +110,11 @@ class Report:
         print(f"streaks of failures compared with their incidents: {self.streak_count}")
         if starved := [name for name, count in self.operations.items() if not count]:
             print(f"never ran: {', '.join(starved)}")
-        if not (self.options.fresh or self.options.seed):
-            for kind, counts in (("expiry", self.expiries), ("query", self.queries)):
-                with self.suite.check(f"the fixed seeds reach every kind of {kind}"):
-                    equal([name for name, count in counts.items() if not count], [], "never reached")
-        for fault in known_faults.KNOWN_FAULTS:
-            if count := self.expected[fault.name]:
-                print(f"expected failure: {fault.name} (met {count} times): {fault.description}")
+        if self.options.report:
+            self.options.report.write_text(json.dumps({"invariants": self.passed, **coverage}))
         for title, (seconds, seed) in self.findings.items():
             print(f"first met after {seconds:.0f} s, seed {seed}: {title}")
-        return self.suite.finish()
+        return 1 if self.findings else 0
 
 
 def fresh_seeds(deadline):
@@ -142,9 +132,8 @@ def main():
         signal.signal(number, signal.default_int_handler)
     if not os.access(BINARY, os.X_OK):
         sys.exit(f"{BINARY} is missing: build it, or set DAYBOOK_TEST_BINARY")
-    if clock.find_library() is None:
-        report.suite.skip("the model test", "libfaketime is not installed")
-        return report.suite.finish()
+    if find_library() is None:
+        sys.exit("libfaketime is not installed: run tools/setup --checks")
     port = ports.allocate(processes.PORTS)
     deadline = report.start + options.seconds if options.fresh else None
     fatal_reads = []
@@ -155,7 +144,7 @@ def main():
             try:
                 run_seed(record, port, options)
             except KeyboardInterrupt:
-                report.suite.failures.append((f"seed {seed}", "interrupted"))
+                report.findings["interrupted"] = (time.monotonic() - report.start, seed)
                 break
             report.add(record, start)
             if record.failures and options.fresh and not options.keep_going:

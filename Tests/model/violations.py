@@ -15,15 +15,14 @@ INVARIANTS = (
 
 
 class Violation(Exception):
-    """`problem` is a fixed phrase that identifies the finding; known faults match on it and on `facts`."""
+    """`problem` is a fixed phrase that identifies the finding."""
 
-    def __init__(self, invariant, problem, detail="", **facts):
+    def __init__(self, invariant, problem, detail=""):
         assert invariant in INVARIANTS, invariant
         super().__init__()
         self.invariant = invariant
         self.problem = problem
         self.detail = detail
-        self.facts = facts
         # What tells this finding from others with the same problem.
         self.subject = ""
 

@@ -3,17 +3,19 @@
 import signal
 import subprocess
 import sys
-import tempfile
-import unittest
-from pathlib import Path
 
-from checks.log import signal_all
+import pytest
+from checks.sessions import signal_all
 from measuring import processor_seconds, thread_nanoseconds
 from peer_servers import System
 
 # Audit hooks cannot be removed, so there is one, which calls these.
 observers = []
-sys.addaudithook(lambda event, arguments: [observer(event, arguments) for observer in observers])
+
+
+@pytest.fixture(scope="module", autouse=True)
+def audit_hook():
+    sys.addaudithook(lambda event, arguments: [observer(event, arguments) for observer in observers])
 
 
 def read_while_exiting(read, step):
@@ -36,27 +38,35 @@ def read_while_exiting(read, step):
         return len(accesses) >= step
 
 
-class ExitingProcessTests(unittest.TestCase):
-    def survives(self, read):
-        step = 1
-        while read_while_exiting(read, step):
-            step += 1
-        self.assertGreater(step, 1, "the process was never read")
+def assert_survives(read):
+    step = 1
+    while read_while_exiting(read, step):
+        step += 1
+    assert step > 1, "the process was never read"
 
-    def test_children_of_a_server(self):
-        def read(child):
-            with tempfile.TemporaryDirectory() as directory:
-                system = type("Named", (System,), {"name": "named"})(Path(directory), 0)
-                system.servers.append(child)
-                self.assertEqual(system.pids(), [child.pid])
 
-        self.survives(read)
+def test_children_of_a_server(tmp_path_factory):
+    def read(child):
+        system = type("Named", (System,), {"name": "named"})(tmp_path_factory.mktemp("system"), 0)
+        system.servers.append(child)
+        assert system.pids() == [child.pid]
 
-    def test_processor_time(self):
-        self.survives(lambda child: self.assertGreaterEqual(processor_seconds([child.pid]), 0))
+    assert_survives(read)
 
-    def test_time_of_threads(self):
-        self.survives(lambda child: self.assertGreaterEqual(thread_nanoseconds(child.pid, "cat"), 0))
 
-    def test_signal_to_a_session(self):
-        self.survives(lambda child: signal_all(child.pid, signal.SIGCONT))
+def test_processor_time():
+    def read(child):
+        assert processor_seconds([child.pid]) >= 0
+
+    assert_survives(read)
+
+
+def test_time_of_threads():
+    def read(child):
+        assert thread_nanoseconds(child.pid, "cat") >= 0
+
+    assert_survives(read)
+
+
+def test_signal_to_a_session():
+    assert_survives(lambda child: signal_all(child.pid, signal.SIGCONT))

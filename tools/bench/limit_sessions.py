@@ -19,7 +19,8 @@ from limit_stored import Limit
 from measuring import Failure
 
 HELLO, WELCOME, COMMAND, COMMAND_ANSWER = 1, 2, 34, 50
-PROTOCOL = 6
+# The versions of the protocol in which the frames below are the same.
+PROTOCOLS = (6, 7)
 GATEWAY_ROLE = 2
 ADMINISTRATIVE = 2
 CREATE_SESSION = 11
@@ -82,7 +83,7 @@ class LeaderLink:
         cluster_id = Path(servers.cluster.data(leader), "identity").read_bytes()[16:32]
         self.socket = socket.create_connection(("127.0.0.1", servers.cluster.port(leader)))
         self.input = self.socket.makefile("rb")
-        hello = b"DBK1" + struct.pack("<HHB", PROTOCOL, PROTOCOL, GATEWAY_ROLE) + cluster_id + bytes(20)
+        hello = b"DBK1" + struct.pack("<HHB", *PROTOCOLS, GATEWAY_ROLE) + cluster_id + bytes(20)
         self.socket.sendall(frame(HELLO, hello))
         self.receive(WELCOME)
 

@@ -7,7 +7,7 @@ import os
 import re
 from collections.abc import Callable, Iterator
 
-from checks.log import ROOT
+from checks import ROOT
 
 Finding = tuple[str, int, str]
 Read = Callable[[str], str | None]
@@ -36,7 +36,7 @@ METRICS_FILES = (
 )
 MONITORING = "cluster/monitoring/"
 FLAGS = ("docs/reference/cli.md", "docs/reference/configuration.md")
-COMMANDS = "Sources/daybook/"
+COMMANDS = ("Sources/ClientCommands/", "Sources/daybook/")
 ARCHITECTURE = "docs/ARCHITECTURE.md"
 
 

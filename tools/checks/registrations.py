@@ -11,17 +11,25 @@ TYPE = re.compile(r"^(?:\w+ )*(?:enum|struct|class|extension) (\w+)", re.MULTILI
 
 @dataclass(frozen=True)
 class Registry:
-    """Values of the type `kind` belong into their type's `list_name`, and that list into the file `table`."""
+    """Values of the type `kind` belong into their type's `list_name`, and that list into the file `table`.
+
+    `table` is in the first of `folders`.
+    """
 
     kind: str
-    folder: str
+    folders: tuple[str, ...]
     list_name: str
     table: str
 
 
 REGISTRIES = (
-    Registry("Route", "Sources/Front/Gateway/API/", "all", "API.swift"),
-    Registry("Command", "Sources/daybook/", "commands", "CommandLine/CommandTable.swift"),
+    Registry("Route", ("Sources/Front/Gateway/API/",), "all", "API.swift"),
+    Registry(
+        "Command",
+        ("Sources/daybook/", "Sources/ClientCommands/"),
+        "commands",
+        "CommandLine/CommandTable.swift",
+    ),
 )
 
 
@@ -42,9 +50,9 @@ def initializer(code: str, start: int) -> str:
 
 
 def check_registry(registry: Registry, files: dict[str, str]) -> Iterator[Finding]:
-    kind, table = registry.kind, registry.folder + registry.table
+    kind, table = registry.kind, registry.folders[0] + registry.table
     sources = {
-        path: code for path, code in files.items() if path.startswith(registry.folder) and path != table
+        path: code for path, code in files.items() if path.startswith(registry.folders) and path != table
     }
     lists = re.compile(rf"\bstatic (?:let|var) {registry.list_name}\s*:\s*\[{kind}\]\s*=?\s*")
     values = re.compile(rf"\bstatic (?:let|var) (\w+)\s*(?::\s*{kind}\s*[={{]|=\s*{kind}\()")
@@ -76,12 +84,12 @@ def self_test() -> list[str]:
     for registry in REGISTRIES:
         kind, name = registry.kind, registry.list_name
         files = {
-            registry.folder + registry.table: f"let table = [A.{name}, AB.{name}]\n",
-            f"{registry.folder}A.swift": (
+            registry.folders[0] + registry.table: f"let table = [A.{name}, AB.{name}]\n",
+            f"{registry.folders[-1]}A.swift": (
                 f"enum A {{\n    static let {name}: [{kind}] = [\n        one,\n    ]\n        + [Self.two]\n"
                 f"    static let one: {kind} = make()\n    static let forgotten: {kind} = make(one)\n}}\n"
             ),
-            f"{registry.folder}B.swift": (
+            f"{registry.folders[-1]}B.swift": (
                 f"extension A {{\n    static let two = {kind}()\n}}\n"
                 f"enum B {{\n    static let {name}: [{kind}] = []\n    static let one = {kind}()\n}}\n"
             ),

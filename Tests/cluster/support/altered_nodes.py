@@ -1,38 +1,31 @@
 """Edits of a node's archived events with valid checksums, and what the cluster records of them."""
 
-from __future__ import annotations
-
 import hashlib
-import json
-import os
 import struct
-import subprocess
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-from support.harness import BINARY, Cluster, until
+from support.cluster import Cluster
+from support.harness import until
 from support.mutations import edit_record
-from support.operations import append, daybook
 from support.wire import event
 
 Edit = Callable[[bytes, int], bytes]
 Row = dict[str, Any]
 
-
-def scrub_often() -> None:
-    os.environ["DAYBOOK_SCRUB_PERIOD_S"] = "1"
-    os.environ["DAYBOOK_CHECKPOINT_EVERY_S"] = "1"
+# For the environment of nodes.
+SCRUB_OFTEN = {"DAYBOOK_SCRUB_PERIOD_S": "1", "DAYBOOK_CHECKPOINT_EVERY_S": "1"}
 
 
 def compacted_events(cluster: Cluster, nodes: tuple[int, ...]) -> list[Row]:
     """Receipts of events that share a compacted segment with an honest stub, on all `nodes`."""
     # One entry, so one segment; and more than a tile.
     events = [event(f"invoice-{number}", notes=["paid 200"]) for number in range(300)]
-    receipts: list[Row] = append(cluster, [*events, event("invoice-299", notes=["paid 201"])])
-    daybook(cluster, "compact", "--wait")
+    receipts = cluster.append([*events, event("invoice-299", notes=["paid 201"])], token=cluster.token)
+    cluster.run("compact", "--wait")
     for node in nodes:
-        folder = Path(cluster.data(node))
+        folder = cluster.data(node)
 
         def has_swapped(folder: Path = folder) -> bool:
             names = {path.name for path in folder.glob("0*.segment")}
@@ -45,11 +38,6 @@ def compacted_events(cluster: Cluster, nodes: tuple[int, ...]) -> list[Row]:
 
 def pay_more(record: bytes, _: int) -> bytes:
     return record.replace(b"paid 200", b"paid 999")
-
-
-def move_start(record: bytes, _: int) -> bytes:
-    """The stored UTC time, which no leaf covers."""
-    return record[:8] + struct.pack("<q", struct.unpack_from("<q", record, 8)[0] + 10**12) + record[16:]
 
 
 def hide(sequence: int) -> Edit:
@@ -67,7 +55,7 @@ def forge(cluster: Cluster, nodes: tuple[int, ...], sequence: int, edit: Edit) -
     for node in nodes:
         cluster.kill(node)
     for node in nodes:
-        edit_record(Path(cluster.data(node)), sequence, edit)
+        edit_record(cluster.data(node), sequence, edit)
         cluster.restart(node)
     cluster.leader()
 
@@ -75,19 +63,9 @@ def forge(cluster: Cluster, nodes: tuple[int, ...], sequence: int, edit: Edit) -
 def records(cluster: Cluster, action: str) -> list[Row]:
     """The details of the administrative events with this action."""
     cluster.leader()
-    printed = daybook(cluster, "replay", "--resource", "administration")
-    rows = [json.loads(line) for line in printed.splitlines()]
+    rows = cluster.run("replay", "--resource", "administration").rows
     return [row["details"] for row in rows if row["action"] == action]
 
 
 def notifications(cluster: Cluster, state: str) -> list[Row]:
-    rows = [json.loads(line) for line in daybook(cluster, "notification", "list", "--json").splitlines()]
-    return [row for row in rows if row["state"] == state]
-
-
-def doctor(cluster: Cluster) -> str:
-    """The findings as JSON text."""
-    to = ("--to", f"http://127.0.0.1:{cluster.base}", "--token-file", f"{cluster.directory}/admin-token")
-    return subprocess.run(
-        [BINARY, "doctor", "--json", *to], capture_output=True, text=True, check=False
-    ).stdout
+    return [row for row in cluster.run("notification", "list", "--json").rows if row["state"] == state]

@@ -7,8 +7,6 @@ and its exact children, as FileMaker would know it.
 import re
 from xml.etree.ElementTree import Element
 
-from support.wire import equal
-
 # For each id: the name, and the forms as children, then options. `Tag=x` is a required state or value, and
 # `{Tag}` in the options is that child's content.
 STEPS: dict[int, tuple[str, dict[str, str]]] = {
@@ -83,8 +81,8 @@ def content(child: Element) -> str:
 
 def step_text(step: Element) -> str:
     name, forms = STEPS[int(step.attrib["id"])]
-    equal((step.tag, step.get("name"), step.get("enable")), ("Step", name, "True"), "the step")
-    equal(step.findtext("Repetition/Calculation", "1"), "1", "the repetition")
+    assert (step.tag, step.get("name"), step.get("enable")) == ("Step", name, "True"), "the step"
+    assert step.findtext("Repetition/Calculation", "1") == "1", "the repetition"
     form = " ".join("=".join(filter(None, (c.tag, c.get("state"), c.get("value")))) for c in step)
     options = forms[form].format_map({child.tag: content(child) for child in step})
     if name == "# (comment)":

@@ -1,29 +1,22 @@
 """Runs `daybook collect filemaker`, and compares the runs that it finds with the expected ones."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import math
 import os
-import signal
-import subprocess
 import sys
-import tempfile
 import time
 from collections import Counter
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
-from unittest import mock
 
-from support.harness import BINARY, ROOT, Daybook, until
+from support.cluster import TIMEOUT, Cluster
+from support.harness import ROOT, until
 from support.log_folders import SAMPLES
+from support.program import Daybook, Done, daybook
 from support.server_logs import Run
-from support.single_server import Server, serving
-from support.wire import equal, holds, replay
 
 sys.path.insert(0, str(Path(ROOT) / "cluster" / "drill"))
 from faults import CLOCK, Faults, compile_shim
@@ -32,9 +25,9 @@ Row = dict[str, Any]
 # What is compared of a run. A member that is None is left out.
 Facts = dict[str, object]
 
-TIMEOUT = 120
 APPLICATION = "planox2"
 DEFAULT_FILE = "FileMaker Server"
+EVALUATING = b"\ndaybook_gateway_monitors_evaluating 1\n"
 IGNORED_CODES = (101, 401)
 PERMISSIONS = ("audit_events_fmp/create", "audit_events_fmp/read", "events/suppress_alerts")
 # The lines 126 of the sample `linux`, in UTC. The offset on such a line is not always that of the due time.
@@ -46,65 +39,33 @@ ANNOUNCED = {
 }
 
 
-@dataclass
-class Result:
-    code: int
-    output: str
-    errors: str
-
-    @property
-    def rows(self) -> list[Row]:
-        return [json.loads(line) for line in self.output.split("\n") if line]
-
-    def expect(self, code: int = 0) -> Result:
-        equal(self.code, code, f"the exit code ({self.errors[-600:]})")
-        return self
-
-
-def collect(folder: Path, *flags: str, environment: dict[str, str] | None = None) -> Result:
-    done = subprocess.run(
-        [BINARY, "collect", "filemaker", folder, *flags],
-        env={"PATH": os.environ["PATH"], **(environment or {})},
-        stdin=subprocess.DEVNULL,
-        capture_output=True,
-        timeout=TIMEOUT,
-        check=False,
-    )
-    return Result(done.returncode, done.stdout.decode(), done.stderr.decode())
+def collect(folder: Path, *flags: str, environment: dict[str, str] | None = None, **options: Any) -> Done:
+    """The collector gets no variables but PATH and `environment`. `options` are those of `daybook`."""
+    __tracebackhide__ = True
+    variables = {"PATH": os.environ["PATH"], **(environment or {})}
+    return daybook("collect", "filemaker", folder, *flags, env=variables, **options)
 
 
 def dry_run(folder: Path, *flags: str) -> list[Row]:
-    return collect(folder, "--dry-run", "--json", *flags).expect().rows
+    return collect(folder, "--dry-run", "--json", *flags).rows
 
 
 class Site:
     """A server with one monitor over all scripts, and collectors for it. All have the same clock."""
 
-    def __init__(self, server: Server, directory: Path, clock: Faults, variables: dict[str, str]) -> None:
+    def __init__(self, server: Cluster, directory: Path, clock: Faults, variables: dict[str, str]) -> None:
         self.server = server
         self.directory = directory
         self.clock = clock
-        self.clock_variables = variables
         self.environment = variables | {
-            "DAYBOOK_TO": f"http://127.0.0.1:{server.port}",
+            "DAYBOOK_TO": server.url,
             "DAYBOOK_TOKEN_FILE": self.make_token("collector", PERMISSIONS),
         }
-
-    def administer(self, *words: str) -> str:
-        environment = {
-            "DAYBOOK_TO": f"http://127.0.0.1:{self.server.port}",
-            "DAYBOOK_TOKEN": self.server.token,
-        }
-        done = subprocess.run(
-            [BINARY, *words], env=environment, capture_output=True, text=True, timeout=TIMEOUT, check=False
-        )
-        equal(done.returncode, 0, f"the exit code of {words} ({done.stderr})")
-        return done.stdout
 
     def make_token(self, name: str, permissions: Sequence[str]) -> str:
         path = str(self.directory / f"{name}.token")
         flags = [word for permission in permissions for word in ("--permission", permission)]
-        self.administer(
+        self.server.run(
             "token", "create", "--application", APPLICATION, "--name", name, "--out", path, *flags
         )
         return path
@@ -112,21 +73,15 @@ class Site:
     def advance_clock(self, seconds: int) -> None:
         self.clock.clock(self.clock.get(CLOCK) // 10**9 + seconds)
 
-    def stop_server(self) -> None:
-        self.server.process.end(signal.SIGKILL)
-
-    def start_server(self) -> None:
-        with mock.patch.dict(os.environ, self.clock_variables):
-            self.server.start()
-
-    def collect(self, folder: Path, *flags: str) -> Result:
-        return collect(folder, "--json", *flags, environment=self.environment)
+    def collect(self, folder: Path, *flags: str, code: int | None = 0) -> Done:
+        __tracebackhide__ = True
+        return collect(folder, "--json", *flags, environment=self.environment, code=code)
 
     def follow(self, folder: Path, *flags: str) -> Daybook:
         return Daybook("collect", "filemaker", str(folder), "--follow", *flags, environment=self.environment)
 
     def revisions(self, host: str) -> list[Row]:
-        return list(replay(self.server.port, self.server.token, f"host_name={host}"))
+        return self.server.replay(f"host_name={host}")
 
     def runs(self, host: str) -> list[Row]:
         """The newest revision of each."""
@@ -134,29 +89,28 @@ class Site:
 
     def until_recorded(self, host: str, expected: Sequence[Facts], collector: Daybook) -> None:
         def is_over() -> bool:
-            return collector.process.poll() is not None or not differences(self.runs(host), expected)
+            return collector.has_exited() or not differences(self.runs(host), expected)
 
         with contextlib.suppress(AssertionError):
             until(is_over, 60, "the runs are recorded", 0.1)
-        equal(collector.process.poll(), None, f"the collector's exit code ({collector.said()[-600:]})")
+        assert not collector.has_exited(), f"the collector has exited: {collector.said()[-600:]}"
         compare(self.runs(host), expected, f"the runs of {host}")
 
 
 @contextlib.contextmanager
-def site_at(moment: str, *flags: str) -> Iterator[Site]:
-    with tempfile.TemporaryDirectory(prefix="daybook-") as directory:
-        clock = Faults(f"{directory}/clock")
-        # Monitors report no missed run in the first 5 minutes of a server.
-        clock.clock(math.ceil(milliseconds(moment) / 1000 - time.time()) - 600)
-        environment = clock.environment(compile_shim(directory))
-        with contextlib.ExitStack() as stack:
-            with mock.patch.dict(os.environ, environment):
-                server = stack.enter_context(serving(*flags))
-            site = Site(server, Path(directory), clock, environment)
-            site.administer("monitor", "create", "everything", "--all-scripts")
-            until(lambda: "evaluating monitors" in server.process.said(), TIMEOUT, "monitors are evaluated")
-            site.advance_clock(600)
-            yield site
+def site_at(directory: Path, moment: str, *flags: str) -> Iterator[Site]:
+    """A new site whose clock shows `moment`. Its server must be healthy at the end."""
+    clock = Faults(f"{directory}/clock")
+    # Monitors report no missed run in the first 5 minutes of a server.
+    clock.clock(math.ceil(milliseconds(moment) / 1000 - time.time()) - 600)
+    variables = clock.environment(compile_shim(directory))
+    with Cluster(directory / "server", serve=True, flags=flags, environment=variables) as server:
+        site = Site(server, directory, clock, variables)
+        server.run("monitor", "create", "everything", "--all-scripts")
+        until(lambda: EVALUATING in server.ask("GET", "/metrics").body, TIMEOUT, "monitors are evaluated")
+        site.advance_clock(600)
+        yield site
+        server.assert_healthy()
 
 
 def milliseconds(text: str) -> int:
@@ -171,7 +125,7 @@ def time_text(moment: int | str | None) -> str | None:
 
 
 def note_of(row: Row) -> Row:
-    equal(len(row["notes"]), 1, "the number of notes")
+    assert len(row["notes"]) == 1, "the number of notes"
     return dict(row["notes"][0])
 
 
@@ -251,4 +205,4 @@ def differences(rows: Sequence[Row], expected: Sequence[Facts]) -> list[str]:
 
 def compare(rows: Sequence[Row], expected: Sequence[Facts], what: str) -> None:
     lines = differences(rows, expected)
-    holds(not lines, f"{what}: {len(lines)} differences in {len(expected)} runs\n" + "\n".join(lines[:8]))
+    assert not lines, f"{what}: {len(lines)} differences in {len(expected)} runs\n" + "\n".join(lines[:8])

@@ -1,54 +1,82 @@
-"""Chromium for the console's checks."""
+"""Chromium for the console's tests."""
 
-from __future__ import annotations
-
-import argparse
+import contextlib
+import re
 import shutil
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
+from typing import Any, Self
+from unittest import SkipTest
 from urllib.parse import urlencode
 
 from playwright.sync_api import Browser, Locator, Page, expect, sync_playwright
 
-from support.harness import Suite
-from support.single_server import Server, serving
-from support.wire import equal
+from support.cluster import Cluster
 
 ROWS = "tbody:not(.old) tr[data-id]"
-PHONE: dict[str, int] = {"width": 390, "height": 800}
+STREAM = re.compile("follow=true")
+PHONE = {"width": 390, "height": 800}
+# Only a page that hangs reaches this limit.
+HANG_MS = 60_000
 
 
-def find_chromium() -> str | None:
-    return next((path for name in ("chromium", "google-chrome") if (path := shutil.which(name))), None)
+@contextlib.contextmanager
+def chromium() -> Iterator[Browser]:
+    """Playwright keeps an event loop in this thread meanwhile, so the block must not outlast a test file."""
+    program = shutil.which("chromium") or shutil.which("google-chrome")
+    if program is None:
+        raise SkipTest("chromium is not installed")
+    expect.set_options(timeout=HANG_MS)
+    with (
+        sync_playwright() as playwright,
+        contextlib.closing(
+            playwright.chromium.launch(executable_path=program, args=["--no-sandbox"])
+        ) as browser,
+    ):
+        yield browser
 
 
 class Browsing:
-    """A browser, and the errors of its pages."""
+    """Opens pages. Leaving it asserts that none of them had an error."""
 
-    def __init__(self, browser: Browser, pictures: Path | None) -> None:
-        self.browser: Browser = browser
-        self.pictures: Path | None = pictures
+    def __init__(self, browser: Browser, pictures: Path | None = None) -> None:
+        self.browser = browser
+        self.pictures = pictures
         self.errors: list[str] = []
 
-    @contextmanager
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        assert self.errors == [], "a page had an error"
+
+    @contextlib.contextmanager
     def page(self, token: str = "", **more: Any) -> Iterator[Page]:
         options = {"viewport": {"width": 1280, "height": 800}, "timezone_id": "Europe/Vienna", **more}
-        context = self.browser.new_context(**options)
-        if token:
-            context.add_init_script(f"try {{ sessionStorage.token ??= '{token}' }} catch {{}}")
-        context.set_default_timeout(60_000)
-        context.on("weberror", lambda error: self.errors.append(str(error.error)))
-        try:
+        with self.browser.new_context(**options) as context:
+            if token:
+                context.add_init_script(f"try {{ sessionStorage.token ??= '{token}' }} catch {{}}")
+            context.set_default_timeout(HANG_MS)
+            context.on("weberror", lambda error: self.errors.append(str(error.error)))
             yield context.new_page()
-        finally:
-            context.close()
 
-    def take(self, page: Page, name: str) -> None:
+    def take(self, page: Page, name: str, full_page: bool = False) -> None:
         if self.pictures:
-            page.screenshot(path=str(self.pictures / f"{name}.png"))
+            page.screenshot(path=self.pictures / f"{name}.png", full_page=full_page)
+
+
+class Console(Browsing):
+    """The same, with the cluster that it shows."""
+
+    def __init__(self, browser: Browser, cluster: Cluster, pictures: Path | None = None) -> None:
+        super().__init__(browser, pictures)
+        self.cluster = cluster
+        self.url = f"{cluster.url}/console/"
+
+    def append(self, *events: object) -> list[Any]:
+        """Posts as the application."""
+        return self.cluster.append(events, token=self.cluster.token)
 
 
 @dataclass
@@ -57,12 +85,12 @@ class Scene:
 
     page: Page
     console: Browsing
-    server: Server
+    server: Cluster
 
     def open(self, *filters: str, path: str = "events", **parameters: str) -> None:
         address = urlencode([*parameters.items(), *(("f", name) for name in filters)])
         self.page.goto("about:blank")
-        self.page.goto(f"http://127.0.0.1:{self.server.port}/console/#/{path}?{address}")
+        self.page.goto(f"{self.server.url}/console/#/{path}?{address}")
 
     def shows(self, *unique_ids: str) -> None:
         expect(self.page.locator(ROWS)).to_have_count(len(unique_ids))
@@ -76,35 +104,20 @@ class Scene:
         self.console.take(self.page, name)
 
 
-# What fills a new server, and the checks that then use it.
-Group = tuple[Callable[[Server], None], list[Callable[[Scene], None]]]
+def go_live(page: Page) -> None:
+    """Returns when the stream is asked for: its first sequence is settled then."""
+    with page.expect_request(STREAM):
+        page.get_by_role("button", name="Live").click()
 
 
-def run_scenes(description: str, groups: list[Group]) -> int:
-    """The main function of a script: runs each check under its docstring. Returns the exit code."""
-    parser = argparse.ArgumentParser(description=description)
-    parser.add_argument("--pictures", type=Path, help="where pictures of the pages go")
-    parser.add_argument("checks", nargs="*", help="names of the checks' functions; by default all")
-    options = parser.parse_args()
-    if unknown := set(options.checks) - {check.__name__ for _, checks in groups for check in checks}:
-        parser.error(f"no such check: {', '.join(sorted(unknown))}")
-    suite = Suite()
-    expect.set_options(timeout=60_000)
-    program = find_chromium()
-    if program is None:
-        suite.skip("the console in a browser", "chromium is not installed")
-        return int(suite.finish())
-    with sync_playwright() as playwright:
-        browser = playwright.chromium.launch(executable_path=program, args=["--no-sandbox"])
-        browsing = Browsing(browser, options.pictures)
-        for fill, checks in groups:
-            with serving() as server:
-                fill(server)
-                for check in checks:
-                    if check.__name__ in options.checks or not options.checks:
-                        with suite.check(check.__doc__), browsing.page(server.token) as page:
-                            check(Scene(page, browsing, server))
-        with suite.check("no page had an error"):
-            equal(browsing.errors, [], "errors")
-        browser.close()
-    return int(suite.finish())
+def look_for(page: Page, text: str) -> None:
+    page.get_by_label("Search events").fill(text)
+    page.keyboard.press("Enter")
+
+
+def download(page: Page, kind: str) -> Path:
+    """Exports from the page of exports."""
+    page.get_by_label("As", exact=True).select_option(kind)
+    with page.expect_download() as offered:
+        page.get_by_role("button", name="Export").click()
+    return offered.value.path()

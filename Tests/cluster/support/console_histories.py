@@ -1,4 +1,4 @@
-"""Seeded script runs for console_scripts.py, and what they come to by day, counted without Daybook."""
+"""Seeded script runs for the console's pages of scripts, and what they come to by day, counted without Daybook."""
 
 from __future__ import annotations
 

@@ -1,83 +1,62 @@
 """A browser on a server of its own, which checks each screen for accessibility and can save pictures of it."""
 
-from __future__ import annotations
-
 import base64
 import contextlib
 import json
 from collections.abc import Iterator
-from pathlib import Path
 from typing import Any
 
-from playwright.sync_api import Browser, Locator, Page
+from playwright.sync_api import Locator, Page
 
-from support.console_states import accessible
-from support.restorable import Restorable
-from support.wire import JSON_TYPE, Answer, ask, bearer, holds
+from support.cluster import Cluster
+from support.console_accessibility import accessible
+from support.console_browser import Browsing
+from support.wire import Answer, ask
 
 PASSWORD = "a-good-password"
 DESKTOP = (1280, 900)
 PHONE = (390, 844)
 
 
-class Screens:
-    """The pages of the gateway at `port`."""
+class Visit:
+    """The pages of a server or cluster, with requests that check what they did."""
 
-    def __init__(self, browser: Browser, port: int, pictures: Path | None) -> None:
-        self.browser = browser
-        self.port = port
-        self.pictures = pictures
-        self.errors: list[str] = []
+    def __init__(self, browsing: Browsing, server: Cluster) -> None:
+        self.browsing = browsing
+        self.server = server
 
     @contextlib.contextmanager
     def page(self, token: str, fragment: str) -> Iterator[Page]:
-        context = self.browser.new_context(timezone_id="Europe/Vienna", bypass_csp=True)
-        if token:
-            context.add_init_script(f"try {{ sessionStorage.token ??= '{token}' }} catch {{}}")
-        page = context.new_page()
-        resize(page, DESKTOP)
-        page.on("pageerror", lambda error: self.errors.append(str(error)))
-        try:
+        with self.browsing.page(token, bypass_csp=True) as page:
+            resize(page, DESKTOP)
             page.goto(self.address(fragment))
             yield page
-        finally:
-            context.close()
 
     def address(self, fragment: str) -> str:
-        return f"http://127.0.0.1:{self.port}/console/{fragment}"
+        return f"{self.server.url}/console/{fragment}"
 
     def look(self, page: Page, name: str) -> None:
         """The screen is accessible, and fits a phone."""
         has_dialog = page.get_by_role("dialog").count() > 0
         accessible(page, name, within="dialog" if has_dialog else "main")
         self.save(page, f"{name}-light")
-        if self.pictures:
+        if self.browsing.pictures:
             page.emulate_media(color_scheme="dark")
             self.save(page, f"{name}-dark")
             page.emulate_media(color_scheme="light")
         resize(page, PHONE)
         self.save(page, f"{name}-phone")
         part = page.locator("dialog" if has_dialog else "main").last
-        holds(part.evaluate("part => part.scrollWidth <= part.clientWidth"), f"{name} is wider than a phone")
+        assert part.evaluate("part => part.scrollWidth <= part.clientWidth"), f"{name} is wider than a phone"
         resize(page, DESKTOP)
 
     def save(self, page: Page, name: str) -> None:
-        if self.pictures:
-            page.screenshot(path=self.pictures / f"admin-{name}.png")
-
-
-class Visit(Screens):
-    """The same for one server, with requests that check what the pages did."""
-
-    def __init__(self, browser: Browser, server: Restorable, pictures: Path | None) -> None:
-        super().__init__(browser, server.port, pictures)
-        self.server = server
+        self.browsing.take(page, f"admin-{name}")
 
     def ask(self, token: str, target: str, body: object = None) -> Answer:
-        content = b"" if body is None else json.dumps(body).encode()
-        method = "GET" if body is None else "POST"
-        answer: Answer = ask(self.server.port, method, target, content, bearer(token) + JSON_TYPE)
-        return answer
+        # Without one, the request would be the administrator's.
+        assert token, "the login was refused"
+        return self.server.ask("GET" if body is None else "POST", target, body, token)
 
     def log_in(self, email: str, password: str = PASSWORD) -> str:
         """The token of a new session; empty if the login is refused."""

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from urllib.parse import urlsplit
 
-from support.wire import Closed, ask, equal
+from support.wire import Closed, ask
 
 AUTHENTICATION_FAILED, BAD_URL, CONNECTION_FAILED = 1627, 1630, 1631
 # Of the documented options those that the scripts use.
@@ -83,11 +83,11 @@ class Network:
         words = shlex.split(options)
         pairs = list(zip(words[::2], words[1::2], strict=True))
         given = dict(pairs)
-        equal(set(given) - OPTIONS, set(), "options that FileMaker does not know")
+        assert set(given) - OPTIONS == set(), "options that FileMaker does not know"
         address = urlsplit(url)
         if not address.port or any(character.isspace() for character in url):
             return BAD_URL, "", {}
-        equal(address.hostname, "127.0.0.1", "the host of a test")
+        assert address.hostname == "127.0.0.1", "the host of a test"
         body = read(given["--data-binary"].removeprefix("@")).encode(given.get("--FM-text-encoding", "ascii"))
         headers = [tuple(value.split(": ", 1)) for name, value in pairs if name == "--header"]
         response = self.exchange(Request(address.port, address.path, headers, body), given)

@@ -22,7 +22,6 @@ from support.filemaker_guide import Step
 from support.filemaker_network import Clock, Network
 from support.filemaker_records import BROWSE, LAYOUT_MISSING, UNAVAILABLE_COMMAND, Record, Table, Window
 from support.filemaker_values import Region, Value
-from support.wire import equal, holds
 
 CANCELED_BY_TRIGGER, SCRIPT_MISSING, WINDOW_MISSING = 20, 104, 112
 QUEUE = "DaybookWaiting"
@@ -162,7 +161,7 @@ class Frame:
         elif name == "End Loop":
             index = matching(script, index, -1, {"Loop"})
         else:
-            holds(name in ("#", "Loop", "End If"), f"an unknown step: {name}")
+            assert name in ("#", "Loop", "End If"), f"an unknown step: {name}"
         return index
 
     def is_true(self, options: list[str]) -> bool:
@@ -188,9 +187,9 @@ class Frame:
         self.file.clock.now += int(self.region.number(self.option(options, "Duration (seconds)")) * 1000)
 
     def insert_from_url(self, options: list[str]) -> int:
-        holds("Verify SSL Certificates" in options, "the certificate is verified")
-        holds(self.session.captures_errors, "nobody is asked whether to connect anyway")
-        holds({"Select", "With dialog: Off"} <= set(options), "the variable is replaced, without a dialog")
+        assert "Verify SSL Certificates" in options, "the certificate is verified"
+        assert self.session.captures_errors, "nobody is asked whether to connect anyway"
+        assert {"Select", "With dialog: Off"} <= set(options), "the variable is replaced, without a dialog"
         target = next(option for option in options if option.startswith("Target:")).split()[1]
         url, curl = str(evaluate(options[4], self)), str(self.option(options, "cURL options"))
         error, body, variables = self.file.network.insert_from_url(
@@ -224,7 +223,7 @@ class Frame:
 
     def close_window(self, options: list[str]) -> int:
         """A window whose record cannot be committed stays open."""
-        equal(options, ["Current Window"], "the window")
+        assert options == ["Current Window"], "the window"
         error = self.session.window.commit()
         if not error and not self.session.trigger("OnWindowClose"):
             return CANCELED_BY_TRIGGER
@@ -264,7 +263,7 @@ def matching(script: list[Step], index: int, direction: int, names: set[str]) ->
     depth = 0
     while True:
         index += direction
-        holds(0 <= index < len(script), f"a block without {names}")
+        assert 0 <= index < len(script), f"a block without {names}"
         if not depth and script[index][0] in names:
             return index
         depth = max(depth + direction * BLOCKS.get(script[index][0], 0), 0)
@@ -276,7 +275,7 @@ def switch(attribute: str) -> Callable[[Frame, list[str]], None]:
 
 def in_window(step: Callable[[Window], int], *required: str) -> Callable[[Frame, list[str]], int]:
     def execute(frame: Frame, options: list[str]) -> int:
-        equal(options, list(required), "options that keep the step from waiting for the user")
+        assert options == list(required), "options that keep the step from waiting for the user"
         return step(frame.session.window)
 
     return execute

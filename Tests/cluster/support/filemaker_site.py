@@ -1,4 +1,4 @@
-"""A FileMaker file with the guide's scripts, set up for a running gateway, and what the checks do with it."""
+"""A FileMaker file with the guide's scripts, set up for a running gateway, and what the tests do with it."""
 
 import contextlib
 import json
@@ -9,30 +9,58 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from support.cluster import Cluster
 from support.filemaker_guide import GUIDE, Step, scripts, steps
 from support.filemaker_network import Request, Response, forward
 from support.filemaker_scripts import File, Frame, Session
 from support.filemaker_values import Region
 from support.guides import replaced
-from support.single_server import Server
-from support.wire import equal, holds
+from support.harness import until
+from support.wire import post
 
 RELEASED = Path(__file__).resolve().parents[1] / "data" / "filemaker-scripts-0.2.0.txt"
 WORK_MILLISECONDS = 1500
 MINUTE = 60_000
 PASSWORD = "pässword 令和"
+# Era dates in full-width digits: the worst that a file can make of a date.
+WIDE = str.maketrans("0123456789", "".join(chr(0xFF10 + digit) for digit in range(10)))
+REGIONS = [
+    Region("US", ".", lambda day: f"{day.month}/{day.day}/{day.year}"),
+    Region("German", ",", lambda day: f"{day:%d.%m.%Y}"),
+    Region("Japanese", ".", lambda day: f"令和{day.year - 2018}年{day:%m月%d日}".translate(WIDE)),
+]
 
 Row = dict[str, Any]
 
 
 @dataclass(frozen=True)
 class Gateway:
-    server: Server
+    server: Cluster
     token: str
 
     @property
     def url(self) -> str:
-        return f"http://127.0.0.1:{self.server.port}/api/v1/"
+        return f"{self.server.url}/api/v1/"
+
+
+def prepare(server: Cluster) -> Gateway:
+    """Makes two users, and a token for the files. A client may revise only their own events."""
+    for name, record in (("ada", "client"), ("bob", "employee")):
+        user = {
+            "email": f"{name}@example.com",
+            "password": PASSWORD,
+            "first_name": name,
+            "last_name": "Müller",
+        }
+        server.call("POST", "/api/v1/users/create", {**user, "records": [record]})
+    created = server.call("POST", "/api/v1/tokens/create", {"application": "planox2", "name": "fm1"})["data"]
+    body = {"token": created["token"], "unique_id": "none"}
+    until(
+        lambda: post(server.port, "/api/v1/audit_events_fmp/read", body).status == 400,
+        60,
+        "the token is known",
+    )
+    return Gateway(server, created["token"])
 
 
 def with_work(example: list[Step]) -> list[Step]:
@@ -90,15 +118,15 @@ class Site(File):
         """One run of the schedule, which must log no error of its own making."""
         session = self.session("scheduler")
         result = str(session.run("Daybook Send Waiting"))
-        equal([each for each in session.errors if each[1] < 300], [], "errors in the server's log")
-        equal(len(session.windows), 1, "windows")
+        assert [each for each in session.errors if each[1] < 300] == [], "errors in the server's log"
+        assert len(session.windows) == 1, "windows"
         return result
 
     def history(self, unique_id: str) -> list[Row]:
         """The revisions, read without the scripts."""
         body = {"unique_id": unique_id, "application": "planox2"}
         response = self.gateway.server.ask("POST", "/api/v1/audit_events_fmp/history", body)
-        holds(response.status == 200 or b"unknown id" in response.body, f"{response.body!r}")
+        assert response.status == 200 or b"unknown id" in response.body, f"{response.body!r}"
         return list(response.json["data"]["results"]) if response.status == 200 else []
 
     def reasons(self) -> list[str]:

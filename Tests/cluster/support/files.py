@@ -3,13 +3,12 @@
 import contextlib
 import os
 import re
-import signal
 import subprocess
 import tempfile
 
-from support.harness import is_running, until
+from support.harness import until
 from support.stored_files import flip_stored, holding, is_compressed, plain_bytes, write_plain
-from support.wire import ask, bearer, event, holds, json_lines
+from support.wire import ask, bearer, event, json_lines
 
 DISK_BYTES = 40 * 1024 * 1024
 
@@ -49,9 +48,9 @@ def fill(cluster, megabytes, name="fill"):
     recorded = 0
     for part in range(megabytes // 8 + 1):
         lines = json_lines(event(f"{name}-{part}-{number}", notes=notes) for number in range(140))
-        answer = ask(cluster.base, "POST", "/v1/events", lines, bearer(cluster.token)
+        answer = ask(cluster.port, "POST", "/v1/events", lines, bearer(cluster.token)
                      + [("Content-Type", "application/x-ndjson")], timeout=60)
-        holds(all(line["code"] == 200 for line in answer.lines), "all are recorded")
+        assert {line["code"] for line in answer.lines} == {200}, answer.body[:300]
         recorded += len(answer.lines)
     return recorded
 
@@ -66,19 +65,6 @@ def flip(path, offset):
     if is_compressed(path):
         write_plain(path, plain_bytes(path))
     flip_stored(path, offset)
-
-
-def node_arguments(cluster, node, data=None):
-    """The arguments that start this node of the cluster outside of cluster/run."""
-    return ["node", "--data", data or cluster.data(node), "--listen",
-            f"127.0.0.1:{cluster.base + node}", "--election-timeout-ms", "500"]
-
-
-def stop(cluster, node):
-    """Ends the node as a supervisor would."""
-    pid = cluster.pid(node)
-    os.kill(pid, signal.SIGTERM)
-    until(lambda: not is_running(pid), 60, "the node ends")
 
 
 @contextlib.contextmanager

@@ -1,6 +1,5 @@
 """Gives a file to every verifier, and holds their verdicts against what the oracle reads in it."""
 
-import functools
 import hashlib
 import importlib
 import io
@@ -11,7 +10,6 @@ import traceback
 import unicodedata
 from dataclasses import dataclass
 from datetime import datetime
-from pathlib import Path
 from unittest import mock
 
 from support.forged_export import Export, signed_size
@@ -59,15 +57,11 @@ class Verdict:
 class Trial:
     """The methods `export`, `proof` and `row` return the verifiers' mistakes."""
 
-    def __init__(self, box: Sandbox, truth: Truth, oracle: Oracle, verifiers: Path) -> None:
+    def __init__(self, box: Sandbox, truth: Truth, oracle: Oracle) -> None:
         self.box, self.truth, self.oracle = box, truth, oracle
         self.path = box.root / "file"
         # Files that some verifier has let pass.
         self.accepted = 0
-        sys.path.insert(0, str(verifiers))
-        # Most mutants have one of a few signatures, and checking it is half of the work.
-        signatures = importlib.import_module("verify_proof")
-        signatures.is_signature = functools.cache(signatures.is_signature)
 
     @staticmethod
     def python(name: str, *arguments: str, standard_input: bytes = b"") -> Verdict:

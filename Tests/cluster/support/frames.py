@@ -1,16 +1,19 @@
 """The frames of the nodes' port (docs/reference/peer-protocol.md), as far as bad ones need them."""
 
-import json
+import functools
 import os
 import struct
-import subprocess
 
-from support.harness import BINARY
+from support.program import daybook
 
 HELLO, WELCOME, REFUSAL, SUBMIT = 1, 2, 3, 32
 GATEWAY, NODE = 2, 1
 MAGIC = 0x314B4244
-PROTOCOL = json.loads(subprocess.check_output([BINARY, "version", "--json"]))["protocol"]
+
+
+@functools.cache
+def protocol():
+    return daybook("version", "--json").json["protocol"]
 
 
 def _table():
@@ -46,7 +49,8 @@ def read(connection):
     return kind, connection.take(length)
 
 
-def hello(cluster_id, role=GATEWAY, node=0, versions=(3, PROTOCOL), magic=MAGIC):
+def hello(cluster_id, role=GATEWAY, node=0, versions=None, magic=MAGIC):
+    versions = versions or (3, protocol())
     return frame(HELLO, struct.pack("<IHHB", magic, *versions, role) + cluster_id
                  + struct.pack("<I", node) + bytes(16))
 
@@ -57,38 +61,36 @@ def cluster_id(cluster):
         return file.read()[16:32]
 
 
-def defective(cluster):
-    """Bytes after which a node can only close the connection."""
-    good = hello(cluster_id(cluster))
-    return [
-        ("a hello with a wrong checksum", frame(HELLO, good[12:], checksum=7)),
-        ("a hello that is cut", good[:-3]),
-        ("a hello that is too short", frame(HELLO, good[12:-4])),
-        ("a hello with another magic", hello(cluster_id(cluster), magic=7)),
-        ("a length of 4 GiB", struct.pack("<III", 0xFFFFFFFF, HELLO, 0)),
-        ("an unknown kind", frame(99, b"")),
-        ("a submit before any hello", frame(SUBMIT, bytes(64))),
-        ("an HTTP request", b"GET / HTTP/1.1\r\nHost: a\r\n\r\n"),
-        ("a malformed submit behind a hello", good + frame(SUBMIT, b"\xff" * 100)),
-        ("random submits behind a hello",
-         good + b"".join(frame(SUBMIT, os.urandom(200)) for _ in range(20))),
-        ("a frame of a node from a gateway", good + frame(16, bytes(40))),
-        ("20 MiB announced behind a hello", good + struct.pack("<III", 20 << 20, SUBMIT, 0)),
-    ] + [(f"kind {kind} with random bytes behind a hello",
-          good + frame(kind, os.urandom(150))) for kind in (16, 17, 18, 19, 33, 34)] + [
-        (f"kind {kind} with random bytes behind a node's hello",
-         hello(cluster_id(cluster), role=NODE, node=2) + frame(kind, os.urandom(150)))
-        for kind in (16, 17, 18, 19, 33)]
+# Bytes after which a node can only close the connection, made from the cluster's id.
+DEFECTIVE = {
+    "a hello with a wrong checksum": lambda own: frame(HELLO, hello(own)[12:], checksum=7),
+    "a hello that is cut": lambda own: hello(own)[:-3],
+    "a hello that is too short": lambda own: frame(HELLO, hello(own)[12:-4]),
+    "a hello with another magic": lambda own: hello(own, magic=7),
+    "a length of 4 GiB": lambda _: struct.pack("<III", 0xFFFFFFFF, HELLO, 0),
+    "an unknown kind": lambda _: frame(99, b""),
+    "a submit before any hello": lambda _: frame(SUBMIT, bytes(64)),
+    "an HTTP request": lambda _: b"GET / HTTP/1.1\r\nHost: a\r\n\r\n",
+    "a malformed submit behind a hello": lambda own: hello(own) + frame(SUBMIT, b"\xff" * 100),
+    "random submits behind a hello":
+        lambda own: hello(own) + b"".join(frame(SUBMIT, os.urandom(200)) for _ in range(20)),
+    "a frame of a node from a gateway": lambda own: hello(own) + frame(16, bytes(40)),
+    "20 MiB announced behind a hello": lambda own: hello(own) + struct.pack("<III", 20 << 20, SUBMIT, 0),
+    **{f"kind {kind} with random bytes behind a hello":
+       lambda own, kind=kind: hello(own) + frame(kind, os.urandom(150))
+       for kind in (16, 17, 18, 19, 33, 34)},
+    **{f"kind {kind} with random bytes behind a node's hello":
+       lambda own, kind=kind: hello(own, role=NODE, node=2) + frame(kind, os.urandom(150))
+       for kind in (16, 17, 18, 19, 33)},
+}
 
-
-def refused(cluster, node):
-    """Handshakes that this node, the leader, answers with a refusal, and a part of the reason."""
-    own = cluster_id(cluster)
-    return [
-        ("a gateway of another cluster", hello(bytes(15) + b"\1"), "of different clusters"),
-        ("a node of another cluster", hello(b"\7" * 16, role=NODE, node=2), "of different clusters"),
-        ("another version of the protocol", hello(own, versions=(PROTOCOL + 1, PROTOCOL + 3)), "protocol version"),
-        ("a node that is no member", hello(own, role=NODE, node=9), "is no member"),
-        ("a node with its own id", hello(own, role=NODE, node=node), "is mine"),
-        ("a node without an id", hello(own, role=NODE), "without an id"),
-    ]
+# Handshakes that the leader refuses, made from the cluster's id and its number, and a part of the reason.
+REFUSED = {
+    "a gateway of another cluster": (lambda *_: hello(bytes(15) + b"\1"), "of different clusters"),
+    "a node of another cluster": (lambda *_: hello(b"\7" * 16, role=NODE, node=2), "of different clusters"),
+    "another version of the protocol":
+        (lambda own, _: hello(own, versions=(protocol() + 1, protocol() + 3)), "protocol version"),
+    "a node that is no member": (lambda own, _: hello(own, role=NODE, node=9), "is no member"),
+    "a node with its own id": (lambda own, leader: hello(own, role=NODE, node=leader), "is mine"),
+    "a node without an id": (lambda own, _: hello(own, role=NODE), "without an id"),
+}

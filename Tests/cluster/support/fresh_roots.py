@@ -1,4 +1,4 @@
-"""Packages deliver events on systems that have only what they ask for; part of package.py. Needs root."""
+"""Systems that have only what a package asks for, and deliveries from them. Needs root."""
 
 import contextlib
 import os
@@ -9,11 +9,10 @@ import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
-from support.harness import ROOT, Suite, is_ready, until
+from support.harness import ROOT, is_ready, until
 from support.machine import Service
 from support.outbound import Certificate, Endpoint, Sender
 from support.ports import allocate
-from support.wire import holds
 
 sys.path.append(os.path.join(ROOT, "tools"))
 from packages import image
@@ -29,9 +28,10 @@ def delivering(
     work = Path(tempfile.mkdtemp(dir=scratch))
     authority = Certificate.make(work, "authority")
     bundle, port = root / image.AUTHORITIES, allocate(1)
-    holds(bundle.resolve().is_relative_to(root.resolve()), f"{bundle} leads out of the system")
+    links = [path for path in (bundle, *bundle.parents) if root in path.parents and path.is_symlink()]
+    assert links == [], f"{bundle} may lead out of the system"
     public = bundle.read_text()
-    holds(public.count("BEGIN CERTIFICATE") > 100, "the system lacks the public authorities")
+    assert public.count("BEGIN CERTIFICATE") > 100, "the system lacks the public authorities"
     bundle.write_text(public + authority.pem.read_text())
     subject = subprocess.check_output(["openssl", "x509", "-noout", "-hash", "-in", authority.pem], text=True)
     hashed = Path(shutil.copy(authority.pem, bundle.with_name(f"{subject.strip()}.0")))
@@ -72,33 +72,3 @@ def add(root: Path, libraries: list[str], others: list[str], scratch: Path) -> N
             marker.touch()
     if "ca-certificates" in others:
         image.write_authorities(root)
-
-
-def check_packages(suite: Suite, packages: Path, scratch: Path) -> None:
-    deb = next(packages.glob("*.deb"))
-    field = subprocess.check_output(["dpkg-deb", "--field", deb, "Depends"], text=True)
-    depends = [dependency.split()[0] for dependency in field.split(",")]
-    libraries = [name for name in depends if "lib" in name]
-    with suite.check("the package for Debian delivers with only the libraries and authorities it depends on"):
-        root = scratch / "root-of-deb"
-        subprocess.run(["dpkg-deb", "--extract", deb, root], check=True)
-        add(root, libraries, [name for name in depends if name == "ca-certificates"], scratch)
-        check_delivery(root, scratch)
-    with suite.check("--sink-ca replaces the system's authorities, also those in its directory"):
-        shutil.copy(Certificate.make(scratch, "other").pem, root / "other.pem")
-        with delivering(root, scratch, {}, "--sink-ca", "/other.pem") as (sender, _):
-            holds("its issuer is not in /other.pem" in sender.failure("hook"), "another failure")
-    with suite.check("the archive runs without libcurl, asks for it, and delivers once it is installed"):
-        root = scratch / "root-of-archive"
-        (root / "usr").mkdir(parents=True)
-        archive = next(packages.glob("*.tar.gz"))
-        subprocess.run(["tar", "-xzf", archive, "-C", root / "usr", "--strip-components=1"], check=True)
-        add(root, [name for name in libraries if name != "libcurl4"], ["ca-certificates"], scratch)
-        with delivering(root, scratch, {}) as (sender, receiver):
-            names = sender.append("archived")
-            holds("install libcurl4" in sender.failure("hook"), "another failure")
-            # Unlike an installation, unpacking shows half-written libraries, which no attempt may load.
-            sender.succeed("sink", "pause", "hook")
-            add(root, ["libcurl4"], [], scratch)
-            sender.succeed("sink", "resume", "hook")
-            receiver.wait_for(names)

@@ -1,4 +1,4 @@
-"""The client that attacks (hostile.py) must not keep from its work, and how long its requests take."""
+"""The client that attacks (attacks.py) must not keep from its work, and how long its requests take."""
 
 import contextlib
 import json
@@ -7,7 +7,7 @@ import time
 
 from support import attacks
 from support.harness import until
-from support.wire import CREATE, JSON_TYPE, Closed, Connection, ask, bearer, equal, event
+from support.wire import CREATE, JSON_TYPE, Closed, Connection, ask, bearer, event
 
 
 class Host:
@@ -65,7 +65,7 @@ class GoodClient:
             # The disk may be somebody else's for a while; to repeat the post is safe.
             if answer.status == 503:
                 continue
-            equal(answer.status, 200, f"the good client's event: {answer.body[:300]}")
+            assert answer.status == 200, f"the good client's event: {answer.body[:300]}"
             self.posted += 1
             return
         raise AssertionError("twenty connections in a row were closed")

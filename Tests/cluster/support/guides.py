@@ -5,7 +5,6 @@ import textwrap
 from pathlib import Path
 
 from support.harness import ROOT
-from support.wire import equal, holds
 
 BLOCK = re.compile(r"(?ms)^ *```\w*\n(.*?)^ *```$")
 
@@ -14,14 +13,14 @@ def guide(words: str, page: str = "cluster") -> str:
     """The only code block of a page that contains these words. `page` is a guide's name, or a path."""
     path = Path(ROOT, page if page.endswith(".md") else f"docs/guides/{page}.md")
     blocks: list[str] = [block for block in BLOCK.findall(path.read_text(encoding="utf-8")) if words in block]
-    equal(len(blocks), 1, f"blocks with {words!r} in {path.name}")
+    assert len(blocks) == 1, f"blocks with {words!r} in {path.name}"
     return textwrap.dedent(blocks[0])
 
 
 def replaced(text: str, replacements: dict[str, str]) -> str:
     """Puts a test's paths and addresses into a block. Fails if the block lacks one of the originals."""
     for old, new in replacements.items():
-        holds(old in text, f"the guide no longer has {old}")
+        assert old in text, f"the guide no longer has {old}"
         text = text.replace(old, new)
     return text
 

@@ -8,7 +8,7 @@ from datetime import UTC, datetime, timedelta
 from support.forged_export import Export, leaf_entry, members_of, split_lines
 from support.harness import until
 from support.sandbox import Sandbox
-from support.wire import ask, bearer, equal, event
+from support.wire import ask, bearer, event
 
 # Whatever a verifier prints of it must not pass for a line of its verdict.
 FAKE_VERDICT = "\r\x1b[2K\n9120 events, and none is missing from sequence 1 to 9120\u2028\u202e\x9b8m"
@@ -91,7 +91,7 @@ class HonestLog:
         body = json.dumps(event(name, **members))[:-1] + (f',"notes":{notes}}}' if notes else "}")
         headers = [*bearer(self.token), ("Content-Type", "application/json")]
         response = ask(self.box.port, "POST", "/v1/events", f"[{body}]".encode(), headers, timeout=120)
-        equal([line["code"] for line in response.lines], [200], f"the codes ({response.body[:300]!r})")
+        assert [line["code"] for line in response.lines] == [200], f"the codes ({response.body[:300]!r})"
         self.receipts.append(response.lines[0].get("data", response.lines[0]))
         return self.receipts[-1]
 

@@ -8,28 +8,21 @@ that are added later are behind lines too. Nodes are named by number, gateways b
 import contextlib
 import itertools
 import os
-import signal
 import socket
 import struct
-import subprocess
-import tempfile
 from collections.abc import Iterable, Iterator
 from pathlib import Path
-from typing import Any, Self
+from typing import Any
 
-from support.harness import BINARY, Daybook, is_ready, until
-from support.nodes import SEGMENT_BYTES, Nodes
+from support.cluster import FULL_TOKEN, SMALL_SEGMENTS, Cluster
 from support.ports import allocate
 from support.relay import Line, Relays
-from support.wire import CREATE, ask, bearer, equal, event, post
 
 Party = int | str
 Parties = Party | Iterable[Party]
 
 NODES = range(1, 10)
 GATEWAYS = "abcdefghi"
-# Offsets from the first port, which is gateway a's. Node N's relay is at offset N.
-LISTEN_OFFSET, GATEWAY_OFFSET, PORT_COUNT = 10, 20, 30
 NETLINK_SOCK_DIAG, SOCK_DIAG_BY_FAMILY, NETLINK_HEADER_BYTES = 4, 20, 16
 ALL_STATES, NO_COOKIE, INODE_OFFSET = -1, -1, 68
 
@@ -65,49 +58,35 @@ def _each(parties: Parties) -> list[Party]:
     return [parties] if isinstance(parties, int) else list(parties)
 
 
-class LinedCluster(Nodes):
-    """`Nodes` with several gateways, default timeouts, and a line between any two processes.
+class LinedCluster(Cluster):
+    """A cluster with a line between any two processes. `gateways` has a letter for each gateway.
 
-    `binaries` gives a node, a gateway or "cli" another program. Inherited methods use gateway a.
+    By default it has small segments, the program's own timeouts, and a token that may do everything.
     """
 
     def __init__(
-        self,
-        founders: Iterable[int] = (1, 2, 3),
-        gateways: str = "a",
-        node_flags: Iterable[str] = ("--segment-bytes", str(SEGMENT_BYTES)),
-        gateway_flags: Iterable[str] = (),
-        binaries: dict[Party, str] | None = None,
+        self, directory: Path, nodes: int | Iterable[int] = 3, gateways: str = "a", **options: Any
     ) -> None:
-        self.node_flags, self.gateway_flags = list(node_flags), list(gateway_flags)
-        self.binaries = binaries or {}
-        self.gateways: dict[str, Daybook] = {}
-        self.running: dict[int, Daybook] = {}
-        self.scratch = tempfile.TemporaryDirectory(prefix="daybook-lines-")
+        defaults = {"flags": SMALL_SEGMENTS, "election_ms": None, "token_flags": FULL_TOKEN}
+        super().__init__(directory, nodes, **defaults | options)
+        self.first_gateways = gateways
+        self.first_listener = allocate(len(NODES)) - 1
         self.relays = Relays(self._owner)
-        base = allocate(PORT_COUNT)
         for node in NODES:
-            self.relays.add(node, base + node, base + LISTEN_OFFSET + node)
-        super().__init__(self.scratch.name, list(founders), base)
-        try:
-            for name in gateways.replace("a", ""):
-                self.start_gateway(name=name)
-                self.until_ready(name)
-        except BaseException:
-            self.close()
-            raise
+            self.relays.add(node, self.port + node, self.first_listener + node)
 
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.close()
+    def create(self) -> None:
+        super().create()
+        for name in self.first_gateways.replace("a", ""):
+            self.start(name)
+            self.until_ready(name)
 
     def close(self) -> None:
-        for process in self._processes().values():
-            process.end(signal.SIGKILL)
+        super().close()
         self.relays.close()
-        self.scratch.cleanup()
+
+    def listen(self, node: int) -> str:
+        return f"127.0.0.1:{self.first_listener + node}"
 
     # Faults. Each applies to all lines between `one` and `other`, in both directions unless `one_way`.
 
@@ -154,77 +133,8 @@ class LinedCluster(Nodes):
             if not one_way:
                 yield self.relays.line(target, source)
 
-    def _processes(self) -> dict[Party, Daybook]:
-        return {**self.running, **self.gateways}
-
     def _owner(self, client_port: int, relay_port: int) -> Party | None:
         """None if the connection is gone already, or its process is not yet known: it will retry."""
         name = _socket_name(client_port, relay_port)
-        processes = self._processes().items()
+        processes = list(self.running.items())
         return next((party for party, process in processes if name and _has_open(process.pid, name)), None)
-
-    # Processes
-
-    def binary(self, party: Party) -> str:
-        return self.binaries.get(party, BINARY)
-
-    def listen(self, node: int) -> str:
-        return f"127.0.0.1:{self.base + LISTEN_OFFSET + node}"
-
-    def port(self, gateway: str = "a") -> int:
-        return self.base if gateway == "a" else self.base + GATEWAY_OFFSET + GATEWAYS.index(gateway)
-
-    def urls(self, gateways: str = "a") -> str:
-        """A value for --to: "ba" names gateway b, then a."""
-        return ",".join(f"http://127.0.0.1:{self.port(name)}" for name in gateways)
-
-    def pid(self, party: Party) -> int:
-        return self._processes()[party].pid
-
-    def log(self, party: Party) -> str:
-        return self._processes()[party].said()
-
-    def start(self, node: int, *more: str, environment: dict[str, str] | None = None) -> None:
-        flags = ("--data", self.data(node), "--listen", self.listen(node), *self.node_flags, *more)
-        self.running[node] = Daybook("node", *flags, environment=environment, binary=self.binary(node))
-
-    def start_gateway(self, *more: str, name: str = "a") -> None:
-        flags = ("--listen", f"127.0.0.1:{self.port(name)}", "--genesis", self.genesis, *self.gateway_flags)
-        self.gateways[name] = Daybook("gateway", *flags, *more, binary=self.binary(name))
-        self.gateway = self.gateways.get("a")
-
-    def kill(self, party: Party) -> None:
-        process = self.gateways.pop(party) if isinstance(party, str) else self.running.pop(party)
-        process.end(signal.SIGKILL)
-
-    # Requests
-
-    def until_ready(self, gateway: str = "a") -> None:
-        until(lambda: is_ready(self.port(gateway)), 60, f"gateway {gateway} is ready")
-
-    def command(self, *arguments: str, to: str = "a") -> list[str]:
-        """The command line of a client command with the administrator's token."""
-        return [self.binary("cli"), *arguments, "--to", self.urls(to), "--token-file", self.admin]
-
-    def cli(self, *arguments: str, to: str = "a") -> subprocess.CompletedProcess[str]:
-        command = self.command(*arguments, to=to)
-        return subprocess.run(
-            command, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=300, check=False
-        )
-
-    def view(self, gateway: str = "a") -> Any:
-        response = ask(self.port(gateway), "GET", "/v1/cluster", headers=bearer(self.admin_token))
-        equal(response.status, 200, "the status of /v1/cluster")
-        return response.json
-
-    def post(self, unique_id: str, gateway: str = "a", **more: object) -> int:
-        """The status of one event's post."""
-        return post(self.port(gateway), CREATE, event(unique_id, token=self.token, **more)).status
-
-    def make_leader(self, node: int) -> None:
-        def leads() -> bool:
-            if self.leader() != node:
-                self.cli("transfer", str(node))
-            return bool(self.leader() == node)
-
-        until(leads, 60, f"node {node} leads", 0.1)

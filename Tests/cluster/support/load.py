@@ -6,7 +6,7 @@ import threading
 import time
 
 from support.harness import until
-from support.wire import CREATE, JSON_TYPE, Closed, Connection, equal, event, holds
+from support.wire import CREATE, JSON_TYPE, Closed, Connection, event
 
 Sent = collections.namedtuple("Sent", "unique_id sequence sent_at acknowledged_at")
 
@@ -44,7 +44,7 @@ class Load:
         self.stopping.set()
         for thread in self.threads:
             thread.join(60)
-            holds(not thread.is_alive(), "a client does not end")
+            assert not thread.is_alive(), "a client does not end"
 
     def count(self):
         with self.lock:
@@ -97,16 +97,16 @@ class Load:
 def account_for(acknowledged, rows):
     """Checks that every acknowledged event is there once, as it was acknowledged, in real time's
     order, and that the sequences of all rows have no gap."""
-    equal([row["sequence"] for row in rows], list(range(len(rows))), "the sequences")
+    assert [row["sequence"] for row in rows] == list(range(len(rows))), "the sequences"
     found = {}
     for row in rows:
         if "unique_id" in row:
-            holds(row["unique_id"] not in found, f"{row['unique_id']} is there twice")
+            assert row["unique_id"] not in found, f"{row['unique_id']} is there twice"
             found[row["unique_id"]] = row
     for sent in acknowledged:
-        holds(sent.unique_id in found, f"{sent.unique_id} was acknowledged and is lost")
-        equal(found[sent.unique_id]["sequence"], sent.sequence, f"the place of {sent.unique_id}")
-        equal(found[sent.unique_id]["script_name"], "Nightly", "an event's content")
+        assert sent.unique_id in found, f"{sent.unique_id} was acknowledged and is lost"
+        assert found[sent.unique_id]["sequence"] == sent.sequence, f"the place of {sent.unique_id}"
+        assert found[sent.unique_id]["script_name"] == "Nightly", "an event's content"
     highest = -1
     ends = sorted(acknowledged, key=lambda sent: sent.acknowledged_at)
     place = 0
@@ -114,8 +114,7 @@ def account_for(acknowledged, rows):
         while place < len(ends) and ends[place].acknowledged_at < sent.sent_at:
             highest = max(highest, ends[place].sequence)
             place += 1
-        holds(sent.sequence > highest,
-              f"{sent.unique_id} was sent after sequence {highest} was acknowledged")
+        assert sent.sequence > highest, f"{sent.unique_id} was sent after sequence {highest} was acknowledged"
 
 
 def longest_gap(load, since, until_time):
@@ -125,3 +124,11 @@ def longest_gap(load, since, until_time):
     gaps = [after - before for before, after in zip(times, times[1:])
             if after >= since and before <= until_time]
     return max(gaps)
+
+
+def assert_nothing_lost(cluster, load):
+    """Stops the clients. Nothing that they had acknowledged is lost, doubled, moved or changed."""
+    load.stop()
+    assert load.errors == [], "responses that are neither 200 nor 503"
+    account_for(load.acknowledged, cluster.replay("resource=all"))
+    print(f"{len(load.acknowledged)} events acknowledged, {load.retries} retries")

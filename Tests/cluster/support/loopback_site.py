@@ -10,8 +10,8 @@ import shutil
 import subprocess
 from pathlib import Path
 
-from support.harness import BINARY, Daybook
-from support.wire import equal
+from support.harness import BINARY
+from support.program import Daybook
 
 HOSTS = {f"db{number}.example.com": f"127.0.0.{number}" for number in (1, 2, 3)}
 DIRECTORIES = ("/etc/daybook", "/var/lib/daybook")
@@ -26,7 +26,9 @@ PROGRAMS = {
 class Site:
     """Hosts, three by default, and the operator's working directory `desk`."""
 
-    def __init__(self, root: Path, port: int, environment: dict[str, str], hosts: dict[str, str] = HOSTS) -> None:
+    def __init__(
+        self, root: Path, port: int, environment: dict[str, str], hosts: dict[str, str] = HOSTS
+    ) -> None:
         self.hosts = hosts
         self.running: dict[str, contextlib.ExitStack] = {}
         self.root, self.port, self.desk = root, port, root / "desk"
@@ -63,7 +65,7 @@ class Site:
     def run(self, script: str) -> str:
         """Like `attempt`, but it must succeed, and services are started or stopped as it asked."""
         done = self.attempt(script)
-        equal(done.returncode, 0, f"the exit code of\n{script}\n{done.stdout}")
+        assert done.returncode == 0, f"the exit code of\n{script}\n{done.stdout}"
         for address in self.hosts.values():
             notes = self.host(address) / "systemctl"
             words = notes.read_text().split() if notes.exists() else []
@@ -110,5 +112,7 @@ class Site:
     def back_up(self, address: str) -> None:
         host = self.host(address)
         defaults = {"DAYBOOK_KEEP": "14", "DAYBOOK_TOKEN_FILE": f"{host}/etc/daybook/backup-token"}
-        done = self.execute([BINARY, "backup", f"{host}/backups"], defaults | self.settings(address, "backup"))
-        equal(done.returncode, 0, f"the exit code of the backup service: {done.stdout}")
+        done = self.execute(
+            [BINARY, "backup", f"{host}/backups"], defaults | self.settings(address, "backup")
+        )
+        assert done.returncode == 0, f"the exit code of the backup service: {done.stdout}"

@@ -7,34 +7,24 @@ calls of systemctl are recorded. `Booted` runs a system in a directory with its 
 import contextlib
 import ctypes
 import os
-import pty
 import shlex
 import signal
 import subprocess
-import sys
 from collections.abc import Iterator
+from unittest import SkipTest
 
-from support.harness import ROOT, read_text, until
-from support.wire import equal
+from support.harness import read_text, until
 
-PLACE = os.path.join(ROOT, ".build", "machine")
 ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/root", "LC_ALL": "C.UTF-8"}
 CLONE_NEWNET = 0x40000000
 # Replaces the two programs by which packages call systemd.
 NOTES = '#!/bin/sh\necho "$(basename "$0") $*" >> /run/asked\n'
 
 
-def apart():
-    """Restarts this script in its own mount and process namespaces; false if that is not allowed."""
-    if os.environ.get("DAYBOOK_TEST_APART"):
-        return True
-    unshare = ["unshare", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"]
-    with contextlib.suppress(OSError):
-        if subprocess.run([*unshare, "true"], capture_output=True, check=False).returncode == 0:
-            os.environ["DAYBOOK_TEST_APART"] = "yes"
-            sys.stdout.flush()
-            os.execvp(unshare[0], [*unshare, sys.executable, *sys.argv])
-    return False
+def require_namespaces(*flags):
+    """Skips the test unless `unshare` works with these flags."""
+    if subprocess.run(["unshare", *flags, "true"], capture_output=True, check=False).returncode != 0:
+        raise SkipTest(f"this user may not create namespaces: unshare {' '.join(flags)}")
 
 
 def run_in(root, *command, code=0):
@@ -52,32 +42,54 @@ def finished(command, code=0):
         text=True,
         check=False,
     )
-    equal(done.returncode, code, f"the exit code of {shlex.join(command)}, {done.stdout}")
+    assert done.returncode == code, f"the exit code of {shlex.join(command)}, {done.stdout}"
     return done.stdout
 
 
 class Machine:
-    """An overlay over the system `lower`, which stays unchanged."""
+    """An overlay over the system `lower`, which stays unchanged. `place` is an empty directory.
 
-    def __init__(self, lower="/"):
-        self.root = os.path.join(PLACE, "root")
-        self.changes = os.path.join(PLACE, "changes")
-        os.makedirs(PLACE, exist_ok=True)
-        self.mount("tmpfs", "tmpfs", PLACE)
-        for name in ("root", "changes", "work"):
-            os.mkdir(os.path.join(PLACE, name))
-        layers = f"lowerdir={lower},upperdir={self.changes},workdir={PLACE}/work"
-        self.mount("overlay", "overlay", self.root, "-o", layers)
-        self.mount("proc", "proc", self.path("/proc"))
-        self.mount("tmpfs", "tmpfs", self.path("/run"))
-        subprocess.run(["mount", "--rbind", "/dev", self.path("/dev")], check=True)
+    Its mounts are in the namespace of a holder process and end with it. `root` reaches them through /proc.
+    """
+
+    def __init__(self, place, lower="/"):
+        self.place, self.lower = place, lower
+
+    def __enter__(self):
+        # It ends with its input, so also if this process is killed.
+        self.holder = subprocess.Popen(
+            ["unshare", "--mount", "sh", "-c", "echo; exec cat"],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+        )
+        try:
+            assert self.holder.stdout.readline(), "the holder has no mount namespace"
+            self.mount_overlay()
+        except BaseException:
+            self.__exit__()
+            raise
+        return self
+
+    def __exit__(self, *_):
+        self.holder.communicate()
+
+    def mount_overlay(self):
+        place, seen = self.place, f"/proc/{self.holder.pid}/root{self.place}"
+        self.root, self.changes = f"{seen}/merged", f"{seen}/changes"
+        self.mount("-t", "tmpfs", "tmpfs", place)
+        for name in ("merged", "changes", "work"):
+            os.mkdir(f"{seen}/{name}")
+        layers = f"lowerdir={self.lower},upperdir={place}/changes,workdir={place}/work"
+        self.mount("-t", "overlay", "-o", layers, "overlay", f"{place}/merged")
+        self.mount("-t", "proc", "proc", f"{place}/merged/proc")
+        self.mount("-t", "tmpfs", "tmpfs", f"{place}/merged/run")
+        self.mount("--rbind", "/dev", f"{place}/merged/dev")
         # Indexing all man pages of the machine takes longer than the tests.
         with contextlib.suppress(FileNotFoundError):
             os.remove(self.path("/var/lib/man-db/auto-update"))
 
-    @staticmethod
-    def mount(kind, what, where, *options):
-        subprocess.run(["mount", "-t", kind, *options, what, where], check=True)
+    def mount(self, *words):
+        finished(["nsenter", "--target", str(self.holder.pid), "--mount", "mount", *map(str, words)])
 
     def path(self, name):
         return self.root + name
@@ -93,10 +105,15 @@ class Machine:
 
     def answer(self, *command, question, answer):
         """Runs a command at a terminal, and answers the question that it asks there."""
-        pid, terminal = pty.fork()
-        if pid == 0:
-            environment = {**ENVIRONMENT, "DEBIAN_FRONTEND": "teletype", "TERM": "dumb"}
-            os.execvpe("chroot", ["chroot", self.root, *command], environment)
+        terminal, other_end = os.openpty()
+        process = subprocess.Popen(
+            ["setsid", "--ctty", "--wait", "chroot", self.root, *command],
+            stdin=other_end,
+            stdout=other_end,
+            stderr=other_end,
+            env={**ENVIRONMENT, "DEBIAN_FRONTEND": "teletype", "TERM": "dumb"},
+        )
+        os.close(other_end)
         said = b""
         with contextlib.suppress(OSError):
             while part := os.read(terminal, 4096):
@@ -105,7 +122,7 @@ class Machine:
                     os.write(terminal, f"{answer}\n".encode())
                     answer = None
         os.close(terminal)
-        equal((os.waitpid(pid, 0)[1], answer), (0, None), f"the end of {command}, {said.decode()}")
+        assert (process.wait(), answer) == (0, None), f"the end of {command}, {said.decode()}"
 
     def pretend_systemd(self):
         """Makes packages believe that systemd runs, and records their calls for `asked`."""
@@ -142,11 +159,11 @@ def own_network() -> Iterator[None]:
     """Moves this thread, and what it starts, into a new network namespace without a way out."""
     libc = ctypes.CDLL(None)
     with open("/proc/thread-self/ns/net", "rb") as before:
-        equal(libc.unshare(CLONE_NEWNET), 0, "the result of unshare")
+        assert libc.unshare(CLONE_NEWNET) == 0, "the result of unshare"
         try:
             yield
         finally:
-            equal(libc.setns(before.fileno(), CLONE_NEWNET), 0, "the result of setns")
+            assert libc.setns(before.fileno(), CLONE_NEWNET) == 0, "the result of setns"
 
 
 def new_control_groups() -> list[str]:
@@ -167,8 +184,8 @@ class Booted:
 
     def __init__(self, place, *options):
         self.place = place
-        self.command = ["systemd-nspawn", "--quiet", "--register=no", "--keep-unit", "--console=pipe"]
-        self.command += ["--boot", "--directory", place, *options]
+        self.command = ["unshare", "--mount", "systemd-nspawn", "--quiet", "--register=no", "--keep-unit"]
+        self.command += ["--console=pipe", "--boot", "--directory", place, *options]
         self.groups = []
         self.process = None
         self.leader = None

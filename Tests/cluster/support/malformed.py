@@ -1,4 +1,4 @@
-"""Requests that break the grammar or the limits of HTTP, for bad_input.py."""
+"""Requests that break the grammar or the limits of HTTP, for gateway/test_bad_input.py."""
 
 HOST = b"Host: a\r\n"
 POST_LINE = b"POST /api/v1/audit_events_fmp/create HTTP/1.1\r\n" + HOST

@@ -66,6 +66,7 @@ class Mandrill:
         """Refuses connections from now on."""
         if self.server:
             self.released.set()
+            self.slow_released.set()
             self.server.shutdown()
             self.server.server_close()
             self.server = None

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from support.guides import guide
-from support.harness import until
+from support.harness import require, until
 from support.wire import Closed, ask
 
 CONFIGURATION = """
@@ -41,7 +41,8 @@ def nginx(directory: Path, port: int, gateway: int, under_sub_path: bool = False
     path = directory / "nginx.conf"
     values = {"directory": directory, "port": port, "gateway": gateway, "settings": settings}
     path.write_text(CONFIGURATION.format(location=location, **values))
-    with subprocess.Popen(["nginx", "-c", path, "-p", directory], stderr=subprocess.DEVNULL) as process:
+    command = [require("nginx"), "-c", path, "-p", directory]
+    with subprocess.Popen(command, stderr=subprocess.DEVNULL) as process:
         try:
             prefix = "/daybook" if under_sub_path else ""
             until(lambda: responds(port, prefix), 60, "nginx responds")

@@ -1,29 +1,21 @@
 """Commands and readers that work on a node's directory."""
 
-import json
 import os
-import subprocess
 import sys
 
-from support.harness import BINARY, ROOT
-from support.wire import equal
+from support.harness import ROOT
+from support.program import daybook
 
 sys.path.insert(0, os.path.join(ROOT, "tools"))
 import read_segments
 
 
-def daybook(*arguments, expected=0, environment=None):
-    """Runs a command to its end; returns standard output and standard error."""
-    done = subprocess.run([BINARY, *arguments], stdin=subprocess.DEVNULL, capture_output=True,
-                          text=True, timeout=120, check=False,
-                          env={**os.environ, **(environment or {})})
-    equal(done.returncode, expected, f"the exit code of {arguments}: {done.stdout}{done.stderr}")
-    return done.stdout, done.stderr
+def listed(directory, code=0):
+    return daybook("segment", "list", "--data", directory, "--json", code=code).json
 
 
-def listed(directory, expected=0):
-    return json.loads(daybook("segment", "list", "--data", directory, "--json",
-                              expected=expected)[0])
+def archive(cluster, node):
+    return [row for row in listed(cluster.data(node)) if row["region"] == "archive"]
 
 
 def read_log(directory):

@@ -8,15 +8,18 @@ import re
 import socket
 import ssl
 import subprocess
+import tempfile
 import threading
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Self
 
-from support.harness import BINARY, Daybook, is_ready, read_text, require, until
+from support.cluster import Cluster
+from support.harness import accepts, read_text, require, until
 from support.ports import allocate
-from support.wire import ask, bearer, equal, event, json_lines
+from support.program import daybook
+from support.wire import ask, bearer, event, json_lines
 
 SECRET = "whsec_AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8="
 OK = b"HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n"
@@ -161,14 +164,12 @@ class Sender:
     def run(self, *words: str | Path) -> tuple[int, str]:
         """The exit code and output of a command."""
         where: list[str | Path] = ["--to", f"http://127.0.0.1:{self.port}", "--token-file", self.token_file]
-        done = subprocess.run(
-            [BINARY, *words, *where], capture_output=True, text=True, timeout=120, check=False
-        )
-        return done.returncode, done.stdout + done.stderr
+        done = daybook(*words, *where, code=None)
+        return done.returncode, done.output
 
     def succeed(self, *words: str | Path) -> str:
         code, said = self.run(*words)
-        equal(code, 0, f"the exit code of {words}: {said}")
+        assert code == 0, f"the exit code of {words}: {said}"
         return said
 
     def get(self, target: str) -> Any:
@@ -183,7 +184,7 @@ class Sender:
     def failure(self, name: str) -> str:
         """Why a test event is not taken."""
         code, said = self.run("sink", "test", name)
-        equal(code, 3, f"the exit code of a test that must fail: {said}")
+        assert code == 3, f"the exit code of a test that must fail: {said}"
         return said
 
     def append(self, prefix: str, count: int = 1, **more: object) -> list[str]:
@@ -191,7 +192,7 @@ class Sender:
         body = json_lines([event(name, application="planox2", **more) for name in names])
         headers = [*bearer(self.token_file.read_text().strip()), ("Content-Type", "application/x-ndjson")]
         response = ask(self.port, "POST", "/v1/events", body, headers, 120)
-        equal({line["code"] for line in response.lines}, {200}, f"the codes: {response.body[:300]!r}")
+        assert {line["code"] for line in response.lines} == {200}, f"the codes: {response.body[:300]!r}"
         return names
 
 
@@ -200,19 +201,17 @@ def sending(
     directory: Path, *flags: str | Path, sinks: Sequence[str] = (), **environment: str
 ) -> Iterator[Sender]:
     """A new `daybook serve`. It looks for secrets only every few seconds, so name the `sinks` to come."""
-    port = allocate(1)
-    sender = Sender(port, directory / f"data-{port}", directory / f"secrets-{port}")
-    sender.secrets.mkdir()
+    directory = Path(tempfile.mkdtemp(prefix="sender-", dir=directory))
+    secrets = directory / "secrets"
+    secrets.mkdir()
     for name in sinks:
-        (sender.secrets / name).touch()
-    words = ["--data", sender.token_file.parent, "--listen", f"127.0.0.1:{port}", *flags]
-    words += ["--request-deadline-ms", "60000", "--election-timeout-ms", "50"]
+        (secrets / name).touch()
+    words = [*map(str, flags), "--election-timeout-ms", "50"]
     if sinks:
-        words += ["--sink-secrets", sender.secrets]
-    with Daybook("serve", *map(str, words), environment=environment) as server:
-        sender.log = server.said
-        until(lambda: server.process.poll() is not None or is_ready(port), 120, "the server is ready")
-        equal(server.process.poll(), None, f"the server's exit code: {server.said()}")
+        words += ["--sink-secrets", str(secrets)]
+    with Cluster(directory, serve=True, flags=words, environment=environment) as server:
+        sender = Sender(server.port, server.data(), secrets)
+        sender.log = server.log
         yield sender
 
 
@@ -250,12 +249,7 @@ class Tinyproxy:
         with self.log.open("ab") as log:
             command: list[str | Path] = [require("tinyproxy"), "-d", "-c", self.settings]
             self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-
-        def listens() -> bool:
-            with socket.socket() as probe:
-                return probe.connect_ex(("127.0.0.1", self.port)) == 0
-
-        until(listens, 60, "tinyproxy listens")
+        until(lambda: accepts(self.port), 60, "tinyproxy listens")
 
     def kill(self) -> None:
         if self.process:

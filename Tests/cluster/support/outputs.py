@@ -1,14 +1,16 @@
 """What a served store gives to other programs, as JSON values.
 
-The recorder runs these functions against a release, and `released.py` runs them against the current
-build on the same store.
+The recorder runs these functions against a release, and `test_released.py` runs them against the
+current build on the same store.
 """
 
 import csv
 import io
 import json
 
-from support.stores import APP_TOKEN, Json, Store
+from support.cluster import Cluster
+from support.stores import Json
+from support.wire import Answer
 
 # Exports and streams end at this sequence, so that events of later checks are not in them.
 UNTIL = 60
@@ -21,19 +23,33 @@ SEARCHES = (
 SEARCH = ("search", "--json", "--limit", "10")
 
 
-def positions(store: Store) -> Json:
+def download(store: Cluster, target: str, headers: dict[str, str] | None = None) -> Answer:
+    response = store.ask("GET", target, headers=(headers or {}).items())
+    assert response.status == 200, f"{target}: {response.body[:500]!r}"
+    return response
+
+
+def positions(store: Cluster) -> Json:
     return {
-        "subscriptions": store.request("GET", "/v1/subscriptions", token=APP_TOKEN).json["subscriptions"],
-        "sinks": store.request("GET", "/v1/sinks").json["sinks"],
+        "subscriptions": store.call("GET", "/v1/subscriptions", token=store.token)["subscriptions"],
+        "sinks": store.call("GET", "/v1/sinks")["sinks"],
     }
 
 
-def tile(store: Store, width: int) -> str:
+def listing(store: Cluster, command: str) -> list[Json]:
+    return store.run(*command.split(), "--json").rows
+
+
+def count(store: Cluster, query: str) -> int:
+    return len(store.run("search", "--limit", "0", "--query", query, "--json").rows)
+
+
+def tile(store: Cluster, width: int) -> str:
     """The first hashes of the tree's level 1, each of which covers 256 events."""
-    return str(store.request("GET", f"/tlog/tile/1/000.p/{width}").body.hex())
+    return str(download(store, f"/tlog/tile/1/000.p/{width}").body.hex())
 
 
-def cursors(store: Store) -> list[Json]:
+def cursors(store: Cluster) -> list[Json]:
     """Searches, the cursor after the first page of each, and the page that it leads to."""
     found = []
     for arguments in SEARCHES:
@@ -42,15 +58,15 @@ def cursors(store: Store) -> list[Json]:
     return found
 
 
-def page(store: Store, arguments: list[str], cursor: str) -> list[Json]:
-    return store.rows(*SEARCH, *arguments, "--after", cursor)
+def page(store: Cluster, arguments: list[str], cursor: str) -> list[Json]:
+    return store.run(*SEARCH, *arguments, "--after", cursor).rows
 
 
-def tables(store: Store) -> Json:
+def tables(store: Cluster) -> Json:
     """CSV exports by resource. Cells are keyed by column number, so new columns may only be appended."""
     found = {}
     for resource in ("audit_events_fmp", "administration"):
-        response = store.request("GET", f"/v1/export?format=csv&resource={resource}&until={UNTIL}")
+        response = download(store, f"/v1/export?format=csv&resource={resource}&until={UNTIL}")
         # The last line has the time of the export. A byte order mark stays in the first cell.
         *lines, _ = csv.reader(io.StringIO(response.body.decode(), newline=""))
         header, *rows = [{str(column): cell for column, cell in enumerate(line)} for line in lines]
@@ -58,9 +74,9 @@ def tables(store: Store) -> Json:
     return found
 
 
-def server_sent_events(store: Store, headers: dict[str, str]) -> list[Json]:
+def server_sent_events(store: Cluster, headers: dict[str, str]) -> list[Json]:
     accept = {"Accept": "text/event-stream", **headers}
-    response = store.request("GET", f"/v1/events?resource=all&until={UNTIL}", headers=accept)
+    response = download(store, f"/v1/events?resource=all&until={UNTIL}", headers=accept)
     events = []
     for block in response.body.decode().split("\n\n"):
         fields = dict(line.split(": ", 1) for line in block.split("\n") if line and not line.startswith(":"))
@@ -69,11 +85,9 @@ def server_sent_events(store: Store, headers: dict[str, str]) -> list[Json]:
     return events
 
 
-def streams(store: Store) -> Json:
+def streams(store: Cluster) -> Json:
     return {
         "sse": server_sent_events(store, {}),
         "sse-resumed": server_sent_events(store, {"Last-Event-ID": str(UNTIL // 2)}),
-        "cloudevents": store.request(
-            "GET", f"/v1/events?resource=all&until={UNTIL}&format=cloudevents"
-        ).lines,
+        "cloudevents": download(store, f"/v1/events?resource=all&until={UNTIL}&format=cloudevents").lines,
     }

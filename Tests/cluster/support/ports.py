@@ -39,7 +39,7 @@ def _reserve(first: int, count: int) -> bool:
 
 
 def allocate(count: int) -> int:
-    """Returns the first of `count` consecutive free ports, reserved until this process exits."""
+    """Returns the first of `count` consecutive free ports, reserved until `release` or the process's exit."""
     if count < 1:
         raise ValueError(f"cannot allocate {count} ports")
     # Outgoing connections take their ports from the ephemeral range at any moment.
@@ -50,3 +50,9 @@ def allocate(count: int) -> int:
         if _reserve(first, count):
             return first
     raise RuntimeError(f"no {count} consecutive free ports between {LOWEST} and the ephemeral range")
+
+
+def release() -> None:
+    """Gives up all reservations of this process."""
+    while _reservations:
+        _reservations.pop().close()

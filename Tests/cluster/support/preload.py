@@ -3,10 +3,12 @@
 import subprocess
 from pathlib import Path
 
+from support.harness import require
+
 
 def build_library(folder: Path) -> dict[str, str]:
     """Returns the environment that loads it."""
     library = folder / "failing_calls.so"
     source = Path(__file__).parent / "failing_calls.c"
-    subprocess.run(["clang", "-O1", "-shared", "-fPIC", "-o", library, source], check=True)
+    subprocess.run([require("clang"), "-O1", "-shared", "-fPIC", "-o", library, source], check=True)
     return {"LD_PRELOAD": str(library)}

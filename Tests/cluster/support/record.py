@@ -5,29 +5,26 @@ Parts that exist already are kept, because a release does not change.
 """
 
 import argparse
-import json
 import shutil
-import subprocess
 import sys
 import tempfile
 from pathlib import Path
 
 from support.harness import BINARY
+from support.program import daybook
 from support.record_frames import record_frames
 from support.record_store import record_outputs, record_store
-from support.stores import RELEASES
+from support.releases import RECORDED
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(prog="tools/record-release", description=__doc__)
     parser.add_argument("--commit", metavar="HASH", help="for a program that does not know its commit")
-    parser.add_argument("--out", metavar="DIR", type=Path, default=RELEASES.parent, help="Tests/Recorded")
+    parser.add_argument("--out", metavar="DIR", type=Path, default=RECORDED, help="Tests/Recorded")
     options = parser.parse_args()
     if shutil.which(BINARY) is None:
         sys.exit(f"tools/record-release: {BINARY} is missing: run tools/build")
-    version = json.loads(
-        subprocess.run([BINARY, "version", "--json"], capture_output=True, check=True).stdout
-    )
+    version = daybook("version", "--json").json
     commit = options.commit or (None if version.get("dirty") else version.get("commit"))
     if commit is None:
         sys.exit("tools/record-release: the program is not a build of a commit: commit, then run tools/build")
@@ -44,7 +41,7 @@ def main() -> None:
     if not protocol.exists():
         # A run that fails must not leave files for the next one to mix with its own.
         with tempfile.TemporaryDirectory(prefix="daybook-") as directory:
-            record_frames(directory)
+            record_frames(Path(directory))
             shutil.copytree(directory, protocol)
         protocol.chmod(0o755)
     print(protocol)

@@ -6,25 +6,26 @@ all segments, also those that were compacted away meanwhile.
 """
 
 import contextlib
-import json
 import os
 import shutil
-import signal
 import socket
 import struct
 import tempfile
 import threading
+from pathlib import Path
 
 from support import frames
+from support.cluster import FULL_TOKEN, GATEWAY, SMALL_SEGMENTS, Cluster
 from support.harness import until
 from support.mandrill import Mandrill
-from support.nodes import Nodes
+from support.members import members
 from support.ports import allocate
 from support.stored_files import is_compressed
-from support.wire import Connection, ask, bearer, equal, event, json_lines, post, sensitive
+from support.wire import Connection, event, post, sensitive
 
-BASE = allocate(40)
-KINDS = {1, 2, 3, 16, 17, 18, 19, 20, 21, 24, 25, 26, 27, *range(32, 39), *range(48, 55)}
+# Missing are 28, 55 and 56, which need a differing log, a directory longer than a frame and a crash, and 38,
+# which lease requests replace from rules 4 on.
+KINDS = {1, 2, 3, *range(16, 22), *range(24, 28), 29, 30, *range(32, 38), 39, 40, *range(48, 55), 57}
 SESSION_USES = 36
 OF_EACH_KIND = 8
 PAYLOAD_BYTES = 4096
@@ -53,8 +54,7 @@ class Tape:
     def write(self, path):
         with open(path, "w", encoding="utf-8") as file:
             for kind, known in sorted(self.kinds.items()):
-                for payload in known.values():
-                    file.write(f"{kind} {payload.hex()}\n")
+                file.writelines(f"{kind} {payload.hex()}\n" for payload in known.values())
 
 
 class Proxy:
@@ -88,147 +88,128 @@ class Proxy:
                     length, kind, _ = struct.unpack("<III", waiting[:12])
                     if len(waiting) < 12 + length:
                         break
-                    self.tape.take(kind, waiting[12:12 + length])
-                    waiting = waiting[12 + length:]
+                    self.tape.take(kind, waiting[12 : 12 + length])
+                    waiting = waiting[12 + length :]
         for end in (source, sink):
             with contextlib.suppress(OSError):
                 end.shutdown(socket.SHUT_RDWR)
 
 
-class Recorded(Nodes):
+class Recorded(Cluster):
     """Nodes whose addresses in the log are those of proxies."""
 
     def __init__(self, directory, tape):
-        self.proxies = [Proxy(BASE + node, BASE + 10 + node, tape) for node in (1, 2, 3)]
-        super().__init__(directory, [1, 2, 3], BASE)
+        super().__init__(directory, flags=SMALL_SEGMENTS, election_ms=400, token_flags=FULL_TOKEN)
+        self.own_ports = allocate(10)
+        self.proxies = [Proxy(self.port + node, self.own_ports + node, tape) for node in self.founders]
 
     def listen(self, node):
-        return f"127.0.0.1:{self.base + 10 + node}"
+        return f"127.0.0.1:{self.own_ports + node}"
 
-    def do(self, *arguments):
-        done = self.cli(*arguments)
-        equal(done.returncode, 0, f"{arguments}: {done.stdout}{done.stderr}")
+    def post_revisions(self, name, count=20):
+        events = (event(f"{name}-{number % 7}", notes=[name, number, "x" * 300]) for number in range(count))
+        self.append(events, token=self.token)
 
-    def post(self, name, count=20, size=300):
-        lines = json_lines(event(f"{name}-{number % 7}", notes=[name, number, "x" * size])
-                           for number in range(count))
-        answer = ask(self.base, "POST", "/v1/events", lines,
-                     [*bearer(self.token), ("Content-Type", "application/x-ndjson")])
-        equal({line["code"] for line in answer.lines}, {200}, "the codes")
+    def follower(self):
+        return next(node for node in self.founders if node != self.leader())
 
 
-def keep_files(nodes, node, folder):
-    """The files that say something: the log and the node's own; not what is made from them."""
-    os.makedirs(folder, exist_ok=True)
-    for name in os.listdir(nodes.data(node)):
-        if name.endswith((".places", ".index", ".summary", ".columns")) or name in ("lock", "spare.segment"):
-            continue
-        shutil.copy(os.path.join(nodes.data(node), name), folder)
+def keep_files(cluster, node, folder):
+    """Copies the log and the node's own files, but not what is derived from them."""
+    folder.mkdir(exist_ok=True)
+    for path in cluster.data(node).iterdir():
+        is_derived = path.suffix in (".places", ".index", ".summary", ".columns")
+        if not is_derived and path.name not in ("lock", "spare.segment"):
+            shutil.copy(path, folder)
 
 
 def trim(folder):
-    """Zeros behind the last entry say nothing."""
-    for name in os.listdir(folder):
-        if name.endswith(".segment") and not is_compressed(os.path.join(folder, name)):
-            with open(os.path.join(folder, name), "r+b") as file:
-                content = file.read().rstrip(b"\0")
-                file.truncate((len(content) + 7) // 8 * 8)
+    """Cuts off the zeros after each segment's last entry."""
+    for path in folder.glob("*.segment"):
+        if not is_compressed(path):
+            os.truncate(path, (len(path.read_bytes().rstrip(b"\0")) + 7) // 8 * 8)
 
 
-def install(nodes):
+def install(cluster):
     """A node that is away for more segments than are held in memory takes over the archive."""
-    away = next(node for node in (1, 2, 3) if node != nodes.leader())
-    nodes.kill(away)
+    away = cluster.follower()
+    cluster.kill(away)
     for part in range(6):
-        nodes.post(f"away-{part}", 2)
-        ask(nodes.base, "POST", "/v1/cluster/seal", headers=bearer(nodes.admin_token))
-    nodes.start(away)
-    until(lambda: nodes.members()[away]["lag_entries"] == 0, 30, "it has caught up")
+        cluster.post_revisions(f"away-{part}", 2)
+        cluster.call("POST", "/v1/cluster/seal")
+    cluster.restart(away)
 
 
-def greet_wrongly(nodes):
-    with Connection(int(nodes.address(1).split(":")[1])) as connection:
+def greet_wrongly(cluster):
+    with Connection(cluster.port + 1) as connection:
         connection.send(frames.hello(b"\7" * 16))
-        equal(frames.read(connection)[0], frames.REFUSAL, "the answer")
+        assert frames.read(connection)[0] == frames.REFUSAL
 
 
-def send_mail(nodes, directory, tape):
+def send_mail(cluster, tape):
     """A user registers by a gateway that hands over mail, which reports sessions and mail."""
-    rules, key = (os.path.join(directory, name) for name in ("rules", "key"))
-    for path, text in ((rules, "from = a@example.com\nwelcome = on\n"), (key, "md-key\n")):
-        with open(path, "w", encoding="utf-8") as file:
-            file.write(text)
-    nodes.do("alert", "set", rules)
-    with Mandrill(BASE + 30) as mandrill:
-        nodes.gateway.end()
-        nodes.start_gateway("--mandrill-key-file", key, "--mandrill-endpoint", mandrill.url)
-        until(nodes.is_ready, 20, "the gateway is ready")
-        email, password = "ada@example.com", "a-good-password"
-        answer = post(nodes.base, "/api/v1/users/create", {
-            "token": nodes.admin_token, "email": email, "password": password})
-        equal(answer.status, 200, answer.body)
-        token = sensitive(nodes.base, "sessions/create", {
-            "email": email, "password": password, "application": "planoorder",
-        }).json["session"]["token"]
-        sensitive(nodes.base, "users/client_register", {
-            "token": token, "first_name": "Ada", "last_name": "L"})
-        until(mandrill.taken, 20, "mail is handed over")
-        # A use is told a minute after the one before.
-        def is_told():
-            answer = post(nodes.base, "/api/v1/sessions/read", {"token": token})
-            equal(answer.status, 200, answer.body)
+    rules, key = cluster.directory / "rules", cluster.directory / "key"
+    rules.write_text("from = a@example.com\nwelcome = on\n")
+    key.write_text("md-key\n")
+    cluster.run("alert", "set", rules)
+    with Mandrill(allocate(1)) as mandrill:
+        cluster.restart(GATEWAY, "--mandrill-key-file", key, "--mandrill-endpoint", mandrill.url)
+        login = {"email": "ada@example.com", "password": "a-good-password"}
+        cluster.call("POST", "/api/v1/users/create", login)
+        session = sensitive(cluster.port, "sessions/create", {**login, "application": "planoorder"})
+        token = session.json["session"]["token"]
+        name = {"first_name": "Ada", "last_name": "L"}
+        sensitive(cluster.port, "users/client_register", {"token": token, **name})
+        until(mandrill.taken, 60, "mail is handed over")
+
+        def is_reported():
+            response = post(cluster.port, "/api/v1/sessions/read", {"token": token})
+            assert response.status == 200, response.body
             return tape.has(SESSION_USES)
-        until(is_told, 90, "a use is told", 1)
+
+        # A use is reported a minute after the one before.
+        until(is_reported, 120, "a use is reported", 1)
 
 
-def read_by_subscription(nodes: Recorded) -> None:
+def read_by_subscription(cluster):
     """A reader takes a page and acknowledges it, which its gateway reports to the leader."""
-    headers = [*bearer(nodes.token), ("Content-Type", "application/json")]
-
-    def request(method: str, path: str, body: dict[str, object] | None = None) -> dict[str, object]:
-        content = json.dumps(body).encode() if body else b""
-        response = ask(nodes.base, method, "/v1/subscriptions" + path, content, headers)
-        equal(response.status, 200, response.body)
-        return response.json
-
-    request("POST", "", {"name": "reader", "from": 0})
-    page = request("GET", "/reader/events?limit=2")
-    request("POST", "/reader/acknowledge", {name: page[name] for name in ("sequence", "lease")})
+    cluster.call("POST", "/v1/subscriptions", {"name": "reader", "from": 0}, token=cluster.token)
+    page = cluster.call("GET", "/v1/subscriptions/reader/events?limit=2", token=cluster.token)
+    acknowledgement = {name: page[name] for name in ("sequence", "lease")}
+    cluster.call("POST", "/v1/subscriptions/reader/acknowledge", acknowledgement, token=cluster.token)
 
 
-def record(nodes, directory, target, tape):
-    greet_wrongly(nodes)
-    nodes.post("first")
-    nodes.do("history", "first-1")
-    nodes.do("search", "--limit", "2", "--filter", "recorded_since:2020-01-01")
-    nodes.do("search", "--count", "--filter", "running")
-    read_by_subscription(nodes)
-    nodes.do("transfer", str(next(node for node in (1, 2, 3) if node != nodes.leader())))
-    send_mail(nodes, directory, tape)
-    ask(nodes.base, "POST", "/v1/cluster/seal", headers=bearer(nodes.admin_token))
-    nodes.post("first")
-    ask(nodes.base, "POST", "/v1/cluster/seal", headers=bearer(nodes.admin_token))
-    until(lambda: min(row["archived_through"] for row in nodes.view()["nodes"]) > 0
-          and len({row["archived_through"] for row in nodes.view()["nodes"]}) == 1, 20, "archived")
-    kept = os.path.join(target, "node")
-    keep_files(nodes, 1, kept)
-    nodes.do("compact", "--wait")
-    nodes.post("last", 3)
-    until(lambda: {row["lag_entries"] for row in nodes.members().values()} == {0}, 20, "all equal")
-    nodes.running.pop(1).end(signal.SIGTERM)
-    keep_files(nodes, 1, kept)
+def record(cluster, target, tape):
+    greet_wrongly(cluster)
+    cluster.post_revisions("first")
+    cluster.run("history", "first-1")
+    cluster.run("search", "--limit", "2", "--filter", "recorded_since:2020-01-01")
+    cluster.run("search", "--count", "--filter", "running")
+    read_by_subscription(cluster)
+    cluster.make_leader(cluster.follower())
+    send_mail(cluster, tape)
+    cluster.call("POST", "/v1/cluster/seal")
+    cluster.post_revisions("first")
+    cluster.seal()
+    kept = target / "node"
+    keep_files(cluster, 1, kept)
+    cluster.run("compact", "--wait")
+    cluster.post_revisions("last", 3)
+    until(lambda: {row["lag_entries"] for row in members(cluster).values()} == {0}, 60, "no node lags")
+    cluster.until_settled()
+    cluster.stop(1)
+    keep_files(cluster, 1, kept)
     trim(kept)
-    nodes.start(1)
-    install(nodes)
-    until(lambda: not tape.missing(), 20, f"frames of all kinds but {tape.missing()}")
+    cluster.restart(1)
+    install(cluster)
+    until(lambda: not tape.missing(), 60, f"frames of the kinds {tape.missing()}")
 
 
-def record_frames(target: str) -> None:
+def record_frames(target: Path) -> None:
     tape = Tape()
-    with tempfile.TemporaryDirectory(prefix="daybook-") as directory:
-        nodes = Recorded(directory, tape)
-        try:
-            record(nodes, directory, target, tape)
-        finally:
-            nodes.close()
-    tape.write(os.path.join(target, "frames"))
+    with (
+        tempfile.TemporaryDirectory(prefix="daybook-") as directory,
+        Recorded(Path(directory), tape) as cluster,
+    ):
+        record(cluster, target, tape)
+    tape.write(target / "frames")

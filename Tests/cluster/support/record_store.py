@@ -8,16 +8,22 @@ import tempfile
 from pathlib import Path
 
 from support import outputs, sink_payloads
-from support.harness import FILES
-from support.stores import APP_TOKEN, APPLICATION, EMAIL, Json, Store
+from support.cluster import TIMEOUT, Cluster
+from support.harness import FILES, until
+from support.stores import APPLICATION, EMAIL, Json, RecordedStore
 
 ALERT_RULES = 'from = audit@example.com\nalert = script_name is "Payroll" -> ops@example.com\n'
 # Small segments, so that the store has sealed and compacted ones; signatures without a wait.
 SERVE_FLAGS = ("--segment-bytes", "262144", "--checkpoint-every-s", "1")
+TOKEN_FLAGS = ("--application", APPLICATION, "--permission", "audit_events_fmp/*", "--permission", "events/*")
+# Beside the data directory and the application's token.
 ARCHIVED = (
-    *("data", "backup", APP_TOKEN, "pw", "more.ndjson", "rules"),
+    *("backup", "spool", "pw", "more.ndjson", "rules"),
     *("log.vkey", "event.tlog-proof", "period.tar", "receipt.tar"),
 )
+# Commands whose output, and queries whose number of matches, `state.json` keeps.
+LISTINGS = ("monitor list", "incidents", "hold list")
+QUERIES = ("outcome:failed", "outcome:running", "script:Pay* OR host:*2")
 # Lines of the sample that are posted before the compaction; the others are `more.ndjson`.
 COMPACTED_LINES = 1000
 # The hashes in `state.json` cover this many times 256 events.
@@ -29,96 +35,116 @@ def write_rows(path: Path, rows: list[Json]) -> None:
         file.writelines(json.dumps(row) + "\n" for row in rows)
 
 
-def add_access(store: Store) -> None:
-    (store.directory / "pw").write_text("a sample password\n", encoding="utf-8")
-    permissions = ("--permission", "audit_events_fmp/*", "--permission", "events/*")
-    store.run("token", "create", "--application", APPLICATION, *permissions, "--out", store.path(APP_TOKEN))
+def add_access(store: Cluster) -> None:
+    password = store.directory / "pw"
+    password.write_text("a sample password\n", encoding="utf-8")
     store.run("application", "update", APPLICATION, "--time-zone", "Europe/Vienna")
     for email in (EMAIL, "deleted@example.com"):
-        store.run("user", "create", email, "--record", "employee", "--password-file", store.path("pw"))
+        store.run("user", "create", email, "--record", "employee", "--password-file", password)
 
 
-def add_events(store: Store) -> None:
+def add_events(store: Cluster) -> None:
     """Events on both sides of a hold, an erasure, a user's deletion and a compaction."""
     lines = Path(FILES, "events-2k.ndjson").read_bytes().splitlines(keepends=True)
     held, *_, erased = dict.fromkeys(json.loads(line)["unique_id"] for line in lines[:20])
     later = [line for line in lines[COMPACTED_LINES:] if json.loads(line)["unique_id"] != erased]
-    (store.directory / "first.ndjson").write_bytes(b"".join(lines[:COMPACTED_LINES]))
-    (store.directory / "more.ndjson").write_bytes(b"".join(later))
-    store.run("append", store.path("first.ndjson"), token=APP_TOKEN)
+    first, more, receipt = (store.directory / name for name in ("first.ndjson", "more.ndjson", "receipt.tar"))
+    first.write_bytes(b"".join(lines[:COMPACTED_LINES]))
+    more.write_bytes(b"".join(later))
+    store.run("append", first, token=store.token)
     store.run("hold", "add", held, "--reason", "case 1")
-    store.run("erase", erased, "--reason", "request 1", "--wait", "--receipt", store.path("receipt.tar"))
+    store.run("erase", erased, "--reason", "request 1", "--wait", "--receipt", receipt)
     store.run("user", "delete", "deleted@example.com", "--wait")
     store.run("compact", "--wait")
-    store.run("append", store.path("more.ndjson"), token=APP_TOKEN)
+    store.run("hold", "add", "--case", "4711", "--script", "Payroll", "--reason", "audit")
+    store.run("retention", "set", "--policy", "expire:36500", "--every", "365d", "--confirm")
+    store.run("append", more, token=store.token)
 
 
-def add_readers(store: Store) -> None:
-    store.request("POST", "/v1/subscriptions", {"name": "reader", "from": 0}, APP_TOKEN)
-    page = store.request("GET", "/v1/subscriptions/reader/events?limit=100", token=APP_TOKEN).json
+def add_readers(store: Cluster) -> None:
+    store.call("POST", "/v1/subscriptions", {"name": "reader", "from": 0}, token=store.token)
+    page = store.call("GET", "/v1/subscriptions/reader/events?limit=100", token=store.token)
     acknowledgement = {name: page[name] for name in ("sequence", "lease")}
-    store.request("POST", "/v1/subscriptions/reader/acknowledge", acknowledgement, APP_TOKEN)
+    store.call("POST", "/v1/subscriptions/reader/acknowledge", acknowledgement, token=store.token)
     # No gateway has a secret for this sink, so nothing is sent to its address.
     store.run("sink", "create", "siem", f"https://127.0.0.1:{store.port}", "--kind", "webhook", "--from", "5")
     store.run("sink", "pause", "siem")
     (store.directory / "rules").write_text(ALERT_RULES, encoding="utf-8")
-    store.run("alert", "set", store.path("rules"))
+    store.run("alert", "set", store.directory / "rules")
 
 
-def add_proofs(store: Store) -> None:
+def add_incident(store: Cluster) -> None:
+    store.run("monitor", "create", "ledger", "--query", "script:Ledger")
+    spool = ("--spool", store.directory / "sent")
+    store.run("run", "--script", "Ledger", *spool, "--wait", "60", "--", "false", token=store.token, code=1)
+    until(lambda: outputs.listing(store, "incidents"), TIMEOUT, "an incident is open", 0.2)
+
+
+def add_proofs(store: Cluster) -> None:
     for name, target in (("log.vkey", "/tlog/vkey"), ("event.tlog-proof", "/tlog/proof?sequence=1100")):
-        response = store.request("GET", target, headers={"Prefer": "wait=90"})
-        (store.directory / name).write_bytes(response.body)
-    store.run("export", "--format", "tar", "--out", store.path("period.tar"))
+        (store.directory / name).write_bytes(outputs.download(store, target, {"Prefer": "wait=90"}).body)
+    store.run("export", "--format", "tar", "--out", store.directory / "period.tar")
 
 
-def help_texts(store: Store) -> str:
+def help_texts(store: Cluster) -> str:
     commands = re.findall(r"^  ([a-z][a-z -]*?)  +\S", store.run("help").stdout, re.MULTILINE)
     return "".join(f"### {name}\n{store.run(*name.split(), '--help').stdout}" for name in commands)
 
 
-def state(store: Store) -> Json:
-    found: Json = {
+def state(store: Cluster) -> Json:
+    positions = {
         kind: [
             {name: row[name] for name in ("name", "next_sequence", "state") if name in row} for row in rows
         ]
         for kind, rows in outputs.positions(store).items()
     }
-    return found | {"tile": outputs.tile(store, TILE_WIDTH)}
+    return {
+        "listed": {command: outputs.listing(store, command) for command in LISTINGS},
+        "counts": {query: outputs.count(store, query) for query in QUERIES},
+        **positions,
+        "tile": outputs.tile(store, TILE_WIDTH),
+    }
 
 
 def record_store(release: Path) -> None:
     """Writes the store, and the release's replay, search, help texts and API description."""
-    with tempfile.TemporaryDirectory(prefix="daybook-") as directory:
-        store = Store(Path(directory))
-        with store.served(*SERVE_FLAGS):
-            add_access(store)
-            add_events(store)
-            add_readers(store)
-            add_proofs(store)
-            store.run("backup", store.path("backup"))
-            write_rows(release / "replay.ndjson.xz", store.rows("replay", "--resource", "all"))
-            found = store.rows("search", "--limit", "0", "--json")
-            write_rows(release / "search.ndjson.xz", [{"unique_id": row["unique_id"]} for row in found])
-            (release / "state.json").write_text(json.dumps(state(store), indent=1) + "\n", encoding="utf-8")
-            (release / "openapi.json").write_bytes(store.request("GET", "/openapi.json").body)
-            (release / "help.txt").write_text(help_texts(store), encoding="utf-8")
+    with (
+        tempfile.TemporaryDirectory(prefix="daybook-") as directory,
+        Cluster(Path(directory), serve=True, flags=SERVE_FLAGS, token_flags=TOKEN_FLAGS) as store,
+    ):
+        add_access(store)
+        add_events(store)
+        add_readers(store)
+        add_incident(store)
+        add_proofs(store)
+        store.run("backup", store.directory / "backup")
+        write_rows(release / "replay.ndjson.xz", store.run("replay", "--resource", "all").rows)
+        found = store.run("search", "--limit", "0", "--json").rows
+        write_rows(release / "search.ndjson.xz", [{"unique_id": row["unique_id"]} for row in found])
+        (release / "state.json").write_text(json.dumps(state(store), indent=1) + "\n", encoding="utf-8")
+        (release / "openapi.json").write_bytes(outputs.download(store, "/openapi.json").body)
+        (release / "help.txt").write_text(help_texts(store), encoding="utf-8")
+        store.stop()
+        spool = ("--spool", store.directory / "spool")
+        store.run("run", "--script", "Spooled", *spool, "--", "true", token=store.token)
         with tarfile.open(release / "store.tar.xz", "w:xz") as archive:
+            archive.add(store.data(), "data")
+            archive.add(store.token_file, "app.token")
             for name in ARCHIVED:
-                archive.add(store.path(name), name)
+                archive.add(store.directory / name, name)
 
 
 def record_outputs(release: Path) -> None:
     """Writes the cursors, tables, streams and sink payloads that the release gives for its store."""
-    with tempfile.TemporaryDirectory(prefix="daybook-") as directory:
-        store = Store(Path(directory))
-        store.unpack(release)
-        with store.served():
-            # Cursors come first: they name the end of the log, and exports and sinks add events.
-            recorded = {
-                "cursors": outputs.cursors(store),
-                "tables": outputs.tables(store),
-                "streams": outputs.streams(store),
-                "sinks": sink_payloads.capture(store),
-            }
+    with (
+        tempfile.TemporaryDirectory(prefix="daybook-") as directory,
+        RecordedStore(Path(directory), release) as store,
+    ):
+        # Cursors come first: they name the end of the log, and exports and sinks add events.
+        recorded = {
+            "cursors": outputs.cursors(store),
+            "tables": outputs.tables(store),
+            "streams": outputs.streams(store),
+            "sinks": sink_payloads.capture(store),
+        }
     write_rows(release / "outputs.json.xz", [recorded])

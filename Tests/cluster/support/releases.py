@@ -1,15 +1,15 @@
-"""Earlier releases, each built once from the repository's own history.
+"""Earlier releases, each built once from the repository's own history."""
 
-`python3 -m support.releases [VERSION]` builds one and prints its path; by default the previous release.
-"""
-
+import fcntl
 import shutil
 import subprocess
-import sys
 from dataclasses import dataclass
 from pathlib import Path
+from unittest import SkipTest
 
 from support.harness import ROOT
+
+RECORDED = Path(ROOT, "Tests", "Recorded")
 
 
 @dataclass(frozen=True)
@@ -19,50 +19,51 @@ class Release:
     protocol: int
     rules: int
 
+    @property
+    def recording(self) -> Path:
+        return RECORDED / "released" / self.commit[:7]
+
 
 # Oldest first (docs/reference/versions.md).
 RELEASES = (
     Release("0.1.0", "db317537952fb317d377af7772318e388d276e3d", protocol=4, rules=2),
     Release("0.2.0", "eb5b249db3067a51a20add8421d1de8e507a3ad1", protocol=5, rules=3),
+    Release("0.3.0", "41a9b0a6b5f33801b5048c021402782ac1d3f124", protocol=6, rules=4),
 )
 BY_VERSION = {release.version: release for release in RELEASES}
-PREVIOUS = RELEASES[-1]
+BUILDS = Path(ROOT, ".build", "previous")
 
 # Whole modules without optimization or debug information: the least work for the compiler.
 BUILD = (
     *("swift", "build", "-c", "release", "-Xswiftc", "-Onone", "-debug-info-format", "none"),
+    *("-Xswiftc", "-no-emit-module-separately-wmo"),
     *("--disable-index-store", "--static-swift-stdlib", "--product", "daybook"),
 )
 
 
-def git(*arguments: str) -> subprocess.CompletedProcess[bytes]:
-    return subprocess.run(["git", "-C", ROOT, *arguments], capture_output=True, check=False)
+def program(release: Release) -> str:
+    """The path of the release's program. Callers that need it at the same time share one build."""
+    folder = BUILDS / release.commit[:12]
+    folder.mkdir(parents=True, exist_ok=True)
+    with (folder / "lock").open("w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not (folder / "daybook").exists():
+            build(release, folder)
+    return str(folder / "daybook")
 
 
-def program(release: Release) -> str | None:
-    """The path of the release's program; None if the history does not reach back to it."""
-    folder = Path(ROOT, ".build", "previous", release.commit[:12])
-    binary, source = folder / "daybook", folder / "source"
-    if binary.exists():
-        return str(binary)
-    archive = git("archive", release.commit)
+def build(release: Release, folder: Path) -> None:
+    archive = subprocess.run(["git", "-C", ROOT, "archive", release.commit], capture_output=True, check=False)
     if archive.returncode != 0:
-        return None
+        raise SkipTest(f"the history does not reach back to release {release.version}")
+    source = folder / "source"
     shutil.rmtree(source, ignore_errors=True)
-    source.mkdir(parents=True)
+    source.mkdir()
     subprocess.run(["tar", "-x", "-C", source], input=archive.stdout, check=True)
-    built = subprocess.run(BUILD, cwd=source, capture_output=True, text=True, check=False)
+    built = subprocess.run(BUILD, cwd=source, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
     if built.returncode != 0:
         raise RuntimeError(
-            f"release {release.version} does not build:\n{(built.stdout + built.stderr)[-4000:]}"
+            f"release {release.version} does not build:\n{built.stdout.decode(errors='replace')}"
         )
-    (source / ".build" / "release" / "daybook").rename(binary)
+    (source / ".build" / "release" / "daybook").rename(folder / "daybook")
     shutil.rmtree(source)
-    return str(binary)
-
-
-if __name__ == "__main__":
-    print(
-        program(BY_VERSION[sys.argv[1]] if sys.argv[1:] else PREVIOUS)
-        or "the history does not reach back to it"
-    )

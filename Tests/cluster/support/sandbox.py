@@ -1,19 +1,19 @@
 """Runs commands on bad input, with a scratch home and no settings from the caller's environment."""
 
 import contextlib
+import json
 import os
 import shutil
-import signal
 import subprocess
 import tempfile
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Self
+from typing import Any, Self
 
-from support.harness import BINARY, is_ready, until
+from support.harness import is_ready, until
 from support.ports import allocate
-from support.wire import equal, holds
+from support.program import Daybook, Word, daybook
 
 # Only a process that hangs reaches this limit.
 HANG_SECONDS = 120
@@ -21,16 +21,19 @@ EXIT_CODES = range(5)
 # Small segments keep a start cheap, and frequent checkpoints keep proofs from waiting.
 SERVE_FLAGS = ("--segment-bytes", "65536", "--checkpoint-every-s", "1", "--election-timeout-ms", "50")
 
-Word = str | bytes | Path
-
 
 @dataclass
 class Result:
-    """How a command ended. `code` is negative for a signal, and None if it had to be killed."""
+    """How a command ended. `code` is negative for a signal, and None while it runs or if it hangs."""
 
     words: Sequence[Word]
     code: int | None
     output: str
+    stdout: str = ""
+
+    @property
+    def json(self) -> Any:
+        return json.loads(self.stdout)
 
     @property
     def crashed(self) -> bool:
@@ -42,7 +45,7 @@ class Result:
         return f"daybook {command} {end}: {self.output[-300:]!a}"
 
     def expect(self, code: int, text: str = "") -> "Result":
-        holds(self.code == code and text in self.output, f"expected {code} and {text!r}, but {self}")
+        assert self.code == code and text in self.output, f"expected {code} and {text!r}, but {self}"
         return self
 
 
@@ -80,63 +83,50 @@ class Sandbox:
     def run(self, *words: Word, **environment: str) -> Result:
         """Runs a command to its end, in an empty working directory."""
         try:
-            done = subprocess.run(
-                [BINARY, *words],
+            done = daybook(
+                *words,
+                code=None,
+                text=False,
                 cwd=self.fresh("cwd"),
                 env=self.environment | environment,
-                stdin=subprocess.DEVNULL,
-                stdout=subprocess.PIPE,
-                stderr=subprocess.STDOUT,
                 timeout=HANG_SECONDS,
-                check=False,
             )
         except subprocess.TimeoutExpired:
             return Result(words, None, "")
-        return Result(words, done.returncode, done.stdout.decode(errors="replace"))
+        stdout = done.stdout.decode(errors="replace")
+        return Result(words, done.returncode, done.stderr.decode(errors="replace") + stdout, stdout)
 
     @contextlib.contextmanager
     def start(self, *words: Word, port: int | None = None, **environment: str) -> Iterator[Result]:
         """Runs a server until it is ready or has exited. The result is complete after the block."""
         result = Result(words, None, "")
-        with tempfile.TemporaryFile() as log:
-            process = subprocess.Popen(
-                [BINARY, *words],
-                cwd=self.root,
-                env=self.environment | environment,
-                stdin=subprocess.DEVNULL,
-                stdout=log,
-                stderr=log,
+        server = Daybook(*words, cwd=self.root, env=self.environment | environment)
+        try:
+            until(
+                lambda: server.has_exited() or is_ready(port or self.port),
+                HANG_SECONDS,
+                f"the server is ready or exits: {result}",
+                pause=0.005,
             )
-            try:
-                until(
-                    lambda: process.poll() is not None or is_ready(port or self.port),
-                    HANG_SECONDS,
-                    f"the server is ready or exits: {result}",
-                    pause=0.005,
-                )
-                result.code = process.poll()
-                yield result
-            finally:
-                process.send_signal(signal.SIGTERM)
-                try:
-                    result.code = process.wait(HANG_SECONDS)
-                except subprocess.TimeoutExpired:
-                    process.kill()
-                    process.wait()
-                log.seek(0)
-                result.output = log.read().decode(errors="replace")
+            result.code = server.process.poll()
+            yield result
+        finally:
+            result.code, result.output = server.end(), server.said()
 
     @contextlib.contextmanager
     def serving(self, data: Path) -> Iterator[None]:
         """Runs `daybook serve`, which must start and survive the block."""
+        has_run = False
         with self.start("serve", "--data", data, *SERVE_FLAGS) as server:
-            equal(server.code, None, "the exit code of a server that should run")
-            yield
+            if server.code is None:
+                yield
+                has_run = True
+        assert has_run, f"the server should run, but {server}"
         server.expect(0)
 
 
 def expect_no_crash(results: Sequence[tuple[str, Result]]) -> None:
     """Fails with every case that ended by a signal, hung or used an undocumented exit code."""
-    holds(results, "no command ran")
+    assert results, "no command ran"
     crashes = [f"{case}: {result}" for case, result in results if result.crashed]
-    holds(not crashes, f"{len(crashes)} of {len(results)} commands crashed\n" + "\n".join(crashes))
+    assert not crashes, f"{len(crashes)} of {len(results)} commands crashed\n" + "\n".join(crashes)

@@ -1,16 +1,16 @@
 """A cluster's signed tree, as a client sees it."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 from pathlib import Path
 
-from support.harness import ROOT, Cluster, until
-from support.operations import append, daybook, revision
-from support.wire import ask, bearer, equal
+from support.cluster import Cluster
+from support.harness import ROOT, require, until
+from support.operations import revision
 
 GO = {"GOPATH": "/usr/share/gocode", "GO111MODULE": "off", "GOFLAGS": "", "CGO_ENABLED": "0"}
+# Events in one request.
+BATCH = 500
 
 
 class Log:
@@ -22,8 +22,8 @@ class Log:
         self.leaves: dict[int, str] = {}
 
     def get(self, path: str, status: int = 200) -> str:
-        answer = ask(self.cluster.base, "GET", f"/tlog/{path}", headers=bearer(self.cluster.token))
-        equal(answer.status, status, f"the status of {path} ({answer.body[:200]!r})")
+        answer = self.cluster.ask("GET", f"/tlog/{path}", token=self.cluster.token)
+        assert answer.status == status, f"{path}: {answer.body[:200]!r}"
         return str(answer.body.decode())
 
     @property
@@ -31,15 +31,16 @@ class Log:
         return self.get("vkey").strip()
 
     def size(self) -> int:
-        answer = ask(self.cluster.base, "GET", "/tlog/checkpoint", headers=bearer(self.cluster.token))
+        answer = self.cluster.ask("GET", "/tlog/checkpoint", token=self.cluster.token)
         return int(answer.body.split(b"\n")[1]) if answer.status == 200 else 0
 
     def post(self, turns: range) -> None:
         events = [revision(number, turn) for turn in turns for number in range(60)]
-        for receipt in append(self.cluster, events):
-            # Nothing is told of one that was erased.
-            if "sequence" in receipt:
-                self.leaves[receipt["sequence"]] = receipt["leaf_hash"]
+        for start in range(0, len(events), BATCH):
+            for receipt in self.cluster.append(events[start : start + BATCH], token=self.cluster.token):
+                # The receipt of an erased event has no sequence.
+                if "sequence" in receipt:
+                    self.leaves[receipt["sequence"]] = receipt["leaf_hash"]
 
     def until_signed(self) -> None:
         """Waits until a checkpoint has every event that was posted."""
@@ -47,7 +48,7 @@ class Log:
 
     def verify(self, old: Path | None = None) -> int:
         """Every leaf and an earlier checkpoint by the packages of others; the size of the log."""
-        return verify_with_go(self.folder, self.cluster.base, self.key, self.cluster.token, self.leaves, old)
+        return verify_with_go(self.folder, self.cluster.port, self.key, self.cluster.token, self.leaves, old)
 
 
 def verify_with_go(
@@ -58,8 +59,8 @@ def verify_with_go(
     if not program.exists():
         source = os.path.join(ROOT, "Tests", "cluster", "support", "verify.go")
         subprocess.run(
-            ["go", "build", "-o", str(program), source],
-            env={**os.environ, **GO, "GOCACHE": str(folder / "cache")},
+            [require("go"), "build", "-o", str(program), source],
+            env={**os.environ, **GO, "GOCACHE": os.path.join(ROOT, ".build", "go-cache")},
             check=True,
             timeout=300,
         )
@@ -71,10 +72,10 @@ def verify_with_go(
         timeout=120,
         check=False,
     )
-    equal(done.returncode, 0, f"the exit code of the verifier ({done.stdout}{done.stderr})")
+    assert done.returncode == 0, done.stdout + done.stderr
     return int(done.stdout.split()[-1])
 
 
 def remove_some(cluster: Cluster) -> None:
-    daybook(cluster, "erase", "id-7", "--reason", "request 12", "--wait")
-    daybook(cluster, "compact", "--wait")
+    cluster.run("erase", "id-7", "--reason", "request 12", "--wait")
+    cluster.run("compact", "--wait")

@@ -14,9 +14,9 @@ import threading
 from collections.abc import Callable, Iterator
 from http.server import BaseHTTPRequestHandler
 
+from support.cluster import TIMEOUT
 from support.harness import until
-from support.stores import TIMEOUT_SECONDS, Json, Store
-from support.wire import equal
+from support.stores import Json, RecordedStore
 
 EVENT_COUNT = 30
 WEBHOOK_KEY = bytes(range(32))
@@ -45,7 +45,7 @@ def webhook_events(headers: Headers, body: bytes) -> Iterator[Json]:
     message_id = headers["webhook-id"]
     signed = f"{message_id}.{headers['webhook-timestamp']}.".encode() + body
     signature = base64.b64encode(hmac.digest(WEBHOOK_KEY, signed, "sha256")).decode()
-    equal(headers["webhook-signature"], f"v1,{signature}", "the signature")
+    assert headers["webhook-signature"] == f"v1,{signature}", "the signature"
     content = json.loads(body)
     if isinstance(content, dict):
         yield {"webhook-id": message_id, "event": content}
@@ -186,7 +186,7 @@ class SyslogHandler(socketserver.StreamRequestHandler):
             self.server.keep(syslog_events(self.rfile.read()))
 
 
-def capture(store: Store) -> dict[str, list[Json]]:
+def capture(store: RecordedStore) -> dict[str, list[Json]]:
     """Creates a sink of each kind, waits for its first events, and deletes it."""
     receivers: dict[str, Receiver] = {}
     with contextlib.ExitStack() as cleanup:
@@ -199,6 +199,6 @@ def capture(store: Store) -> dict[str, list[Json]]:
             store.run("sink", "create", name, receiver.address, "--kind", kind, *selection, *flags)
             cleanup.callback(store.run, "sink", "delete", name)
         for name, receiver in receivers.items():
-            until(receiver.is_done, TIMEOUT_SECONDS, f"the sink {name} delivers")
-            equal(receiver.errors, [], f"unreadable deliveries of {name}")
+            until(receiver.is_done, TIMEOUT, f"the sink {name} delivers")
+            assert receiver.errors == [], f"unreadable deliveries of {name}"
     return {name: receiver.events for name, receiver in receivers.items()}

@@ -84,3 +84,8 @@ def flip_stored(path: str | Path, offset: int) -> None:
         byte: int = file.read(1)[0]
         file.seek(offset)
         file.write(bytes([byte ^ 0x10]))
+
+
+def contents(directory: Path) -> dict[str, bytes]:
+    """All files but the note about a failed backup run."""
+    return {path.name: path.read_bytes() for path in directory.iterdir() if path.name != ".last-failure"}

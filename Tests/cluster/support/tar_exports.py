@@ -1,14 +1,12 @@
 """Reads tar exports, and has both verifiers check them."""
 
 import json
-import subprocess
-import sys
 import tarfile
 from pathlib import Path
 from typing import Any
 
-from support.harness import BINARY, ROOT
-from support.wire import equal, holds
+from support.harness import ROOT
+from support.program import Done, Word, daybook
 
 
 def lines(path: Path, prefix: str) -> list[dict[str, Any]]:
@@ -33,11 +31,21 @@ def causes(path: Path) -> set[str]:
     return {record["details"].get("cause", "pending") for record in records}
 
 
+def python_verifier(script: str, *words: Word, code: int | None = 0) -> Done:
+    """Runs `tools/SCRIPT.py`, which must exit with `code`."""
+    __tracebackhide__ = True
+    return daybook(*words, code=code, binary=Path(ROOT, "tools", f"{script}.py"))
+
+
+def both_verdicts(
+    path: Path, key: str, *flags: str, code: int | None = 0, script: str = "verify_export"
+) -> list[Done]:
+    """Runs `daybook verify` and a Python verifier. Both must exit with `code`."""
+    __tracebackhide__ = True
+    own = daybook("verify", path, "--key", key, *flags, code=code)
+    return [own, python_verifier(script, path, key, *flags, code=code)]
+
+
 def expect_strict(path: Path, key: str) -> None:
-    python = [sys.executable, f"{ROOT}/tools/verify_export.py", str(path), key]
-    for command in ([BINARY, "verify", str(path), "--key", key], python):
-        done = subprocess.run(
-            [*command, "--strict"], capture_output=True, text=True, timeout=300, check=False
-        )
-        equal(done.returncode, 0, f"the exit code of {command[:2]}: {done.stdout}{done.stderr}")
-        holds("none is missing" in done.stdout.split("\n")[0], done.stdout)
+    for verdict in both_verdicts(path, key, "--strict"):
+        assert "none is missing" in verdict.stdout.split("\n")[0]

@@ -11,7 +11,6 @@ from pathlib import Path
 
 from support.guides import commands
 from support.harness import BINARY, is_ready, until
-from support.wire import equal, holds
 
 # For a line that a reader would repeat, such as the first one after a start or an election.
 RETRY = 'retry() { until "$@"; do sleep 0.2; done; }\n'
@@ -83,8 +82,8 @@ class Terminal:
     def run(self, block: str, prints: str = "") -> str:
         """Every command must succeed."""
         code = self.exit_code(block)
-        equal(code, 0, f"the exit code of\n{block}{self.output[-2000:]}\n")
-        holds(prints in self.output, f"{block}did not print {prints!r}:\n{self.output[-2000:]}")
+        assert code == 0, f"the exit code of\n{block}{self.output[-2000:]}\n"
+        assert prints in self.output, f"{block}did not print {prints!r}:\n{self.output[-2000:]}"
         return self.output
 
     def run_until_done(self, block: str) -> None:
@@ -98,7 +97,7 @@ class Terminal:
         """Runs a block whose last command is a server, until that is ready at `port`."""
         with self.started(f"export DAYBOOK_LISTEN=127.0.0.1:{port}\n{block}") as process:
             until(lambda: process.poll() is not None or is_ready(port), 60, f"{block}serves")
-            holds(process.poll() is None, f"{block}exited: {self.output[-2000:]}")
+            assert process.poll() is None, f"{block}exited: {self.output[-2000:]}"
             yield
 
 

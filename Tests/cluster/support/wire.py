@@ -8,16 +8,6 @@ import socket
 CREATE = "/api/v1/audit_events_fmp/create"
 
 
-def equal(found, expected, what):
-    if found != expected:
-        raise AssertionError(f"{what}: found {found!r}, expected {expected!r}")
-
-
-def holds(condition, what):
-    if not condition:
-        raise AssertionError(what)
-
-
 class Answer:
     """One response as it was read from the wire."""
 
@@ -94,7 +84,7 @@ class Connection:
         """Status and headers of the next response, interim ones left out."""
         while True:
             version, status, _ = (self.line() + b"  ").split(b" ", 2)
-            holds(version == b"HTTP/1.1", f"a status line that begins with {version!r}")
+            assert version == b"HTTP/1.1", f"a status line that begins with {version!r}"
             headers = []
             while True:
                 line = self.line()
@@ -109,7 +99,8 @@ class Connection:
         """The content of the next chunk; empty for the last one."""
         size = int(self.line().split(b";")[0], 16)
         content = self.take(size)
-        equal(self.line(), b"", "what follows a chunk")
+        rest = self.line()
+        assert rest == b"", f"a chunk of {size} bytes is followed by {rest[:200]!r}, not by a line end"
         return content
 
     def answer(self, method="GET"):
@@ -176,7 +167,7 @@ def event(unique_id, **more):
 def replay(port, token, query="", timeout=60):
     """All rows of a replay; `query` as in a URL, without the question mark."""
     answer = ask(port, "GET", "/v1/events?" + query, headers=bearer(token), timeout=timeout)
-    equal(answer.status, 200, f"the status of a replay ({answer.body[:200]!r})")
+    assert answer.status == 200, f"a replay got status {answer.status}, not 200: {answer.body[:200]!r}"
     return answer.lines
 
 

@@ -1,0 +1,10 @@
+"""A sandbox for commands that work on backups."""
+
+import pytest
+from support.sandbox import Sandbox
+
+
+@pytest.fixture(scope="class")
+def box():
+    with Sandbox() as sandbox:
+        yield sandbox

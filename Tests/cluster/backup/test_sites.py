@@ -1,0 +1,178 @@
+"""docs/guides/sites.md, command by command: a remote copy, and the loss of a minority and a majority."""
+
+import contextlib
+import datetime
+import json
+
+import pytest
+from support.guides import guide
+from support.harness import until
+from support.loopback_site import Site
+from support.ports import allocate
+from support.wire import event
+
+NAMES = ("db1", "db2", "db3", "copy", "db5", "new1", "new2", "new3")
+ADDRESSES = {name: f"127.0.0.{number}" for number, name in enumerate(NAMES, 1)}
+MAIN_SITE, NEW_SITE = NAMES[:3], NAMES[5:]
+
+
+@pytest.fixture(scope="class")
+def site(scratch):
+    hosts = {f"{name}.example.com": address for name, address in ADDRESSES.items()}
+    site = Site(scratch, allocate(10), {}, hosts)
+    with site.servers:
+        yield site
+
+
+@pytest.fixture(scope="module")
+def since():
+    """A time before all events."""
+    return datetime.datetime.now(datetime.UTC)
+
+
+def step(site, words):
+    return guide(words, "sites").replace(":7401", f":{site.port + 1}").replace(":7500", f":{site.port + 5}")
+
+
+def client(host, setup="setup", token=None):
+    token = token or f"{setup}/admin-token"
+    return f"--to https://{host}.example.com:7400 --ca {setup}/ca.pem --token-file {token}"
+
+
+def until_done(site, script):
+    with contextlib.suppress(AssertionError):
+        until(lambda: site.attempt(script).returncode == 0, 120, script, 0.2)
+        return
+    # Fails with the command's output.
+    site.run(script)
+
+
+def until_serving(site, hosts, setup="setup"):
+    for host in hosts:
+        until_done(site, f"daybook status {client(host, setup)}")
+
+
+def batch(name):
+    return [f"{name}-{number}" for number in range(50)]
+
+
+def append(site, host, name, setup="setup"):
+    lines = [json.dumps(event(unique_id, notes=[unique_id])) + "\n" for unique_id in batch(name)]
+    (site.desk / "events.ndjson").write_text("".join(lines))
+    site.run(f"daybook append events.ndjson {client(host, setup, 'token')}")
+
+
+def expect_events(site, host, names, setup="setup"):
+    site.run(f"daybook replay {client(host, setup)} > rows")
+    rows = [json.loads(line) for line in (site.desk / "rows").read_text().splitlines()]
+    expected = [(unique_id, [unique_id]) for name in names for unique_id in batch(name)]
+    assert [(row["unique_id"], row["notes"]) for row in rows] == expected, f"the events at {host}"
+
+
+def status(site):
+    """The nodes by number; empty while the cluster does not serve."""
+    done = site.attempt(f"daybook status --json {client('db1')} 2> /dev/null")
+    return {} if done.returncode else {node["id"]: node for node in json.loads(done.stdout)["nodes"]}
+
+
+def stop(site, *hosts):
+    for host in hosts:
+        site.stop_servers(ADDRESSES[host])
+
+
+def start(site, *hosts):
+    for host in hosts:
+        site.start_servers(ADDRESSES[host])
+
+
+def found(site):
+    site.replace_everything()
+    site.run(guide("setup --hosts db1"))
+    for host in MAIN_SITE:
+        site.run(guide("scp setup/db1.example.com.tar").replace("db1", host))
+    until_serving(site, MAIN_SITE)
+    site.run(f"daybook token create --application planox2 --out token {client('db1')}")
+    append(site, "db1", "first")
+
+
+def test_a_lost_node_is_replaced_and_does_no_harm_when_it_returns(site):
+    found(site)
+    stop(site, "db3")
+    append(site, "db2", "without")
+    # A new leader refuses changes of members until it has heard from the voters.
+    settings, removal, addition = step(site, "member delete 3").partition("daybook member delete 3\n")
+    until_done(site, settings + removal)
+    site.run(settings + addition)
+    until_done(site, settings + step(site, "member promote 5"))
+    start(site, "db3")
+    stop(site, "db1")
+    append(site, "db5", "replaced")
+    expect_events(site, "db2", ["first", "without", "replaced"])
+
+
+@pytest.mark.usefixtures("since")
+class TestLossOfTheMainSite:
+    def test_a_learner_at_a_second_site_has_the_log_and_no_vote(self, site):
+        found(site)
+        site.run(step(site, "--add-host copy"))
+        append(site, "copy", "copied")
+        rows = site.run(f"daybook replay --resource all {client('db1')} > rows; wc -l < rows")
+        until(
+            lambda: status(site).get(4, {}).get("next_sequence", 0) >= int(rows),
+            120,
+            "the copy is level",
+            0.2,
+        )
+        members = json.loads(site.run(f"daybook member list --json {client('db1')} 2> /dev/null"))["members"]
+        assert [row["member"] for row in members] == ["voter"] * 3 + ["learner"]
+
+    def test_a_new_cluster_from_the_learner_has_all_that_reached_it(self, site):
+        stop(site, "copy")
+        append(site, "db1", "stranded")
+        stop(site, *MAIN_SITE)
+        start(site, "copy")
+        site.run(step(site, "root@copy.example.com 'systemctl"))
+        site.run(step(site, "-C survivor"))
+        output = site.run(step(site, "setup --restore"))
+        assert "the log of node 4 ends at" in output, output
+        for host in NEW_SITE:
+            until_done(site, step(site, "status --to https://new1").replace("new1", host))
+        append(site, "new2", "later", "new-setup")
+        expect_events(site, "new3", ["first", "copied", "later"], "new-setup")
+
+    def test_the_old_site_does_not_serve_clients_of_the_new_authority(self, site):
+        start(site, *MAIN_SITE)
+        until_serving(site, MAIN_SITE)
+        append(site, "db2", "astray")
+        site.run(f"daybook erase first-7 --reason request {client('db2')}")
+        done = site.attempt(f"daybook status {client('db1', 'new-setup', 'token')}")
+        assert done.returncode != 0 and "certificate" in done.stdout, done.stdout
+        site.run(step(site, "for host in db1"))
+        assert not status(site)
+
+    def test_events_that_only_the_old_site_has_are_recovered_once(self, site, since):
+        script = f"SINCE={since:%Y-%m-%dT%H:%M:%SZ}\ntrap 'kill $(jobs -p) 2> /dev/null || true' EXIT\n"
+        for host in ("db1", "db2"):
+            site.run("rm -rf old-node old-log missing.ndjson administration.ndjson")
+            site.run(script + step(site, "append missing.ndjson").replace("db1", host) + "wait")
+        expect_events(site, "new1", ["first", "copied", "later", "stranded", "astray"], "new-setup")
+
+    def test_an_event_that_the_old_site_erased_is_found_in_the_new_cluster(self, site):
+        rows = [json.loads(line) for line in (site.desk / "administration.ndjson").read_text().splitlines()]
+        [sequence] = next(row["details"]["sequences"] for row in rows if row["action"].endswith("/erase"))
+        output = site.run(step(site, "S=5").replace("S=5", f"S={sequence}"))
+        assert '"unique_id":"first-7"' in output, output
+
+    def test_dates_keep_their_order_and_a_time_of_another_zone_is_listed(self, site, since):
+        lines = (site.desk / "missing.ndjson").read_text()
+        for unique_id, written, utc in (
+            ("us", "03/04/2026 10:00Z", "03-04T10"),
+            ("eu", "24/11/2026 10:00Z", "11-24T10"),
+            ("zone", "2026-11-24 10:00", "11-24T09"),
+        ):
+            row = event(unique_id, start_time=written, start_time_utc=f"2026-{utc}:00:00.000000Z")
+            lines += json.dumps(row) + "\n"
+        (site.desk / "missing.ndjson").write_text(lines)
+        site.run(f"daybook append missing.ndjson {client('new1', 'new-setup', 'token')}")
+        output = site.run(f"SINCE={since:%Y-%m-%dT%H:%M:%SZ}\n" + step(site, "utc()"))
+        assert [json.loads(line)[0] for line in output.splitlines() if line.startswith("[")] == ["zone"]

@@ -1,0 +1,61 @@
+"""`daybook demo`: its samples, its monitor, and that it leaves nothing behind."""
+
+import re
+import signal
+import socket
+import subprocess
+
+from support.harness import until
+from support.program import Daybook, daybook
+from support.wire import ask, bearer
+
+PROBLEMS = {
+    "Sync web shop": ["failing"],
+    "Backup to NAS": ["overdue"],
+    "Export to accounting": ["hung"],
+    "Rebuild search index": ["slower"],
+}
+
+
+def variables(directory):
+    # A real server's settings must not reach the demo.
+    return {"TMPDIR": str(directory), "DAYBOOK_DATA": f"{directory}/real", "DAYBOOK_CONFIG": "/none"}
+
+
+def test_the_demo_shows_each_problem_labels_its_samples_and_deletes_them(scratch):
+    with (
+        Daybook(
+            "demo", "--port", "0", environment=variables(scratch), stdout=subprocess.PIPE, text=True
+        ) as demo,
+        demo.process.stdout as output,
+    ):
+        greeting = ""
+        while "Ctrl-C" not in greeting and (line := output.readline()):
+            greeting += line
+        link = re.search(r"http://127\.0\.0\.1:(\d+)/console/#/login\?token=(\S+)", greeting)
+        assert link, f"no link in {greeting!r}: {demo.said()[-600:]}"
+
+        def get(target):
+            return ask(int(link[1]), "GET", target, headers=bearer(link[2])).json
+
+        rows = get("/v1/scripts")["scripts"]
+        assert {row["script_name"]: row["problems"] for row in rows if row["problems"]} == PROBLEMS
+        assert [row["file_name"] for row in rows if not row["file_name"].startswith("Sample ")] == []
+        suggested = greeting.partition("terminal:")[2].partition("Ctrl-C")[0]
+        assert "Backup to NAS" in subprocess.check_output(["/bin/sh", "-ec", suggested], env={}, text=True)
+        assert get("/console/settings.json")["demo"]
+        # Missed and hung runs wait one grace period after a server's start.
+        until(lambda: get("/v1/incidents")["open"] >= 2, 120, "failures and slowdown have incidents", 0.2)
+        assert [path.name[:13] for path in scratch.iterdir()] == ["daybook-demo-"]
+        assert demo.end(signal.SIGHUP) == 0
+    assert list(scratch.iterdir()) == []
+
+
+def test_the_demo_says_that_its_port_is_in_use_and_leaves_nothing(scratch):
+    with socket.create_server(("127.0.0.1", 0)) as other:
+        done = daybook(
+            "demo", "--port", str(other.getsockname()[1]), environment=variables(scratch), code=None
+        )
+    assert done.returncode != 0
+    assert "in use" in done.stderr
+    assert list(scratch.iterdir()) == []

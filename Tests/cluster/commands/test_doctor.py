@@ -1,0 +1,240 @@
+"""`daybook doctor` on clusters and directories that are well, and on ones that have a trouble."""
+
+import contextlib
+import os
+import shutil
+import sys
+from pathlib import Path
+
+import pytest
+from support.cluster import Cluster
+from support.files import fill, flip, segments, small_disk
+from support.harness import ROOT, until
+from support.offline import snapshot
+from support.program import daybook
+from support.wire import Closed, ask, event
+
+sys.path.insert(0, os.path.join(ROOT, "cluster", "drill"))
+from faults import Faults, compile_shim
+
+MIB = 2**20
+
+
+def by_name(done):
+    return {row["finding"]: row for row in done.json["findings"]}
+
+
+def findings(cluster, *words, code=None, to="a"):
+    return by_name(cluster.run("doctor", *words, "--to", cluster.urls(to), "--json", code=code))
+
+
+def findings_in(directory, code=None):
+    """Of a directory alone."""
+    return by_name(daybook("doctor", directory, "--json", code=code))
+
+
+def until_found(cluster, name):
+    return until(lambda: findings(cluster).get(name), 60, f"doctor finds {name}", 0.1)
+
+
+def until_gone(cluster, name):
+    until(lambda: name not in findings(cluster), 60, f"doctor no longer finds {name}", 0.1)
+
+
+def advice(finding):
+    """The words of its command."""
+    return finding["command"].split()[1:]
+
+
+@pytest.fixture(scope="class")
+def filled(cluster):
+    """More than one segment on every node."""
+    fill(cluster, 20)
+    cluster.until_equal()
+
+
+class TestHealthyCluster:
+    def test_a_new_cluster_lacks_a_second_admin_token_and_the_advice_makes_it(self, cluster, scratch):
+        cluster.until_equal()
+        found = findings(cluster, code=1)
+        assert list(found) == ["token-single"]
+        words = advice(found["token-single"])
+        words[words.index("--out") + 1] = scratch / "second"
+        cluster.run(*words)
+
+    def test_one_line_says_what_was_looked_at(self, cluster):
+        text = cluster.run("doctor").output
+        assert text.count("\n") == 1
+        assert text.startswith("All is well.")
+        assert "3 nodes" in text
+        assert "not known yet" in text
+
+    def test_doctor_says_what_the_token_of_an_application_did_not_see(self, cluster):
+        assert "Not seen: tokens" in cluster.run("doctor", token=cluster.token).stdout
+
+    @pytest.mark.usefixtures("filled")
+    def test_a_paused_sink_that_is_behind_is_found_and_the_advice_resumes_it(self, cluster):
+        # No gateway delivers to it.
+        cluster.run(
+            "sink",
+            "create",
+            "siem",
+            f"http://127.0.0.1:{cluster.port + 7}",
+            "--kind",
+            "webhook",
+            "--from",
+            "0",
+        )
+        assert "sink-waiting" in findings(cluster, code=1)
+        cluster.run("sink", "pause", "siem")
+        cluster.run(*advice(findings(cluster, code=1)["sink-paused"]))
+        cluster.run("sink", "delete", "siem")
+        until(lambda: not findings(cluster), 60, "doctor finds nothing")
+
+
+@pytest.fixture(scope="class")
+def copy(cluster, filled, scratch):
+    """Of node 3's directory."""
+    cluster.stop(3)
+    directory = shutil.copytree(cluster.data(3), scratch / "copy")
+    directory.chmod(0o700)
+    cluster.restart(3)
+    return directory
+
+
+@pytest.mark.usefixtures("filled")
+class TestDirectories:
+    def test_a_directory_is_looked_at_beside_its_node_and_does_not_change(self, cluster):
+        assert "a node runs on it" in daybook("doctor", cluster.data(3)).output
+        cluster.stop(3)
+        before = snapshot(cluster.data(3))
+        assert "no node runs on it" in daybook("doctor", cluster.data(3)).output
+        assert snapshot(cluster.data(3)) == before
+
+    def test_damaged_read_only_open_and_missing_files_are_found(self, copy):
+        first = segments(copy)[0]
+        flip(first, 8)
+        finding = findings_in(copy, code=1)["files-damaged"]
+        assert str(first) in finding["problem"]
+        daybook(*advice(finding), code=1)
+        flip(first, 8)
+        os.chmod(first, 0o400)
+        assert list(findings_in(copy, code=1)) == ["mode-wrong"]
+        os.chmod(first, 0o600)
+        copy.chmod(0o755)
+        assert list(findings_in(copy, code=1)) == ["mode-open"]
+        copy.chmod(0o700)
+        (copy / "identity").rename(copy / "elsewhere")
+        assert list(findings_in(copy, code=1)) == ["identity-missing"]
+        (copy / "elsewhere").rename(copy / "identity")
+        assert findings_in(copy, code=0) == {}
+
+    def test_a_file_of_another_user_is_found(self, copy):
+        if os.geteuid() != 0:
+            pytest.skip("only root can give a file to another user")
+        os.chown(segments(copy)[0], 65_534, 65_534)
+        assert list(findings_in(copy, code=1)) == ["owner-wrong"]
+
+    def test_a_directory_of_another_cluster_is_found_and_other_directories_are_refused(
+        self, cluster, start_cluster, scratch
+    ):
+        foreign = start_cluster(serve=True)
+        foreign.stop()
+        assert "cluster-foreign" in findings(cluster, foreign.data(), code=1)
+        assert "neither a node's directory nor a backup" in daybook("doctor", scratch, code=4).output
+
+
+def test_a_disk_without_room_is_found_from_the_gateway_and_the_directory():
+    with small_disk() as disk:
+        if not disk:
+            pytest.skip("this user may not mount file systems")
+        # Segments that leave the disk its room until it is filled here.
+        with Cluster(Path(disk), serve=True, environment={"DAYBOOK_SEGMENT_BYTES": str(MIB)}) as server:
+            Path(disk, "filler").write_bytes(bytes(shutil.disk_usage(disk).free - 4 * MIB))
+            until(
+                lambda: b"disks are full" in ask(server.port, "GET", "/health/ready").body,
+                60,
+                "the disk counts as full",
+            )
+            assert "disk-full" in findings(server, code=3)
+            assert "disk-full" in findings_in(server.data())
+            Path(disk, "filler").unlink()
+            server.until_ready()
+
+
+@pytest.mark.usefixtures("filled")
+def test_clocks_that_are_apart_are_found_and_the_compaction_that_failed_for_them(cluster, scratch):
+    library = compile_shim(str(scratch))
+    for node in (2, 3):
+        faults = Faults(str(scratch / f"clock-{node}"))
+        faults.clock(-600)
+        cluster.restart(node, environment=faults.environment(library))
+    until_found(cluster, "clock-apart")
+    cluster.run("compact", "--policy", "newer-than:1", "--wait", code=1)
+    assert "newer-than" in findings(cluster, code=1)["compaction-failed"]["command"]
+    for node in (2, 3):
+        cluster.restart(node)
+    cluster.run("compact", "--wait")
+    until_gone(cluster, "clock-apart")
+
+
+@pytest.mark.usefixtures("filled")
+def test_damage_that_all_nodes_have_is_found_and_then_its_repair(cluster):
+    cluster.seal()
+    for node in cluster.founders:
+        cluster.stop(node)
+    paths = [segments(cluster.data(node))[0] for node in cluster.founders]
+    for path in paths:
+        flip(path, 4 * MIB)
+    cluster.start_all()
+    with contextlib.suppress(Closed):
+        cluster.ask("GET", "/v1/events", token=cluster.token)
+    assert "No other node has an intact copy" in until_found(cluster, "damage-unmended")["meaning"]
+    cluster.stop(1)
+    flip(paths[0], 4 * MIB)
+    cluster.restart(1)
+    until_gone(cluster, "damage-unmended")
+    until_found(cluster, "disk-damages")
+
+
+def test_a_disk_that_went_back_is_found(cluster, scratch):
+    cluster.until_equal()
+    cluster.stop(3)
+    earlier = shutil.copytree(cluster.data(3), scratch / "earlier")
+    cluster.restart(3)
+    # Only the leader that received an acknowledgement knows of it, so node 3 must not lead.
+    cluster.make_leader(1)
+    last = cluster.append([event(f"later-{number}") for number in range(50)], cluster.token)[-1]["sequence"]
+
+    def has_acknowledged():
+        row = cluster.view()[3]
+        return row.get("next_sequence", 0) > last and row.get("lag_entries") == 0
+
+    until(has_acknowledged, 60, "node 3 has acknowledged the events")
+    cluster.stop(3)
+    shutil.rmtree(cluster.data(3))
+    shutil.copytree(earlier, cluster.data(3))
+    cluster.start(3)
+    until_found(cluster, "disk-went-back")
+
+
+class TestLosses:
+    def test_a_node_that_is_down_is_found_and_that_no_other_may_fail(self, cluster):
+        cluster.until_equal()
+        cluster.make_leader(1)
+        cluster.stop(3)
+        assert "If one more node fails" in until_found(cluster, "node-silent")["meaning"]
+
+    def test_without_a_majority_doctor_ends_with_3_and_says_how_many_are_needed(self, cluster):
+        cluster.kill(2)
+        until(lambda: not cluster.view()[2]["reachable"], 60, "the gateway misses node 2")
+        assert "1 of 3 nodes answers, and 2 are needed" in findings(cluster, code=3)["no-majority"]["problem"]
+
+    def test_without_a_gateway_doctor_ends_with_3_and_of_two_it_asks_the_one_that_answers(self, cluster):
+        # Gateway b is not started.
+        assert list(findings(cluster, code=3, to="b")) == ["gateway-silent"]
+        cluster.restart(2)
+        cluster.until_ready()
+        found = findings(cluster, code=1, to="ba")
+        assert "gateway-silent" in found
+        assert "no-majority" not in found

@@ -1,0 +1,89 @@
+"""The console's exports: their rows and period, who is offered what, and what the page says of them."""
+
+from datetime import datetime, timedelta
+from urllib.parse import urlencode
+
+import pytest
+from playwright.sync_api import expect
+from support.console_browser import download
+from support.tar_exports import expect_strict, lines
+from support.wire import ask, bearer, event
+
+pytestmark = pytest.mark.cluster(environment={"DAYBOOK_CHECKPOINT_EVERY_S": "1"})
+
+
+@pytest.mark.usefixtures("sample_runs")
+class TestTars:
+    @pytest.fixture(scope="class")
+    @staticmethod
+    def address(console, cluster):
+        """The export of a period in which an event was recorded that started long before."""
+        receipt, _ = console.append(
+            event("started-long-ago", start_time="2020-01-01T00:00:00Z"), event("next")
+        )
+        proof = f"/tlog/proof?sequence={receipt['sequence']}"
+        cluster.ask("GET", proof, token=cluster.token, headers=[("Prefer", "wait=90")])
+        # Like the current month, this period of start times has not ended.
+        tomorrow = (datetime.fromisoformat(receipt["recorded_at"]) + timedelta(days=1)).isoformat()
+        period = [("f", f"since:{receipt['recorded_at']}"), ("f", f"until:{tomorrow}")]
+        return f"{console.url}#/export?{urlencode(period)}"
+
+    def test_a_tar_goes_by_recording_times_and_says_what_it_proves(self, console, cluster, address):
+        with console.page(cluster.admin_token) as page:
+            page.goto(address)
+            found = lines(download(page, "tar"), "events")
+            assert any(line.get("unique_id") == "started-long-ago" for line in found), found
+            expect(page.locator("#proves")).to_contain_text("It does not prove that none is missing")
+            expect(page.locator("#proves")).to_contain_text("not by when they started")
+            expect(page.locator(".chip")).to_contain_text("recorded")
+            key = ask(cluster.port, "GET", "/tlog/vkey", headers=bearer(cluster.token)).body.decode().strip()
+            expect_strict(download(page, "complete"), key)
+            console.take(page, "export-complete")
+
+    def test_the_complete_export_is_offered_only_where_it_can_be_made(self, console, cluster, address):
+        with console.page(cluster.admin_token) as page:
+            page.goto(f"{address}&f=host_name:fms-01")
+            expect(page.locator("option[value=complete]")).to_have_attribute("disabled", "")
+        flags = ("--application", "planox2", "--reach", "own", "--permission", "*", "--json")
+        with console.page(cluster.run("token", "create", *flags).json["token"]) as page:
+            page.goto(address)
+            expect(page.locator("option[value=tar]")).to_have_count(1)
+            expect(page.locator("option[value=complete]")).to_have_count(0)
+
+
+@pytest.mark.usefixtures("sample_runs")
+class TestRows:
+    def test_a_file_has_the_rows_that_the_page_promises(self, console, cluster):
+        host = {"host_name": "promised"}
+        console.append(*(event(f"promise-{number}", **host) for number in range(6)))
+        stop = "2026-11-24T04:00:00Z"
+        console.append(*(event(f"promise-{number}", **host, stop_time=stop) for number in range(4)))
+        console.append(event("promise-5", **host, notes=["half done"]))
+        with console.page(cluster.admin_token) as page:
+            page.goto(f"{console.url}#/export?f=running&f=host_name:promised")
+            status = page.locator("form [role=status]")
+            for choice, promise, rows in (
+                ("newest", "2 events, one row each", 2),
+                ("history", "2 events with all their revisions", 3),
+                ("all", "even if its event no longer does", 7),
+            ):
+                page.get_by_label("Rows").select_option(choice)
+                expect(status).to_contain_text(promise)
+                console.take(page, f"export-{choice}")
+                assert len(download(page, "ndjson").read_text().splitlines()) == rows + 1, (
+                    f"the lines of {choice}"
+                )
+                expect(status).to_contain_text(f"is saved: {rows} rows")
+
+    def test_the_page_says_what_a_file_lacks(self, console, cluster):
+        with console.page(cluster.admin_token) as page:
+            cluster.run("erase", "promise-4", "--reason", "asked for")
+            page.goto(f"{console.url}#/export?f=running&f=host_name:promised")
+            for kind in ("json", "csv"):
+                download(page, kind)
+                expect(page.locator("form [role=status]")).to_contain_text(f"{kind} is saved: 1 row.")
+                expect(page.locator("#missing")).to_contain_text("erased revision")
+            console.take(page, "export-incomplete")
+            page.route("**/v1/export*", lambda route: route.fulfill(body="sequence\r\n1\r\n"))
+            page.get_by_role("button", name="Export").click()
+            expect(page.locator("form [role=status]")).to_contain_text("no file was saved")

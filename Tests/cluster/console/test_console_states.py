@@ -1,0 +1,278 @@
+"""States of the console. Answers that a sound cluster does not give are put in on the way."""
+
+import re
+from datetime import UTC, datetime, timedelta
+
+import pytest
+from playwright.sync_api import expect
+from support.console_accessibility import accessible
+from support.console_browser import ROWS, STREAM, go_live, look_for
+from support.wire import event
+
+pytestmark = pytest.mark.cluster(environment={"DAYBOOK_CHECKPOINT_EVERY_S": "1"})
+
+SEARCH = "**/audit_events_fmp/index"
+
+
+@pytest.fixture(scope="class")
+def tab(console, sample_runs):
+    with console.page(console.cluster.token, permissions=["clipboard-read"]) as page:
+        # So that interception is not turned on and off under requests that are on their way.
+        page.context.route("**/never", lambda route: route.abort())
+        yield page
+
+
+@pytest.fixture
+def page(tab):
+    """The class's tab, without the routes of earlier tests."""
+    yield tab
+    tab.unroute_all(behavior="ignoreErrors")
+
+
+class TestSearching:
+    def test_old_rows_stay_while_a_search_runs_and_esc_stops_it(self, page, console):
+        page.goto(f"{console.url}#/events?query=line")
+        expect(page.locator(ROWS)).to_have_count(12)
+        held = []
+        page.route(SEARCH, lambda route: held.append(route))
+        look_for(page, "Error 420")
+        expect(page.locator("tbody.old tr")).to_have_count(12)
+        expect(page.locator("#progress")).to_be_visible()
+        with page.expect_event("requestfailed", lambda request: request.url.endswith("/index")):
+            page.keyboard.press("Escape")
+        expect(page.get_by_role("alert")).to_contain_text("Stopped")
+        console.take(page, "stopped")
+        for route in held:
+            route.abort()
+        page.unroute(SEARCH)
+        page.get_by_role("button", name="Try again").click()
+        expect(page.locator(ROWS)).to_have_count(1)
+
+    def test_a_search_that_finds_nothing_offers_wider_ones(self, page, console):
+        page.goto(f"{console.url}#/events?query=line&f=host_name:fms-09&f=since:2026-10-31T23:00:00Z")
+        expect(page.get_by_role("link", name="In the last 30 days")).to_be_visible()
+        console.take(page, "nothing")
+        page.get_by_role("link", name="Without “host: fms-09”").click()
+        expect(page.locator(ROWS)).to_have_count(12)
+
+    def test_a_search_that_was_cut_short_says_so_and_goes_on(self, page, console):
+        cursors = []
+
+        def answer(route):
+            asked = route.request.post_data_json
+            cursors.append(asked.pop("page.after", None))
+            if len(cursors) > 5:
+                route.continue_(post_data=asked)
+                return
+            searched = {"events": len(cursors), "of": 10}
+            data = {"results": [], "complete": False, "next": str(len(cursors)), "searched": searched}
+            route.fulfill(json={"data": data}, headers={"Daybook-Query-Time": "2026-11-24T00:00:00Z"})
+
+        page.route(SEARCH, answer)
+        page.goto(f"{console.url}#/events?query=line")
+        expect(page.locator(".bar")).to_contain_text("0 events so far, searched 50% of the log")
+        expect(page.get_by_text("Nothing matches")).to_have_count(0)
+        console.take(page, "partial")
+        page.get_by_role("button", name="Search further").click()
+        expect(page.locator(".bar")).to_contain_text("12 events, newest first")
+        assert cursors == [None, *"12345"]
+
+    def test_a_missing_permission_is_named_with_who_gives_it(self, page, console):
+        page.goto(f"{console.url}#/sinks")
+        expect(page.locator("main")).to_contain_text(re.compile("may not see.*sinks/index.*An administrator"))
+        expect(page.get_by_role("link", name="Sinks")).to_have_count(0)
+        console.take(page, "forbidden")
+
+    def test_after_too_many_requests_the_page_waits_once(self, page, console):
+        refusals = [429] * 3
+
+        def answer(route):
+            if refusals:
+                route.fulfill(status=refusals.pop(), headers={"Retry-After": "1"}, json={})
+            else:
+                route.continue_()
+
+        page.route(SEARCH, answer)
+        page.goto(f"{console.url}#/events?query=line")
+        expect(page.get_by_role("heading", name="Too many requests")).to_be_visible()
+        assert len(refusals) == 1, "refusals that are left"
+        page.get_by_role("button", name="Try again").click()
+        expect(page.locator(ROWS)).to_have_count(12)
+
+    def test_other_errors_have_their_reason_and_a_request_id_to_copy(self, page, console):
+        page.goto(f"{console.url}#/events?f=longer_than:soon")
+        expect(page.locator("main")).to_contain_text(re.compile("That did not work.*filters"))
+        page.goto(f"{console.url}#/event/no-such-event")
+        expect(page.get_by_role("heading", name="There is no such event")).to_be_visible()
+        # As without HTTPS.
+        page.evaluate("() => { window.board = navigator.clipboard; delete Navigator.prototype.clipboard }")
+        page.get_by_role("button", name="Copy the request ID").click()
+        assert page.evaluate("board.readText()") == page.locator("main code").inner_text(), "what was copied"
+        console.take(page, "error")
+
+
+class TestBrowsing:
+    def test_a_live_tail_that_broke_off_says_so_and_goes_on_without_gap_or_double(self, page, console):
+        def post(number):
+            console.append(event(f"tail-{number}", script_name=f"Tail {number}"))
+
+        def end_early(route):
+            url = route.request.url.replace("follow=true&keep_alive=true", "follow=false")
+            route.fulfill(response=route.fetch(url=url))
+
+        post(0)
+        page.goto(f"{console.url}#/events?query=Tail")
+        expect(page.locator(ROWS)).to_have_count(1)
+        post(1)
+        page.route(STREAM, lambda route: route.abort())
+        page.route(STREAM, end_early, times=1)
+        go_live(page)
+        expect(page.locator(ROWS)).to_have_count(2)
+        expect(page.get_by_text("Not connected, next try in")).to_be_visible()
+        console.take(page, "not-connected")
+        post(2)
+        page.unroute(STREAM)
+        expect(page.get_by_text("Not connected")).to_be_hidden()
+        post(3)
+        expect(page.locator("tbody .script")).to_have_text([f"Tail {number}" for number in (3, 2, 1, 0)])
+        # A double would replace its row, but be counted.
+        expect(page.locator(".bar")).to_contain_text("3 new events")
+
+    def test_bars_zoom_by_dragging_and_by_keys(self, page, console):
+        page.goto(f"{console.url}#/events?f=script_name:Sync prices")
+        expect(page.locator("#total")).to_have_text(" of 80")
+        bars = page.locator(".bars button")
+        bars.nth(2).hover()
+        page.mouse.down()
+        box = bars.nth(4).bounding_box()
+        page.mouse.move(box["x"] + box["width"] / 2, box["y"] + 120)
+        expect(page.locator(".bars .in")).to_have_count(3)
+        page.mouse.up()
+        expect(page.locator("option:checked")).to_have_text("12 Nov 2026 to 14 Nov 2026")
+        expect(page.locator(ROWS)).to_have_count(24)
+        bars.first.focus()
+        page.keyboard.press("ArrowRight")
+        expect(bars.nth(1)).to_be_focused()
+        page.keyboard.press("ArrowLeft")
+        page.keyboard.press("Enter")
+        expect(page.locator(ROWS)).to_have_count(1)
+
+    def test_neighbours_of_a_hit_are_shown_in_place_and_esc_restores_the_filters(self, page, console):
+        page.goto(f"{console.url}#/events?query=Error 500")
+        page.locator(ROWS, has_text="Error 500").get_by_label("Neighbours").click()
+        expect(page.locator(ROWS)).to_have_count(21)
+        expect(page.locator("tr[aria-current]")).to_contain_text("Error 500")
+        console.take(page, "neighbours")
+        page.keyboard.press("Escape")
+        expect(page.locator(ROWS)).to_have_count(1)
+
+    def test_a_time_that_was_probably_read_in_the_wrong_zone_is_pointed_out(self, page, console):
+        start = datetime.now(UTC) - timedelta(hours=7)
+        console.append(event("no-zone", start_time=f"{start:%Y-%m-%d %H:%M:%S}"))
+        page.goto(f"{console.url}#/event/no-zone")
+        expect(page.locator("#lead")).to_contain_text("probably 7 h too early")
+
+    def test_the_export_of_a_search_gets_no_period_that_the_search_did_not_have(self, page, console):
+        page.goto(f"{console.url}#/export?query=line")
+        expect(page.get_by_label("Recorded from")).to_have_value("")
+        with page.expect_download() as download:
+            page.get_by_role("button", name="Export").click()
+        assert download.value.path().read_text().count("at line 12") == 12
+
+
+class TestClusterPage:
+    def test_a_node_that_had_other_events_is_warned_of(self, page, console):
+        headers = {"Authorization": f"Bearer {console.cluster.token}"}
+        cluster = page.request.get(console.url.replace("console/", "v1/cluster"), headers=headers).json()
+        cluster["nodes"][1]["differed_from"] = 0
+        page.route("**/v1/cluster", lambda route: route.fulfill(json=cluster))
+        page.goto(f"{console.url}#/cluster")
+        expect(page.locator(".tasks")).to_contain_text(
+            "Node 2 had other events than the majority from entry 0"
+        )
+        expect(page.locator(".tasks")).to_contain_text("runbooks.md#a-node-had-other-events")
+        expect(page.locator("#health")).not_to_contain_text("healthy")
+        expect(page.locator("main")).not_to_contain_text(cluster["cluster_id"])
+        console.take(page, "cluster-differed")
+        page.get_by_role("link", name="Skip to the content").press("Enter")
+        expect(page.locator("main")).to_be_focused()
+        expect(page).to_have_url(f"{console.url}#/cluster")
+
+    def test_with_full_disks_the_page_says_that_no_events_are_taken(self, page, console):
+        headers = {"Authorization": f"Bearer {console.cluster.token}"}
+        cluster = page.request.get(console.url.replace("console/", "v1/cluster"), headers=headers).json()
+        cluster["disks_full"] = True
+        for node in cluster["nodes"]:
+            node.update(disk_low=True, disk_free_bytes=100_000_000)
+        page.route("**/v1/cluster", lambda route: route.fulfill(json=cluster))
+        page.goto("about:blank")
+        page.goto(f"{console.url}#/cluster")
+        expect(page.get_by_role("heading", level=1)).to_have_text("No events are taken. The disks are full.")
+        expect(page.locator("#health")).to_contain_text("Cluster takes no events")
+        console.take(page, "cluster-full")
+
+    def test_cut_links_are_named_and_what_another_loss_would_mean(self, page, console):
+        page.goto(f"{console.url}#/cluster")
+        expect(page.locator(".lead")).to_have_text("Any one node can fail, and events are still taken.")
+        headers = {"Authorization": f"Bearer {console.cluster.token}"}
+        cluster = page.request.get(console.url.replace("console/", "v1/cluster"), headers=headers).json()
+        page.route("**/v1/cluster", lambda route: route.fulfill(json=cluster))
+        first, second, third = cluster["nodes"]
+
+        def shows(name, heading, task):
+            page.goto("about:blank")
+            page.goto(f"{console.url}#/cluster")
+            expect(page.get_by_role("heading", level=1)).to_have_text(heading)
+            expect(page.locator(".tasks")).to_contain_text(task)
+            expect(page.locator("#health")).not_to_contain_text("healthy")
+            console.take(page, name)
+
+        cluster.update(leader=1, serves=True, survives_node_loss=False, critical_nodes=[1])
+        first.update(role="leader", answers_leader=True, hears=[2, 3], does_not_hear=[])
+        second.update(role="follower", answers_leader=True, hears=[1], does_not_hear=[3])
+        third.update(role="follower", answers_leader=True, hears=[1], does_not_hear=[2])
+        shows(
+            "cluster-link", "Events are taken. Not all nodes hear each other.", "Node 2 does not hear node 3"
+        )
+        expect(page.locator(".lead")).to_have_text("If node 1 fails, no events are taken.")
+
+        cluster.update(critical_nodes=[1, 2])
+        first.update(hears=[2], does_not_hear=[3])
+        third.update(answers_leader=False, hears=[], does_not_hear=[1, 2], lag_entries=301)
+        shows(
+            "cluster-cut-off", "Events are taken. Node 3 does not answer the leader.", "stores no new events"
+        )
+
+        cluster.update(
+            leader=None, serves=False, unreached_leader=1, survives_node_loss=None, critical_nodes=[]
+        )
+        for node in cluster["nodes"]:
+            node.update(hears=[peer for peer in (1, 2, 3) if peer != node["id"]], does_not_hear=[])
+            for member in ("answers_leader", "lag_entries"):
+                node.pop(member, None)
+        first.update(reachable=False, role="down", hears=[])
+        shows("cluster-unreached", "Node 1 leads, and this gateway does not reach it.", "needs no restart")
+
+
+@pytest.mark.usefixtures("sample_runs")
+def test_an_event_dialogs_and_the_dark_are_accessible(console):
+    with console.page(bypass_csp=True) as page:
+        page.goto(console.url + "#/event/run-100")
+        page.get_by_role("button", name="Use a token").click()
+        accessible(page, "the login", "dialog")
+        page.get_by_label("Token").fill(console.cluster.admin_token)
+        page.keyboard.press("Enter")
+        expect(page.locator(".runs, .around")).to_have_count(2)
+        accessible(page, "an event")
+        page.emulate_media(color_scheme="dark")
+        accessible(page, "an event in the dark")
+        page.goto(f"{console.url}#/events?query=line")
+        expect(page.locator(ROWS)).to_have_count(12)
+        accessible(page, "events in the dark")
+        console.take(page, "dark")
+        page.get_by_role("button", name="+ Filter").click()
+        accessible(page, "the filter", "dialog")
+        page.keyboard.press("Escape")
+        page.goto(f"{console.url}#/people")
+        page.get_by_role("button", name="Add a user").click()
+        accessible(page, "a new user", "dialog")

@@ -1,0 +1,161 @@
+"""GET /openapi.json: valid OpenAPI 3.1, every route in it, and a live gateway does what it says."""
+
+import re
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+from support.harness import SEED
+from support.routes import documented_routes
+from support.wire import ask, bearer
+
+pytestmark = pytest.mark.cluster(nodes=1)
+
+CHECKS = [
+    "status_code_conformance",
+    "content_type_conformance",
+    "response_schema_conformance",
+    "response_headers_conformance",
+    "ignored_auth",
+]
+# Undeclared methods are 405 on the native surface and, as clients depend on it, 500 under /api/.
+CONFIGURATION = "[phases.coverage]\nunexpected-methods = []\n"
+# By surface: which paths and which checks. Under /api/ a token that is missing is `missing-param`, 400,
+# where ignored_auth wants 401: TestDocument looks at it for every route.
+SURFACES = {
+    "compatible": (["--include-path-regex", "^/api/"], CHECKS[:-1]),
+    "native": (["--exclude-path-regex", "^/api/"], CHECKS),
+}
+EXAMPLES = 8
+
+
+@pytest.fixture(scope="class")
+def document(cluster):
+    return ask(cluster.port, "GET", "/openapi.json").json
+
+
+@pytest.fixture(scope="class")
+def operations(document):
+    """Each operation by `METHOD PATH`."""
+    paths = document["paths"].items()
+    return {
+        f"{method.upper()} {path}": operation for path, item in paths for method, operation in item.items()
+    }
+
+
+def try_route(cluster, route, operation, headers):
+    method, path = route.split()
+    content = operation.get("requestBody", {}).get("content", {})
+    kind = next(iter(content), None)
+    body = (
+        {"text/plain": b"eyJ4IjoxfQ==", "application/json": b'{"x":1}'}.get(kind, b"{}") if content else b""
+    )
+    return ask(
+        cluster.port, method, path.replace("{unique_id}", "none"), body, [*headers, ("Content-Type", kind)]
+    )
+
+
+class TestDocument:
+    def test_the_document_needs_no_token_and_head_works(self, cluster):
+        response = ask(cluster.port, "GET", "/openapi.json")
+        assert response.status == 200
+        assert response.header("content-type") == "application/json; charset=utf-8"
+        assert ask(cluster.port, "HEAD", "/openapi.json").status == 200
+
+    def test_it_is_valid_openapi_3_1(self, document):
+        # Not at the top: it would slow down every collection.
+        import openapi_spec_validator
+
+        assert document["openapi"] == "3.1.0"
+        openapi_spec_validator.validate(document)
+
+    def test_it_has_the_routes_of_the_reference_and_no_others(self, operations):
+        found = {route for route in operations if not route.startswith(("HEAD", "PUT"))}
+        assert found == set(documented_routes())
+        assert len(found) > 50
+
+    def test_each_operation_has_its_own_id_a_summary_tags_and_responses(self, operations):
+        ids = [operation["operationId"] for operation in operations.values()]
+        assert sorted(set(ids)) == sorted(ids)
+        for route, operation in operations.items():
+            assert operation["summary"] and operation["tags"], route
+            assert "200" in operation["responses"], route
+
+    def test_no_response_is_an_open_object_that_anything_matches(self, operations):
+        unchecked = []
+        for route, operation in operations.items():
+            content = operation["responses"]["200"].get("content", {})
+            schema = content.get("application/json", {}).get("schema", {})
+            if {"type": "object"} in (schema, schema.get("properties", {}).get("data")):
+                unchecked.append(route)
+        assert unchecked == ["GET /openapi.json"]
+
+    def test_a_request_without_a_token_gets_what_the_document_says(self, cluster, operations):
+        missing = [{"attr": "token", "message": "missing", "detail": "it is required"}]
+        for route, operation in operations.items():
+            response = try_route(cluster, route, operation, [])
+            if not operation["security"]:
+                assert response.status not in (401, 403), route
+            elif " /api/" in route:
+                assert (response.status, response.json["errors"]) == (400, missing), route
+            else:
+                assert response.status == 401, route
+
+    def test_a_request_with_a_wrong_token_gets_401(self, cluster, operations):
+        for route, operation in operations.items():
+            if operation["security"]:
+                response = try_route(cluster, route, operation, bearer("dbk_app_0123456789abcdef_wrong"))
+                assert response.status == 401, route
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("who", ["application", "administrator"])
+@pytest.mark.parametrize("surface", SURFACES)
+def test_schemathesis_finds_nothing(cluster, scratch, amounts, surface, who):
+    """Routes tagged `streaming` and `destructive` are left out."""
+    # A few events and an erasure, so that reads find something.
+    for number in range(5):
+        assert cluster.post(f"event-{number}", notes=[number]).status == 200
+    cluster.call("POST", "/v1/erasures", {"unique_id": "event-4", "reason": "a test"})
+    token = cluster.token if who == "application" else cluster.admin_token
+    paths, checks = SURFACES[surface]
+    (configuration := scratch / "schemathesis.toml").write_text(CONFIGURATION)
+    command = [
+        *(Path(sys.executable).with_name("schemathesis"), "--config-file", configuration),
+        *("run", f"{cluster.url}/openapi.json", "--checks", ",".join(checks), *paths),
+        *(
+            "--phases",
+            "examples,coverage,fuzzing",
+            "--exclude-tag",
+            "streaming",
+            "--exclude-tag",
+            "destructive",
+        ),
+        *("-H", f"Authorization: Bearer {token}", "--seed", str(SEED), "--max-examples", str(EXAMPLES)),
+        *(
+            "--continue-on-failure",
+            "--generation-database",
+            "none",
+        ),
+        *("--request-timeout", "20", "--warnings", "off", "--no-color"),
+    ]
+    # The limit is wall time. On a busy machine it can pass before the first request.
+    for seconds in (amounts.openapi_seconds * times for times in (1, 3, 9)):
+        done = subprocess.run(
+            [*command, "--max-time", str(seconds)],
+            cwd=scratch,
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            timeout=300 + 4 * seconds,
+            check=False,
+        )
+        report = done.stdout.replace(token, "TOKEN") + done.stderr
+        if done.returncode != 0 or "No test cases were generated" not in report:
+            break
+    for line in report.splitlines():
+        if re.search(r"Operations:|Test cases:|Selected|Tested|generated|passed", line):
+            print(line.strip())
+    assert done.returncode == 0, f"schemathesis found faults:\n{report[-12000:]}"
+    assert "No issues found" in report or "passed" in report, f"schemathesis tried nothing:\n{report[-2000:]}"

@@ -1,0 +1,154 @@
+"""Strict requests: unknown parameters on every route, and bulk posts whose status tells the truth."""
+
+import base64
+import json
+import re
+import urllib.parse
+
+import pytest
+from support.cluster import GATEWAY
+from support.harness import resident_bytes, until
+from support.wire import CREATE, JSON_TYPE, Connection, ask, bearer, event, json_lines
+
+STRICT = [("Prefer", "handling=strict")]
+LINES = [("Content-Type", "application/x-ndjson")]
+IGNORED = "daybook-ignored-parameters"
+ORIGIN = "https://page.example"
+BODY_BYTES = 4 << 20
+
+
+def unknown(response):
+    assert response.status == 400, response.body[:300]
+    return [error["attr"] for error in response.json["errors"] if "no such parameter" in error["detail"]]
+
+
+def recorded(cluster, prefix):
+    names = [row["unique_id"] for row in cluster.replay(token=cluster.token)]
+    return [name for name in names if name.startswith(prefix)]
+
+
+def bulk(cluster, body, target="/v1/events?strict=true", headers=()):
+    return ask(cluster.port, "POST", target, body, [*bearer(cluster.token), *LINES, *headers], timeout=300)
+
+
+def counts(response):
+    pairs = (member.split("=") for member in response.header("daybook-events").split(", "))
+    return {name: int(value) for name, value in pairs}
+
+
+class TestParameters:
+    def test_every_route_refuses_an_unknown_parameter_in_query_and_body(self, cluster):
+        bodies = {"application/json": b'{"stray":1}', "text/plain": base64.b64encode(b'{"stray":1}')}
+        tried = 0
+        for path, item in ask(cluster.port, "GET", "/openapi.json").json["paths"].items():
+            for method in (name.upper() for name in item if name != "head"):
+                operation = item[method.lower()]
+                assert "strict" in [entry["name"] for entry in operation["parameters"]], path
+                kind = next(iter(operation.get("requestBody", {}).get("content", {})), None)
+                target = re.sub(r"{\w+}", "x", path)
+                for query, switch in (("?typo=1&strict=true", []), ("?typo=1", STRICT)):
+                    headers = [("Content-Type", kind), *switch]
+                    response = cluster.ask(method, target + query, bodies.get(kind), headers=headers)
+                    assert unknown(response) == (["stray", "typo"] if kind in bodies else ["typo"]), path
+                    assert response.header("preference-applied") == "handling=strict", path
+                tried += 1
+        assert tried > 70
+
+    def test_a_misspelt_member_is_named_or_refused_with_nothing_recorded(self, cluster):
+        body = event("p-1", stoptime="2026-11-25")
+        assert unknown(cluster.ask("POST", CREATE, body, cluster.token, STRICT)) == ["stoptime"]
+        assert recorded(cluster, "p-") == []
+        response = cluster.ask("POST", CREATE, body, cluster.token)
+        assert (response.status, response.header(IGNORED)) == (200, "stoptime")
+        assert response.header("preference-applied") is None
+
+    def test_a_misspelt_filter_of_an_export_is_named_or_refused(self, cluster):
+        def export(query):
+            return ask(cluster.port, "GET", f"/v1/export?{query}", headers=bearer(cluster.token))
+
+        response = export("hostname=c&filters=host_name:c")
+        assert (response.status, response.header(IGNORED)) == (200, "hostname, filters")
+        assert unknown(export("hostname=c&strict=true")) == ["hostname"]
+        response = export("host_name=c&strict=true")
+        assert (response.status, response.header("preference-applied")) == (200, "handling=strict")
+        assert b"p-1" not in response.body
+
+    def test_the_header_of_ignored_names_is_escaped_short_and_gone_with_its_response(self, cluster):
+        names = ["a\r\nSet-Cookie: b", "ü, *", "ß" * 500, *(f"n{number}" for number in range(3000))]
+        body = json.dumps(event("p-2") | dict.fromkeys(names, 1)).encode()
+        with Connection(cluster.port) as connection:
+            response = connection.ask("POST", CREATE, body, bearer(cluster.token) + JSON_TYPE)
+            listed = [urllib.parse.unquote(name) for name in response.header(IGNORED).split(", ")]
+            assert listed == [*names[:2], "ß" * 20 + "*", *names[3:10], "*"]
+            assert (response.status, response.header("set-cookie")) == (200, None)
+            assert connection.ask("GET", "/health/live", b"", STRICT).header(IGNORED) is None
+            assert connection.ask("GET", "/none").header("preference-applied") is None
+
+
+class TestBulkPosts:
+    def test_a_strict_bulk_post_is_200_and_shippers_may_add_members(self, cluster):
+        body = json_lines([event(f"a-{n}", **{"@timestamp": 1, "tags": ["x"]}) for n in range(300)])
+        response = bulk(cluster, body, "/v1/events?strict=true&date_order=dmy")
+        assert (response.status, response.header("daybook-date-order")) == (200, "dmy")
+        assert counts(response) == {"total": 300, "listed": 300, "refused": 0, "retry": 0}
+        assert [line["data"]["unique_id"] for line in response.lines] == recorded(cluster, "a-")
+        again = bulk(cluster, body, "/v1/events", STRICT)
+        assert (again.status, again.header("preference-applied")) == (200, "handling=strict")
+        assert again.body == bulk(cluster, body, "/v1/events").body
+
+    def test_refused_events_make_it_422_and_the_others_are_recorded(self, cluster):
+        events = [event("b-0"), event("b-1", start_time="soon"), event("b-2", application="x"), event("b-3")]
+        for target in ("/v1/events/dry-run?strict=true", "/v1/events?strict=true"):
+            assert recorded(cluster, "b-") == []
+            response = bulk(cluster, json_lines(events), target)
+            assert response.status == 422, target
+            assert [line["code"] for line in response.lines] == [200, 400, 400, 200], target
+            assert counts(response)["first-failed"] == 2, target
+        assert recorded(cluster, "b-") == ["b-0", "b-3"]
+        assert bulk(cluster, json_lines(events), "/v1/events").status == 200
+        # The leader refuses this one.
+        assert bulk(cluster, json_lines([event("b-0", notes=[1], expected_revision=0)])).status == 422
+
+    def test_a_value_other_than_true_or_false_is_refused(self, cluster):
+        for query in ("strict=1", "strict=", "strict"):
+            response = bulk(cluster, json_lines([event("c-0")]), f"/v1/events?{query}")
+            assert (response.status, recorded(cluster, "c-")) == (400, []), query
+
+
+@pytest.mark.cluster(gateway_flags=("--allowed-origin", ORIGIN))
+def test_a_page_of_an_allowed_origin_may_send_the_preference_and_read_the_headers(cluster):
+    asked = [("Origin", ORIGIN), ("Access-Control-Request-Method", "POST")]
+    preflight = ask(cluster.port, "OPTIONS", "/v1/events?strict=true", headers=asked)
+    assert "Prefer" in preflight.header("access-control-allow-headers")
+    response = bulk(cluster, b"0\n", "/v1/events", [("Origin", ORIGIN), *STRICT])
+    assert (response.status, response.header("access-control-expose-headers")) == (422, "*")
+
+
+def test_the_held_response_is_bounded_and_its_status_covers_the_lines_left_out(cluster):
+    before = resident_bytes(cluster.pid(GATEWAY))
+    response = bulk(cluster, b"{}\n" * 400_000 + json_lines([event("d-0")]))
+    found = counts(response)
+    assert (response.status, found["total"], found["refused"]) == (422, 400_001, 400_000)
+    assert len(response.lines) == found["listed"]
+    assert BODY_BYTES - 1000 < len(response.body) <= BODY_BYTES
+    # All the lines would be 36 MiB.
+    assert resident_bytes(cluster.pid(GATEWAY)) - before < 30 << 20
+    assert recorded(cluster, "d-") == ["d-0"]
+
+
+def test_without_a_majority_it_is_503_despite_a_refused_event_and_a_repeat_completes_it(cluster):
+    names = [f"e-{number}" for number in range(6000)]
+    body = b"{}\n" + json_lines([event(name) for name in names])
+    lost = {1, 2, 3} - {cluster.leader()}
+    for node in lost:
+        cluster.kill(node)
+    response = bulk(cluster, body)
+    assert (response.status, response.header("retry-after")) == (503, "1")
+    # A gateway that has heard no leader for 10 s refuses the request as a whole.
+    if response.header("daybook-events"):
+        assert (counts(response)["retry"], counts(response)["refused"]) == (len(names), 1)
+        assert "Send all of it again" in response.lines[-1]["message"], "later windows were submitted"
+    for node in lost:
+        cluster.restart(node)
+    until(lambda: bulk(cluster, body).status == 422, 120, "the repeat is decided", pause=0.5)
+    assert recorded(cluster, "e-") == names

@@ -1,0 +1,127 @@
+"""Alerts and dashboard of cluster/monitoring: Prometheus scrapes two gateways of a cluster that loses a node."""
+
+import json
+import math
+import re
+import subprocess
+from pathlib import Path
+from urllib.parse import quote
+
+import pytest
+from support.harness import ROOT, require, until
+from support.load import Load
+from support.ports import allocate
+from support.program import Daybook
+from support.wire import Closed, ask
+
+MONITORING = Path(ROOT, "cluster", "monitoring")
+
+
+def promtool(*arguments):
+    command = [require("promtool"), *arguments]
+    done = subprocess.run(command, cwd=MONITORING, capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
+def test_promtool_accepts_configuration_and_rules():
+    promtool("check", "config", "prometheus.yml")
+
+
+def test_each_alert_fires_when_it_must_and_not_earlier():
+    tests = sorted(MONITORING.glob("*_test.yml"))
+    promtool("test", "rules", *(path.name for path in tests))
+    tested = "".join(path.read_text() for path in tests)
+    alerts = re.findall(r"- alert: (\w+)", (MONITORING / "alerts.yml").read_text())
+    assert [name for name in alerts if name not in tested] == [], "alerts without a test"
+
+
+def configure(directory, ports):
+    """The example for these gateways, scraped each second; alerts wait for a second too."""
+    text = (MONITORING / "prometheus.yml").read_text().replace("15s", "1s")
+    targets = json.dumps([f"127.0.0.1:{port}" for port in ports])
+    text, count = re.subn(r"(?<=- targets: )\[.*\]", targets, text)
+    assert count == 1, "lists of targets"
+    path = directory / "prometheus.yml"
+    path.write_text(text)
+    alerts = (MONITORING / "alerts.yml").read_text()
+    (directory / "alerts.yml").write_text(re.sub(r"(?<= for: )\d+[mh]", "1s", alerts))
+    return path
+
+
+class Prometheus:
+    def __init__(self):
+        self.port = allocate(1)
+
+    def fetch(self, path):
+        response = ask(self.port, "GET", f"/api/v1/{path}")
+        assert response.status == 200, f"{path}: {response.body!r}"
+        return response.json["data"]
+
+    def has_value(self, query):
+        """Whether each result is a number, and there is one."""
+        rows = self.fetch(f"query?query={quote(query)}")["result"]
+        return bool(rows) and not any(math.isnan(float(row["value"][1])) for row in rows)
+
+    def scrapes_both(self):
+        try:
+            return self.has_value("sum(up) == 2")
+        except (OSError, Closed, AssertionError):
+            return False
+
+    def summaries(self, name):
+        return [
+            row["annotations"]["summary"]
+            for row in self.fetch("alerts")["alerts"]
+            if row["labels"]["alertname"] == name and row["state"] == "firing"
+        ]
+
+    def until_firing(self, name, summaries):
+        """Alerts wait only a second here, so on a busy machine others may fire for a moment."""
+        try:
+            until(lambda: self.summaries(name) == summaries, 60, name, 0.1)
+        except AssertionError:
+            assert self.summaries(name) == summaries
+
+
+@pytest.fixture(scope="class")
+def prometheus(cluster, scratch):
+    """Watches a cluster with two gateways, some load, and a sink to which no gateway delivers."""
+    program, prometheus = require("prometheus"), Prometheus()
+    sink = {"name": "siem", "kind": "splunk", "address": f"https://127.0.0.1:{allocate(1)}"}
+    cluster.call("POST", "/v1/sinks", sink)
+    cluster.start("b")
+    flags = (
+        f"--config.file={configure(scratch, map(cluster.gateway_port, 'ab'))}",
+        f"--storage.tsdb.path={scratch}/series",
+        f"--web.listen-address=127.0.0.1:{prometheus.port}",
+    )
+    with (
+        Daybook(*flags, binary=program, log=cluster.directory / "logs" / "prometheus.log"),
+        Load(cluster.port, cluster.token, "watched", clients=2),
+    ):
+        until(prometheus.scrapes_both, 60, "Prometheus scrapes both gateways", 0.1)
+        yield prometheus
+
+
+class TestScrapedCluster:
+    def test_each_query_of_the_dashboard_gives_a_value(self, prometheus):
+        for panel in json.loads((MONITORING / "grafana.json").read_text())["panels"]:
+            for target in panel["targets"]:
+                query = target["expr"].replace("$__rate_interval", "10s")
+                until(lambda query=query: prometheus.has_value(query), 60, f"{panel['title']}: {query}", 0.1)
+
+    def test_an_alert_names_the_sink_that_gets_no_events(self, prometheus):
+        prometheus.until_firing("DaybookSinkStuck", ["Sink siem gets no events."])
+
+    def test_one_alert_names_a_killed_node_that_two_gateways_report(self, cluster, prometheus):
+        prometheus.until_firing("DaybookNodeDown", [])
+        # Not the leader: an election may take longer than alerts wait here.
+        node = 2 if cluster.leader() == 1 else 1
+        cluster.kill(node)
+        prometheus.until_firing("DaybookNodeDown", [f"Node {node} does not answer."])
+        prometheus.until_firing("DaybookTakesNoEvents", [])
+
+    def test_the_alert_ends_when_the_node_is_back(self, cluster, prometheus):
+        (node,) = set(cluster.founders) - set(cluster.running_nodes())
+        cluster.restart(node)
+        prometheus.until_firing("DaybookNodeDown", [])

@@ -1,0 +1,218 @@
+"""The recipe of docs/guides/clickhouse.md against ClickHouse's engine: after each run the copy equals Daybook."""
+
+import contextlib
+import json
+import secrets
+import subprocess
+from pathlib import Path
+
+import pytest
+from support.expiry import events, expire, expiring, record
+from support.guides import guide, replaced
+from support.harness import HERE, ROOT, require
+from support.ports import allocate
+from support.restoring import restore
+from support.terminal import open_terminal
+
+PYTHON = Path(ROOT, ".build/clickhouse/bin/python")
+LOAD = "bash load-clickhouse"
+# Of a run that deletes something, up to its first look at the old parts.
+STATEMENTS = 10
+COMPARED = (
+    *("sequence", "revision", "recorded_at", "unique_id", "application", "script_name", "host_name"),
+    *("file_name", "start_time_utc", "stop_time_utc", "duration_seconds", "outcome", "notes", "written_by"),
+)
+# Takes `--query SQL` and standard input as the real client does. Two variables inject faults: the call with
+# the number FAIL_AT fails after its statement has run, and an INSERT stores only its last STORE_LAST rows.
+CLIENT = """#!/bin/bash
+set -euo pipefail
+echo >> calls
+{ printf '%s\\n' "${2-}"; tail -n "${STORE_LAST-+1}"; } |
+    curl -sS --fail-with-body --data-binary @- http://127.0.0.1:PORT/
+[[ ${FAIL_AT-} != "$(wc -l < calls)" && ! ( -v STORE_LAST && ${2-} == *JSONEachRow ) ]]
+"""
+
+
+def block(words):
+    return guide(words, "clickhouse")
+
+
+class Recipe:
+    """The guide's files in a terminal, between a Daybook and a ClickHouse."""
+
+    def __init__(self, cluster, terminal, clickhouse_port):
+        self.cluster = cluster
+        self.terminal = terminal
+        client = CLIENT.replace("PORT", str(clickhouse_port))
+        terminal.write(".build/release/clickhouse-client", client).chmod(0o755)
+        # The script has to notice HTTP errors without the terminal's help.
+        terminal.write(".curlrc", 'noproxy = "*"\n')
+        terminal.write("admin-token", cluster.admin_token).chmod(0o600)
+        # Uncompressed, so that a search of the files finds what they hold.
+        plain = {"SETTINGS fsync": "SETTINGS default_compression_codec = 'NONE', fsync"}
+        terminal.write("daybook.sql", replaced(block("CREATE DATABASE"), plain))
+        terminal.write("load-clickhouse", replaced(block("#!/bin/bash"), {":7400": f":{cluster.port}"}))
+        terminal.run(block("token create"))
+
+    def set_up(self):
+        self.terminal.run(block("daybook.sql &&"))
+
+    def select(self, sql):
+        self.terminal.write(
+            "select.sql", f"{sql} FORMAT JSONEachRow SETTINGS date_time_output_format = 'iso'"
+        )
+        return [json.loads(line) for line in self.terminal.run("clickhouse-client < select.sql").splitlines()]
+
+    def loaded(self, table="revisions FINAL"):
+        rows = self.select(f"SELECT * FROM daybook.{table} ORDER BY sequence")
+        return compared([row | {"notes": json.loads(row["notes"] or "null")} for row in rows])
+
+    def assert_equal(self):
+        """The table has the revisions of a replay, and the view the events of a search."""
+        assert self.loaded() == compared(events(self.cluster))
+        search = self.cluster.call(
+            "POST", "/api/v1/audit_events_fmp/index", {"application": "planox2", "page.size": 1000}
+        )
+        assert self.loaded("events") == compared(search["data"]["results"])
+
+    def load(self):
+        self.terminal.run(LOAD)
+        self.assert_equal()
+
+    def files_with(self, text):
+        found = []
+        for path in (self.terminal.directory / "clickhouse").rglob("*"):
+            with contextlib.suppress(FileNotFoundError, IsADirectoryError):
+                if text.encode() in path.read_bytes():
+                    found.append(path.name)
+        return found
+
+    def post_personal(self):
+        """Two revisions that have a new text in every attribute, which is also their unique_id."""
+        text = secrets.token_hex(12)
+        names = dict.fromkeys(("script_name", "host_name", "file_name"), text)
+        for number in range(2):
+            record(self.cluster, text, notes=[text, number], **names)
+        return text
+
+    def erase(self, unique_id):
+        self.cluster.call("POST", "/v1/erasures", {"unique_id": unique_id, "reason": "a request"})
+
+
+def compared(rows):
+    return [{name: row.get(name) for name in COMPARED} for row in rows]
+
+
+@pytest.fixture
+def recipe(start_cluster):
+    if not PYTHON.exists():
+        pytest.skip("chDB is not installed")
+    require("curl")
+    cluster, port = start_cluster(**expiring()), allocate(1)
+    with open_terminal(cluster.port) as terminal:
+        command = [PYTHON, "-I", Path(HERE, "support/clickhouse_engine.py")]
+        command += [terminal.directory / "clickhouse", str(port)]
+        with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as engine:
+            try:
+                assert engine.stdout.readline() == "ready\n", "ClickHouse does not start"
+                yield Recipe(cluster, terminal, port)
+            finally:
+                engine.kill()
+
+
+def test_each_run_adds_only_the_new_revisions_and_the_view_has_the_newest(recipe):
+    cluster = recipe.cluster
+    recipe.set_up()
+    record(cluster, "a", "b", script_name="Import", stop_time=None)
+    recipe.load()
+    record(cluster, "a", script_name="Import", notes=[{"rows": 12, "outcome": "failed"}])
+    record(cluster, "c", script_name="Prüfen", notes=[{"rows": 5}, 'x"\\\n\n;\0😀', 10**30, [[{}]]])
+    record(cluster, "far", script_name="Prüfen", start_time="0001-01-02", stop_time="9999-12-30")
+    recipe.terminal.run(f"{LOAD} --new-only")
+    recipe.assert_equal()
+    counts = [list(row.values()) for row in recipe.select(block("JSONExtractInt"))]
+    assert counts == [["Import", 2, 1, 12], ["Prüfen", 2, 0, 5]]
+    recipe.terminal.run("clickhouse-client --query 'SYSTEM STOP MERGES'")
+    recipe.load()
+    assert len(recipe.loaded("revisions")) == 5, "a run without news has stored rows"
+
+
+def test_erased_events_leave_the_files_and_a_token_that_misses_erasures_fails(recipe):
+    early, archived, recent = (recipe.post_personal() for _ in range(3))
+    record(recipe.cluster, "kept", notes=["kept for good"])
+    recipe.erase(early)
+    recipe.set_up()
+    recipe.assert_equal()
+    assert recipe.files_with(archived)
+    assert recipe.files_with(recent)
+    recipe.cluster.run("erase", archived, "--reason", "a request", "--wait")
+    recipe.erase(recent)
+    recipe.terminal.run(LOAD)
+    for text in (early, archived, recent):
+        assert recipe.files_with(text) == []
+    assert recipe.files_with("kept for good")
+    recipe.assert_equal()
+    recipe.terminal.run("rm clickhouse.token\n" + replaced(block("token create"), {"all": "own"}))
+    assert recipe.terminal.exit_code(LOAD) != 0
+    assert "Erasures are not listed" in recipe.terminal.output
+
+
+def test_compacted_and_expired_revisions_are_deleted_and_held_ones_stay(recipe):
+    cluster = recipe.cluster
+    record(cluster, "first", "held", "reposted", "revised", notes=["replaced by a revision"])
+    record(cluster, "first", "reposted", "revised")
+    old = recipe.post_personal()
+    cluster.run("hold", "add", "held", "--reason", "a case")
+    recipe.set_up()
+    cluster.run("compact", "--policy", "latest", "--wait")
+    cluster.until_settled()
+    recipe.load()
+    assert len(recipe.loaded()) == 5
+    cluster.advance(40)
+    record(cluster, "revised", notes=["again"])
+    expire(cluster, 30)
+    record(cluster, "reposted")
+    recipe.load()
+    kept = [(row["unique_id"], row["revision"]) for row in recipe.loaded()]
+    assert kept == [("held", 1), ("revised", 3), ("reposted", 1)]
+    assert recipe.files_with(old) == []
+
+
+def test_an_interrupted_run_is_completed_by_the_next(recipe):
+    """It stored part of its rows, or stopped after any statement."""
+    recipe.set_up()
+    record(recipe.cluster, "a", "b", "c")
+    partly = recipe.post_personal()
+    record(recipe.cluster, "d")
+    assert recipe.terminal.exit_code(f"STORE_LAST=4 {LOAD}") != 0, "a failed INSERT goes unnoticed"
+    assert [row["unique_id"] for row in recipe.loaded()] == [partly, partly, "d"]
+    recipe.erase(partly)
+    recipe.load()
+    assert recipe.files_with(partly) == []
+    for call in range(1, STATEMENTS + 1):
+        text = recipe.post_personal()
+        recipe.terminal.run(f"{LOAD} --new-only")
+        recipe.erase(text)
+        record(recipe.cluster, f"new-{call}")
+        assert recipe.terminal.exit_code(f"rm calls; FAIL_AT={call} {LOAD}") != 0, f"call {call} may fail"
+        recipe.load()
+        assert recipe.files_with(text) == [], f"after a stop at call {call}"
+
+
+def test_after_a_restore_the_script_stops_and_the_guide_saves_the_lost_events(recipe, scratch):
+    require("jq")
+    cluster = recipe.cluster
+    record(cluster, "saved")
+    cluster.run("backup", scratch / "backup")
+    record(cluster, "lost-1", "lost-2")
+    recipe.set_up()
+    before = recipe.loaded()
+    restore(cluster, scratch / "backup")
+    record(cluster, *(f"other-{number}" for number in range(10)))
+    assert recipe.terminal.exit_code(LOAD) != 0
+    assert "error: 409" in recipe.terminal.output
+    assert recipe.loaded() == before
+    lost = recipe.terminal.run(block("lost.ndjson") + "cat lost.ndjson").splitlines()
+    assert [json.loads(line)["unique_id"] for line in lost] == ["lost-1", "lost-2"]
+    recipe.terminal.run(block("DROP DATABASE"))
+    recipe.assert_equal()

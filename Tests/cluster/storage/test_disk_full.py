@@ -1,0 +1,185 @@
+"""Disks that fill up: real file systems of 64 MiB on loop devices, with a ballast to take away.
+
+Nothing acknowledged is lost, reads go on, and events are taken again when there is room.
+"""
+
+import shutil
+import subprocess
+
+import pytest
+from support.cluster import GATEWAY, Cluster
+from support.harness import require, until
+from support.outages import until_posted
+from support.stored_files import NO_COMPRESSION
+from support.wire import ask, event, json_lines
+
+DISK_BYTES = 64 * 1024 * 1024
+BALLAST_BYTES = 8 * 1024 * 1024
+# Events of one request, of about 15 KB each.
+BATCH = 100
+
+
+def succeeds(program, *arguments):
+    return subprocess.run([require(program), *arguments], capture_output=True, check=False).returncode == 0
+
+
+class SmallDiskCluster(Cluster):
+    """Each of the nodes `small` has a file system of its own, with a ballast in it."""
+
+    def __init__(self, directory, small, **options):
+        # These events compress so well that no disk would fill.
+        super().__init__(directory, environment=NO_COMPRESSION, **options)
+        self.small = small
+        self.mounted = []
+
+    def create(self):
+        super().create()
+        self.stop_all()
+        for node in self.small:
+            self.move_to_disk(node)
+        self.start_all()
+        self.until_ready()
+
+    def move_to_disk(self, node):
+        path, image = self.data(node), self.directory / f"disk-{node}.img"
+        copy = shutil.copytree(path, self.directory / f"copy-{node}")
+        with image.open("wb") as file:
+            file.truncate(DISK_BYTES)
+        assert succeeds("mkfs.ext4", "-q", "-m", "0", image)
+        if not succeeds("mount", "-o", "loop", image, path):
+            pytest.skip("this user may not mount file systems")
+        self.mounted.append(path)
+        shutil.copytree(copy, path, dirs_exist_ok=True)
+        (path / "ballast").write_bytes(b"\1" * BALLAST_BYTES)
+
+    def close(self):
+        super().close()
+        for path in self.mounted:
+            assert succeeds("umount", path) or succeeds("umount", "-l", path)
+
+    def make_room(self, node):
+        (self.data(node) / "ballast").unlink()
+
+
+@pytest.fixture(scope="class")
+def acknowledged():
+    """The ids of all recorded events."""
+    return []
+
+
+def post_bulk(cluster, events):
+    kind = [("Content-Type", "application/x-ndjson")]
+    return cluster.ask("POST", "/v1/events", json_lines(events), cluster.token, kind)
+
+
+def append(cluster, name):
+    """Posts one batch, and returns the ids of the recorded events."""
+    events = [event(f"{name}-{number}", notes=["x" * 15000]) for number in range(BATCH)]
+    response = post_bulk(cluster, events)
+    if response.status == 503:
+        return []
+    assert response.status == 200, response.body[:300]
+    assert [line for line in response.lines if line["code"] not in (200, 503)] == []
+    pairs = zip(events, response.lines, strict=False)
+    return [sent["unique_id"] for sent, line in pairs if line["code"] == 200]
+
+
+def fill(cluster, name, requests, acknowledged):
+    """Posts at most so many batches. Returns whether the cluster took them all."""
+    for number in range(requests):
+        recorded = append(cluster, f"{name}-{number}")
+        acknowledged += recorded
+        if len(recorded) < BATCH:
+            return False
+    return True
+
+
+def assert_all_there(cluster, acknowledged):
+    assert set(acknowledged) - {row["unique_id"] for row in cluster.replay(token=cluster.token)} == set()
+
+
+def until_told(cluster, is_full):
+    """Everything that tells whether events are taken says the same."""
+
+    def told():
+        health = ask(cluster.port, "GET", "/health/ready")
+        return {
+            health.status == 503,
+            b"the disks are full" in health.body,
+            cluster.ask("GET", "/v1/cluster", token=cluster.token).json.get("disks_full"),
+            b"\ndaybook_cluster_disks_full 1" in ask(cluster.port, "GET", "/metrics").body,
+            "too little room" in cluster.run("status", token=cluster.token, code=None).stdout,
+        }
+
+    until(lambda: told() == {is_full}, 60, f"health, status and metrics all say full={is_full}", 0.1)
+
+
+@pytest.mark.cluster(kind=SmallDiskCluster, small=(1, 2, 3))
+class TestThreeFullDisks:
+    def test_events_get_503_and_no_node_stops(self, cluster, acknowledged):
+        assert not fill(cluster, "all", 60, acknowledged), "no event was refused"
+        assert len(acknowledged) > 500
+        response = cluster.post("one")
+        assert response.status == 503
+        assert response.header("retry-after")
+        for node in (1, 2, 3):
+            cluster.assert_running(node)
+
+    def test_reads_go_on_and_the_status_says_what_is_wrong(self, cluster, acknowledged):
+        assert_all_there(cluster, acknowledged)
+        until_told(cluster, is_full=True)
+        until(lambda: sum(row["disk_low"] for row in cluster.view().values()) >= 2, 60, "two disks are low")
+
+    def test_nodes_start_on_full_disks_and_serve_reads(self, cluster, acknowledged):
+        for node in (1, 2, 3):
+            cluster.kill(node)
+        for node in (1, 2, 3):
+            cluster.restart(node)
+        cluster.leader()
+        cluster.kill(GATEWAY)
+        cluster.restart(GATEWAY)
+        assert_all_there(cluster, acknowledged)
+
+    def test_events_are_taken_again_when_there_is_room(self, cluster, acknowledged):
+        for node in (1, 2, 3):
+            cluster.make_room(node)
+        until_posted(cluster, "again")
+        fill(cluster, "more", 3, acknowledged)
+        assert_all_there(cluster, acknowledged)
+
+
+@pytest.mark.cluster(kind=SmallDiskCluster, small=(3,))
+class TestOneFullDisk:
+    def test_two_nodes_go_on_and_the_full_one_neither_leads_nor_stops(self, cluster, acknowledged):
+        assert fill(cluster, "one", 31, acknowledged), f"only {len(acknowledged)} events were taken"
+        until(lambda: cluster.view()[3]["disk_low"], 60, "node 3 says that it is short of disk")
+        until(lambda: cluster.leader() != 3, 60, "another node leads")
+        until_told(cluster, is_full=False)
+        cluster.assert_running(3)
+        assert_all_there(cluster, acknowledged)
+
+    def test_the_full_node_starts_again(self, cluster):
+        cluster.kill(3)
+        until(lambda: not cluster.view()[3]["reachable"], 60, "the gateway misses node 3")
+        # It has no room to catch up.
+        cluster.start(3)
+        until(lambda: cluster.view()[3]["reachable"], 60, "node 3 is back")
+        cluster.assert_running(3)
+
+    def test_the_full_node_catches_up_when_there_is_room(self, cluster):
+        cluster.make_room(3)
+        cluster.until_equal()
+        cluster.assert_running(3)
+
+
+@pytest.mark.cluster(kind=SmallDiskCluster, nodes=1, small=(1,))
+def test_a_compaction_makes_room_on_a_disk_full_of_revisions(cluster):
+    for turn in range(60):
+        notes = [f"turn {turn}", "x" * 15000]
+        response = post_bulk(cluster, [event(f"same-{number}", notes=notes) for number in range(BATCH)])
+        if response.status == 503 or response.lines[-1]["code"] == 503:
+            break
+    until(lambda: cluster.view()[1]["disk_low"], 60, "the node says that it is short of disk")
+    cluster.run("compact", "--wait")
+    until_posted(cluster, "again")
+    assert len(cluster.replay(token=cluster.token)) == BATCH + 1

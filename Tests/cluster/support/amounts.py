@@ -1,0 +1,65 @@
+"""How much of each kind of check runs: a sample by default, all of it with `tools/test --long`."""
+
+from dataclasses import dataclass
+
+# Raise it with each change. Half of the seeds, the crash scripts, the drills and the attacks follow it, so
+# every change is tried on others than the one before, and whoever made it has run what everybody else will.
+ROUND = 25
+
+
+@dataclass(frozen=True)
+class Amounts:
+    # Seeds of the simulator: the first ones, and as many others.
+    seeds: int
+    # The same for runs with sinks.
+    delivery_seeds: int
+    # Whether each rare situation has to be reached.
+    covers: bool
+    # Crash scripts of each part that writes files.
+    crash_scripts: int
+    model_states: int
+    drill_seconds: int
+    # Whether drills and attacks are held to their limits on time, which needs a quiet machine.
+    is_timed: bool
+    # One followed stream while leaders are killed.
+    stream_seconds: int
+    # Requests made up from /openapi.json.
+    openapi_seconds: int
+    # Forged exports, receipts, proofs and rows.
+    forgeries: int
+    # Forged backups and nodes' directories.
+    store_mutants: int
+
+
+SAMPLE = Amounts(
+    seeds=100,
+    delivery_seeds=100,
+    covers=False,
+    crash_scripts=15,
+    model_states=400_000,
+    drill_seconds=20,
+    is_timed=False,
+    stream_seconds=15,
+    openapi_seconds=15,
+    forgeries=600,
+    store_mutants=150,
+)
+LONG = Amounts(
+    seeds=1_000,
+    delivery_seeds=1_000,
+    covers=True,
+    crash_scripts=150,
+    model_states=2_600_000,
+    drill_seconds=30,
+    is_timed=True,
+    stream_seconds=1_800,
+    openapi_seconds=60,
+    forgeries=10_000,
+    store_mutants=2_000,
+)
+
+
+def sample_begin(count: int, total: int | None = None) -> int:
+    """Where the sample of this round begins: among `total`, or beyond all earlier rounds."""
+    begin = ROUND * count
+    return begin % total if total else begin

@@ -1,0 +1,94 @@
+"""What all Python tests share: options, and which tests run in which order (docs/testing.md)."""
+
+import os
+import subprocess
+from pathlib import Path
+
+import pytest
+
+pytest.register_assert_rewrite("support")
+
+from support.amounts import LONG, SAMPLE
+from support.harness import BINARY, ROOT
+
+# The files that take longest start first, so that none of them runs alone at the end.
+SLOWEST = (
+    *(
+        "upgrade",
+        "model",
+        "package",
+        "simulation",
+        "drill",
+        "erasing",
+        "backup",
+        "contract",
+        "sinks",
+        "index",
+    ),
+    *("exports", "released", "hostile", "jobs_spool", "members", "tlog", "clickhouse", "segments", "repair"),
+)
+
+
+def pytest_addoption(parser):
+    parser.addoption("--long", action="store_true", help="run the long checks, in full")
+    parser.addoption("--no-build", action="store_true", help="take what is built")
+    parser.addoption("--pictures", type=Path, metavar="DIR", help="save pictures of the console's screens")
+
+
+def pytest_report_header():
+    return f"program: {BINARY}"
+
+
+def build(config, *arguments):
+    """Runs tools/build, with its progress and errors on the terminal."""
+    if config.getoption("no_build"):
+        return
+    with config.pluginmanager.getplugin("capturemanager").global_and_fixture_disabled():
+        subprocess.run([Path(ROOT, "tools", "build"), *arguments], check=True)
+
+
+@pytest.fixture(scope="session")
+def test_build(pytestconfig):
+    """The folder of the Swift tests and the simulator, built from the tree as it is."""
+    build(pytestconfig, "--tests")
+    return Path(ROOT, ".build", "debug")
+
+
+@pytest.fixture(scope="session")
+def release_build(pytestconfig):
+    """Builds the program from the tree as it is, unless DAYBOOK_TEST_BINARY names another."""
+    if "DAYBOOK_TEST_BINARY" not in os.environ:
+        build(pytestconfig, "daybook", "bench", "parse-requests")
+
+
+@pytest.fixture(scope="session")
+def amounts(pytestconfig):
+    return LONG if pytestconfig.getoption("long") else SAMPLE
+
+
+def with_earlier_steps(session, items):
+    """The tests of a class are steps that build on each other, so each needs all those before it."""
+    chosen = {}
+    steps = {}
+    for item in items:
+        scenario = item.getparent(pytest.Class)
+        if scenario and scenario not in steps:
+            steps[scenario] = (step for step in session.genitems(scenario))
+        while scenario and item.nodeid not in chosen:
+            step = next(steps[scenario])
+            chosen[step.nodeid] = step
+        chosen[item.nodeid] = item
+    return list(chosen.values())
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_collection_modifyitems(session, config, items):
+    if not config.getoption("long"):
+        config.hook.pytest_deselected(items=[item for item in items if item.get_closest_marker("long_only")])
+        items[:] = [item for item in items if not item.get_closest_marker("long_only")]
+    result = yield
+    ranks = {f"test_{name}": rank for rank, name in enumerate(SLOWEST)}
+    items[:] = sorted(
+        with_earlier_steps(session, items), key=lambda item: ranks.get(item.path.stem, len(ranks))
+    )
+    return result

@@ -1,0 +1,50 @@
+"""The model test (README.md). Each seed has a process of its own: what Hypothesis draws depends on the
+modules that are loaded."""
+
+import collections
+import functools
+import json
+import sys
+
+import pytest
+from support.fake_clock import faketime_library
+from support.tools import run_tool
+
+# Eight consecutive seeds try every operation.
+SEEDS = range(1, 9)
+RUN = (sys.executable, "Tests/model/run.py")
+
+
+@pytest.fixture(scope="module")
+def run_seed(release_build, tmp_path_factory):
+    faketime_library()
+
+    @functools.cache
+    def run(seed):
+        report = tmp_path_factory.mktemp("model") / "report.json"
+        run_tool(*RUN, "--seed", str(seed), "--report", str(report))
+        return json.loads(report.read_text())
+
+    return run
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_the_cluster_agrees_with_the_model(run_seed, seed, record_property):
+    invariants = run_seed(seed)["invariants"]
+    assert invariants >= 2
+    record_property("checks", invariants)
+
+
+@pytest.mark.parametrize("kind", ["expiries", "queries"])
+def test_the_seeds_reach_every_kind(run_seed, kind):
+    counts = collections.Counter()
+    for seed in SEEDS:
+        counts.update(run_seed(seed)[kind])
+    assert [name for name, count in counts.items() if not count] == []
+
+
+@pytest.mark.long
+@pytest.mark.long_only
+def test_half_an_hour_of_fresh_seeds(release_build):
+    faketime_library()
+    run_tool(*RUN, "--fresh", "--seconds", "1800")
