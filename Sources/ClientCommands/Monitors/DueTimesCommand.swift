@@ -69,7 +69,7 @@ enum DueTimesCommand {
     }
 
     private static func start(_ text: String?) throws(CommandFailure) -> Timestamp {
-        guard let text else { return Timestamp(microseconds: Clock.wallMicroseconds()) }
+        guard let text else { return Timestamp.now }
         guard let time = ExactTime.timestamp(Array(text.utf8)) else {
             throw CommandFailure(
                 .usage,

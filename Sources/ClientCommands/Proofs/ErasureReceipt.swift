@@ -82,7 +82,7 @@ enum ErasureReceipt {
         let path: String = receipt + ".nodes.json"
         var output: [UInt8] = []
         var object = JSONObjectWriter(to: &output)
-        let now = Timestamp(microseconds: Clock.wallMicroseconds())
+        let now = Timestamp.now
         object.member("checked_at", RFC3339.text(now), to: &output)
         files.append(&object, to: &output)
         object.close(to: &output)
