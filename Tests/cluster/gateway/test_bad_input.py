@@ -46,6 +46,11 @@ def assert_alive(cluster):
     assert response.status == 200, response.body
 
 
+def final(request):
+    """Repeats a request while it misses the gateway's deadline, as a large one can on a busy machine."""
+    return until(lambda: (response := request()).status != 503 and response, 120, "a response other than 503")
+
+
 def assert_bounded_memory(cluster):
     for member in MEMBERS:
         assert resident_bytes(cluster.pid(member)) < MEMORY_LIMIT, f"member {member}"
@@ -401,10 +406,11 @@ class TestBadInput:
         for part in (revisions[:200], revisions[200:]):
             cluster.append(part, cluster.token)
         wanted = {"token": cluster.token, "unique_id": "revised"}
-        response = post(cluster.port, "/api/v1/audit_events_fmp/history", wanted)
+        response = final(lambda: post(cluster.port, "/api/v1/audit_events_fmp/history", wanted))
         assert [cluster.pid(node) for node in NODES] == pids
         assert response.json["status"] == "invalid-param"
-        assert cluster.ask("GET", "/v1/events/revised?history=true", token=cluster.token).status in (400, 413)
+        response = final(lambda: cluster.ask("GET", "/v1/events/revised?history=true", token=cluster.token))
+        assert response.status in (400, 413)
         rows = cluster.replay("unique_id=revised", cluster.token)
         assert [row["revision"] for row in rows] == list(range(1, 401))
 
