@@ -1,6 +1,7 @@
 """Earlier releases, each built once from the repository's own history."""
 
 import fcntl
+import os
 import shutil
 import subprocess
 from dataclasses import dataclass
@@ -31,7 +32,8 @@ RELEASES = (
     Release("0.3.0", "41a9b0a6b5f33801b5048c021402782ac1d3f124", protocol=6, rules=4),
 )
 BY_VERSION = {release.version: release for release in RELEASES}
-BUILDS = Path(ROOT, ".build", "previous")
+# A release never changes, so all clones share its build.
+BUILDS = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "daybook", "releases")
 
 # Whole modules without optimization or debug information: the least work for the compiler.
 BUILD = (
