@@ -1,6 +1,7 @@
 """What all Python tests share: options, and which tests run in which order (docs/testing.md)."""
 
 import os
+import signal
 import subprocess
 from pathlib import Path
 
@@ -9,7 +10,7 @@ import pytest
 pytest.register_assert_rewrite("support")
 
 from support.amounts import LONG, SAMPLE
-from support.harness import BINARY, ROOT
+from support.harness import ROOT
 
 # The files that take longest start first, so that none of them runs alone at the end.
 SLOWEST = (
@@ -35,8 +36,10 @@ def pytest_addoption(parser):
     parser.addoption("--pictures", type=Path, metavar="DIR", help="save pictures of the console's screens")
 
 
-def pytest_report_header():
-    return f"program: {BINARY}"
+def pytest_configure():
+    """Treats `kill` and a closed terminal like Ctrl-C, so that fixtures stop their servers."""
+    for number in (signal.SIGTERM, signal.SIGHUP):
+        signal.signal(number, signal.default_int_handler)
 
 
 def build(config, *arguments):

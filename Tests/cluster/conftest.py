@@ -14,13 +14,32 @@ from support.cluster import Cluster
 from support.harness import SEED
 
 SHOWN_LOG_LINES = 25
-# The scratch directories of the running test.
+# These areas test what reaches a disk. The others keep their files in memory, because the flushes of many
+# servers on one disk wait for each other.
+AREAS_ON_DISK = ("hosts", "replication", "smoke", "storage")
+MEMORY = Path("/dev/shm")
+MEMORY_BYTES_NEEDED = 8 * 2**30
+# The scratch directories of the running test, and those of them that no fixture needs any more.
 directories: list[Path] = []
+released: list[Path] = []
+# The scratch directories of failed tests.
+kept: set[Path] = set()
+
+
+def can_use_memory():
+    return (
+        "TMPDIR" not in os.environ
+        and os.access(MEMORY, os.W_OK)
+        and not os.statvfs(MEMORY).f_flag & os.ST_NOEXEC
+        and shutil.disk_usage(MEMORY).free >= MEMORY_BYTES_NEEDED
+    )
 
 
 @pytest.fixture(scope="module", autouse=True)
-def isolation(release_build):
+def isolation(request, release_build):
     """Keeps a developer's own settings from the tests, and one file's variables and ports from the next."""
+    if request.path.parent.name not in AREAS_ON_DISK and can_use_memory():
+        tempfile.tempdir = str(MEMORY)
     before = dict(os.environ)
     for name in before:
         if name.startswith("DAYBOOK_") and not name.startswith("DAYBOOK_TEST_"):
@@ -29,18 +48,25 @@ def isolation(release_build):
     os.environ.clear()
     os.environ.update(before)
     ports.release()
+    tempfile.tempdir = None
 
 
 @pytest.fixture(scope="class")
-def scratch(request):
+def scratch():
     """An empty directory. It stays if a test that used it fails."""
     directory = Path(tempfile.mkdtemp(prefix="daybook-"))
     directories.append(directory)
-    failures = request.session.testsfailed
     yield directory
-    directories.remove(directory)
-    if request.session.testsfailed == failures:
-        shutil.rmtree(directory)
+    # A failure during teardown is reported only after this fixture has ended.
+    released.append(directory)
+
+
+def remove_released_directories():
+    while released:
+        directory = released.pop()
+        directories.remove(directory)
+        if directory not in kept:
+            shutil.rmtree(directory, ignore_errors=True)
 
 
 @pytest.fixture(scope="class")
@@ -81,7 +107,14 @@ def pytest_runtest_makereport():
     """Adds the end of each server's log to a failure."""
     report = yield
     if report.failed:
+        kept.update(directories)
         for log in (log for directory in directories for log in sorted(directory.glob("*/logs/*.log"))):
             lines = log.read_text(encoding="utf-8", errors="replace").splitlines()
             report.sections.append((str(log), "\n".join(line[:300] for line in lines[-SHOWN_LOG_LINES:])))
+    remove_released_directories()
     return report
+
+
+def pytest_unconfigure():
+    """After Ctrl-C, fixtures end without a report."""
+    remove_released_directories()

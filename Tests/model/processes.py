@@ -139,6 +139,8 @@ class Cluster:
                 self.running[name] = subprocess.Popen(
                     [BINARY, *map(str, self.arguments(name))],
                     env=self.environment(name),
+                    # For a fair share of the processors, as in support/cluster.py.
+                    start_new_session=True,
                     stdin=subprocess.DEVNULL,
                     stdout=log,
                     stderr=log,

@@ -111,7 +111,8 @@ class Report:
         if starved := [name for name, count in self.operations.items() if not count]:
             print(f"never ran: {', '.join(starved)}")
         if self.options.report:
-            self.options.report.write_text(json.dumps({"invariants": self.passed, **coverage}))
+            summary = {"invariants": self.passed, "fixed seeds": list(FIXED_SEEDS), **coverage}
+            self.options.report.write_text(json.dumps(summary))
         for title, (seconds, seed) in self.findings.items():
             print(f"first met after {seconds:.0f} s, seed {seed}: {title}")
         return 1 if self.findings else 0

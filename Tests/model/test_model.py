@@ -37,6 +37,7 @@ def test_the_cluster_agrees_with_the_model(run_seed, seed, record_property):
 
 @pytest.mark.parametrize("kind", ["expiries", "queries"])
 def test_the_seeds_reach_every_kind(run_seed, kind):
+    assert run_seed(SEEDS[0])["fixed seeds"] == list(SEEDS)
     counts = collections.Counter()
     for seed in SEEDS:
         counts.update(run_seed(seed)[kind])

@@ -1,11 +1,10 @@
 """Tools that read /proc survive a process that exits at any step of the reading."""
 
-import signal
 import subprocess
 import sys
 
 import pytest
-from checks.sessions import signal_all
+from checks.sessions import kill_all
 from measuring import processor_seconds, thread_nanoseconds
 from peer_servers import System
 
@@ -68,5 +67,5 @@ def test_time_of_threads():
     assert_survives(read)
 
 
-def test_signal_to_a_session():
-    assert_survives(lambda child: signal_all(child.pid, signal.SIGCONT))
+def test_search_for_what_a_command_left():
+    assert_survives(lambda child: kill_all(-1, f"no marker of {child.pid}"))

@@ -1,5 +1,6 @@
 """What tools/test counts as passed, failed and skipped, and which tests pytest runs."""
 
+import os
 import shutil
 import subprocess
 import sys
@@ -40,6 +41,23 @@ class TestStory:
 
 @pytest.mark.long_only
 def test_hours(): pass
+"""
+EVIDENCE = """
+import os, pytest, signal
+
+@pytest.fixture
+def logged(scratch):
+    (scratch / "cluster" / "logs").mkdir(parents=True)
+    (scratch / "cluster" / "logs" / "node.log").write_text("last " + "words")
+
+@pytest.fixture
+def unhealthy(logged):
+    yield
+    raise OSError
+
+def test_good(logged): pass
+def test_bad_at_the_end(unhealthy): pass
+def test_killed(logged): os.kill(os.getpid(), signal.SIGTERM)
 """
 SWIFT = """
 ✔ Test "adds" passed after 0.001 seconds.
@@ -120,6 +138,15 @@ def test_a_step_runs_after_the_earlier_steps_of_its_class(run_pytest, selection,
     ] == expected.split()
 
 
+def test_only_a_failed_test_leaves_its_files_and_shows_its_logs(run_pytest, tmp_path, monkeypatch):
+    shutil.copy(Path(HERE, "conftest.py"), tmp_path / "conftest.py")
+    monkeypatch.setenv("TMPDIR", str(tmp_path))
+    output = run_pytest(EVIDENCE, "--no-build").stdout
+    [log] = tmp_path.glob("daybook-*/cluster/logs/node.log")
+    assert str(log) in output
+    assert "last words" in output
+
+
 def test_long_tests_are_not_counted_as_selected(run_pytest):
     assert "/ 1 selected" in run_pytest(STEPS, "-k", "test_alone").stdout
 
@@ -153,8 +180,10 @@ def test_a_skipped_swift_test_is_a_skip():
         passed_tests('➜ Test "mounts" skipped: "no root"\n✔ Test run with 2 tests passed after 0.1 seconds.')
 
 
-def test_what_a_command_leaves_running_is_ended():
-    with started(["sh", "-c", "sleep 600 >/dev/null & echo $!"], stdout=subprocess.PIPE) as shell:
+@pytest.mark.parametrize("prefix", ["env -i", "setsid"])
+def test_what_a_command_leaves_running_is_ended(prefix):
+    script = f"{prefix} sh -c 'echo $$; exec >/dev/null; while sleep 1; do :; done' &"
+    with started(["sh", "-c", script], env=os.environ, stdout=subprocess.PIPE) as shell:
         orphan = int(shell.communicate()[0])
         assert is_running(orphan)
     until(lambda: not is_running(orphan), 60, "the orphan is gone")

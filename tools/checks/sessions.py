@@ -2,9 +2,10 @@
 
 import contextlib
 import os
+import secrets
 import signal
 import subprocess
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -12,9 +13,16 @@ GRACE_SECONDS: int = 30
 
 
 @contextlib.contextmanager
-def started(command: Sequence[str | Path], **options: Any) -> Iterator[subprocess.Popen[bytes]]:
+def started(
+    command: Sequence[str | Path], env: Mapping[str, str] | None = None, **options: Any
+) -> Iterator[subprocess.Popen[bytes]]:
     """No process of the command outlives the block. `options` are those of `subprocess.Popen`."""
-    with subprocess.Popen(command, stdin=subprocess.DEVNULL, start_new_session=True, **options) as child:
+    # Test servers leave the session, but inherit this variable. Builds pass no `env` and go without it:
+    # SwiftPM plans again whenever its environment changes.
+    marker = secrets.token_hex(16)
+    if env is not None:
+        env = {**env, "TEST_COMMAND_ID": marker}
+    with subprocess.Popen(command, stdin=subprocess.DEVNULL, start_new_session=True, env=env, **options) as child:
         try:
             yield child
         finally:
@@ -23,14 +31,14 @@ def started(command: Sequence[str | Path], **options: Any) -> Iterator[subproces
                 os.killpg(child.pid, signal.SIGINT)
                 with contextlib.suppress(subprocess.TimeoutExpired):
                     child.wait(GRACE_SECONDS)
-            signal_all(child.pid, signal.SIGKILL)
+            kill_all(child.pid, marker)
 
 
-def signal_all(session: int, number: signal.Signals) -> None:
-    """Signals a whole session: compilers have process groups of their own."""
-    for pid in filter(str.isdigit, os.listdir("/proc")):
+def kill_all(session: int, marker: str) -> None:
+    """Kills the processes of the session, and those with the marker in their environment."""
+    for process in Path("/proc").glob("[0-9]*"):
         # Any process may exit meanwhile.
-        with contextlib.suppress(OSError, IndexError):
-            # The name, in parentheses, may hold spaces.
-            if int(Path(f"/proc/{pid}/stat").read_bytes().rpartition(b")")[2].split()[3]) == session:
-                os.kill(int(pid), number)
+        with contextlib.suppress(OSError):
+            pid = int(process.name)
+            if os.getsid(pid) == session or marker.encode() in (process / "environ").read_bytes():
+                os.kill(pid, signal.SIGKILL)

@@ -175,6 +175,9 @@ class Cluster:
                 **(environment or {}),
             },
             log=self.log_file(member),
+            # Linux shares the processors among sessions first. In the tests' own session, other tests
+            # would starve a node's background threads, which have a low priority.
+            start_new_session=True,
         )
         return self.running[member]
 
@@ -252,6 +255,8 @@ class Cluster:
 
     def assert_healthy(self) -> None:
         """The cluster still records events, and no running member has dropped a link."""
+        for member in self.running:
+            self.assert_running(member)
         self.append([event("still-alive", application="planox2")])
         lines = [line for process in self.running.values() for line in process.said().splitlines()]
         assert [line for line in lines if any(error in line for error in LINK_ERRORS)] == []

@@ -44,7 +44,7 @@ def allocate(count: int) -> int:
         raise ValueError(f"cannot allocate {count} ports")
     # Outgoing connections take their ports from the ephemeral range at any moment.
     candidates = range(LOWEST, _first_ephemeral_port() - count + 1, UNIT)
-    # A random start rarely meets the block of a failed test, whose logs are kept under its port.
+    # A random start rarely meets a block that another test has, or has just used.
     start = secrets.randbelow(len(candidates) or 1)
     for first in (*candidates[start:], *candidates[:start]):
         if _reserve(first, count):
