@@ -19,12 +19,14 @@ STREAM = re.compile("follow=true")
 PHONE = {"width": 390, "height": 800}
 # Only a page that hangs reaches this limit.
 HANG_MS = 60_000
+# The headless shell has Chromium's engine without its windows, and takes half the processor time.
+BROWSERS = ("chromium-headless-shell", "chromium", "google-chrome")
 
 
 @contextlib.contextmanager
 def chromium() -> Iterator[Browser]:
     """Playwright keeps an event loop in this thread meanwhile, so the block must not outlast a test file."""
-    program = shutil.which("chromium") or shutil.which("google-chrome")
+    program = next(filter(None, map(shutil.which, BROWSERS)), None)
     if program is None:
         raise SkipTest("chromium is not installed")
     expect.set_options(timeout=HANG_MS)
