@@ -13,6 +13,8 @@ def crc_table():
 
 # Long parts are cut into lanes that go through the table side by side, a byte of each a step.
 LANE = 512
+# Fewer lanes are slower than one byte at a time.
+FEWEST_LANES = 16
 TABLE = crc_table()
 PLANES = [bytes(value >> shift & 255 for value in TABLE) for shift in (0, 8, 16, 24)]
 
@@ -36,7 +38,7 @@ def both(left, right):
 def crc32c(*parts):
     value = 0xFFFFFFFF
     for part in parts:
-        whole = len(part) // LANE * LANE
+        whole = len(part) // LANE * LANE if len(part) >= FEWEST_LANES * LANE else 0
         state = [bytes(whole // LANE)] * 4
         for place in range(LANE if whole else 0):
             index = both(state[0], part[place:whole:LANE])
