@@ -1,5 +1,6 @@
 """What all Python tests share: options, and which tests run in which order (docs/testing.md)."""
 
+import contextlib
 import os
 import signal
 import subprocess
@@ -28,6 +29,7 @@ SLOWEST = (
     ),
     *("exports", "released", "hostile", "jobs_spool", "members", "tlog", "clickhouse", "segments", "repair"),
 )
+worker_pids: list[int] = []
 
 
 def pytest_addoption(parser):
@@ -38,8 +40,21 @@ def pytest_addoption(parser):
 
 def pytest_configure():
     """Treats `kill` and a closed terminal like Ctrl-C, so that fixtures stop their servers."""
-    for number in (signal.SIGTERM, signal.SIGHUP):
+    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, signal.default_int_handler)
+
+
+def pytest_xdist_newgateway(gateway):
+    """Gives each worker a session, as each server has. Otherwise all workers together would get as much
+    processor time as one server."""
+    worker_pids.append(gateway.remote_exec("import os; os.setsid(); channel.send(os.getpid())").receive())
+
+
+def pytest_keyboard_interrupt():
+    """The terminal's Ctrl-C does not reach other sessions."""
+    for pid in worker_pids:
+        with contextlib.suppress(ProcessLookupError):
+            os.killpg(pid, signal.SIGINT)
 
 
 def build(config, *arguments):

@@ -59,6 +59,15 @@ def test_good(logged): pass
 def test_bad_at_the_end(unhealthy): pass
 def test_killed(logged): os.kill(os.getpid(), signal.SIGTERM)
 """
+INTERRUPTED = """
+import os, pathlib, signal, time
+
+def test_waiting(request):
+    request.addfinalizer(pathlib.Path("cleaned").touch)
+    assert os.getsid(0) == os.getpid()
+    os.kill(os.getppid(), signal.SIGINT)
+    time.sleep(600)
+"""
 SWIFT = """
 ✔ Test "adds" passed after 0.001 seconds.
 ✘ Test "splits" recorded an issue at A.swift:3:5: Expectation failed
@@ -145,6 +154,11 @@ def test_only_a_failed_test_leaves_its_files_and_shows_its_logs(run_pytest, tmp_
     [log] = tmp_path.glob("daybook-*/cluster/logs/node.log")
     assert str(log) in output
     assert "last words" in output
+
+
+def test_ctrl_c_lets_a_worker_clean_up(run_pytest, tmp_path):
+    assert run_pytest(INTERRUPTED, "-n1").returncode == pytest.ExitCode.INTERRUPTED
+    assert (tmp_path / "cleaned").exists()
 
 
 def test_long_tests_are_not_counted_as_selected(run_pytest):

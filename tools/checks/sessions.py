@@ -17,7 +17,7 @@ def started(
     command: Sequence[str | Path], env: Mapping[str, str] | None = None, **options: Any
 ) -> Iterator[subprocess.Popen[bytes]]:
     """No process of the command outlives the block. `options` are those of `subprocess.Popen`."""
-    # Test servers leave the session, but inherit this variable. Builds pass no `env` and go without it:
+    # Workers and servers leave the session, but inherit this variable. Builds pass no `env` and lack it:
     # SwiftPM plans again whenever its environment changes.
     marker = secrets.token_hex(16)
     if env is not None:

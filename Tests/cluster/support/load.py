@@ -9,6 +9,10 @@ from support.harness import until
 from support.wire import CREATE, JSON_TYPE, Closed, Connection, event
 
 Sent = collections.namedtuple("Sent", "unique_id sequence sent_at acknowledged_at")
+# Clients post at full speed while a test waits for them, and for this many events more: that is when tests
+# inject their faults. After that they pause between posts, or a slow test would pile up work for itself.
+BURST_EVENTS = 300
+PAUSE_SECONDS = 0.05
 
 
 class Load:
@@ -25,6 +29,7 @@ class Load:
         self.acknowledged = []
         self.errors = []
         self.retries = 0
+        self.burst_end = BURST_EVENTS
         self.lock = threading.Lock()
         self.stopping = threading.Event()
         self.threads = [
@@ -53,6 +58,7 @@ class Load:
     def until_more(self, count, seconds=60):
         """Waits until that many more events are acknowledged."""
         goal = self.count() + count
+        self.burst_end = goal + BURST_EVENTS
         until(lambda: self.count() >= goal, seconds, f"{count} more acknowledgements", 0.005)
 
     def post_all(self, name):
@@ -80,6 +86,8 @@ class Load:
                 return
             self.took(pending, answer.json["data"], begun)
             pending = None
+            if self.count() > self.burst_end:
+                self.stopping.wait(PAUSE_SECONDS)
         if connection:
             connection.close()
 
