@@ -15,19 +15,26 @@ from support.harness import ROOT
 
 # The files that take longest start first, so that none of them runs alone at the end.
 SLOWEST = (
-    *(
-        "upgrade",
-        "model",
-        "package",
-        "simulation",
-        "drill",
-        "erasing",
-        "backup",
-        "contract",
-        "sinks",
-        "index",
-    ),
-    *("exports", "released", "hostile", "jobs_spool", "members", "tlog", "clickhouse", "segments", "repair"),
+    "simulation",
+    "upgrade",
+    "model",
+    "package",
+    "erasing",
+    "drill",
+    "backup",
+    "console",
+    "console_scripts",
+    "console_counts",
+    "exports",
+    "released",
+    "segments",
+    "contract",
+    "members",
+    "sinks",
+    "tlog",
+    "index",
+    "clickhouse",
+    "repair",
 )
 worker_pids: list[int] = []
 
