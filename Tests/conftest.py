@@ -47,8 +47,11 @@ def pytest_addoption(parser):
 
 def pytest_configure():
     """Treats `kill` and a closed terminal like Ctrl-C, so that fixtures stop their servers."""
-    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+    for number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(number, signal.default_int_handler)
+    # nohup ignores this signal.
+    if signal.getsignal(signal.SIGHUP) != signal.SIG_IGN:
+        signal.signal(signal.SIGHUP, signal.default_int_handler)
 
 
 def pytest_xdist_newgateway(gateway):

@@ -38,7 +38,8 @@ def can_use_memory():
 @pytest.fixture(scope="module", autouse=True)
 def isolation(request, release_build):
     """Keeps a developer's own settings from the tests, and one file's variables and ports from the next."""
-    if request.path.parent.name not in AREAS_ON_DISK and can_use_memory():
+    needs_disk = request.path.parent.name in AREAS_ON_DISK or request.config.getoption("long")
+    if not needs_disk and can_use_memory():
         tempfile.tempdir = str(MEMORY)
     before = dict(os.environ)
     for name in before:

@@ -194,7 +194,9 @@ def test_a_skipped_swift_test_is_a_skip():
         passed_tests('➜ Test "mounts" skipped: "no root"\n✔ Test run with 2 tests passed after 0.1 seconds.')
 
 
-@pytest.mark.parametrize("prefix", ["env -i", "setsid"])
+@pytest.mark.parametrize(
+    "prefix", ["env -i", "setsid", """setsid sh -c 'env -i "$@" & exec sleep 600 >&-' sh"""]
+)
 def test_what_a_command_leaves_running_is_ended(prefix):
     script = f"{prefix} sh -c 'echo $$; exec >/dev/null; while sleep 1; do :; done' &"
     with started(["sh", "-c", script], env=os.environ, stdout=subprocess.PIPE) as shell:

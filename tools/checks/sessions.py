@@ -22,7 +22,9 @@ def started(
     marker = secrets.token_hex(16)
     if env is not None:
         env = {**env, "TEST_COMMAND_ID": marker}
-    with subprocess.Popen(command, stdin=subprocess.DEVNULL, start_new_session=True, env=env, **options) as child:
+    with subprocess.Popen(
+        command, stdin=subprocess.DEVNULL, start_new_session=True, env=env, **options
+    ) as child:
         try:
             yield child
         finally:
@@ -35,10 +37,16 @@ def started(
 
 
 def kill_all(session: int, marker: str) -> None:
-    """Kills the processes of the session, and those with the marker in their environment."""
-    for process in Path("/proc").glob("[0-9]*"):
+    """Kills the session, and every session in which a process has the marker in its environment."""
+    sessions: dict[int, int] = {}
+    marked = {session}
+    for pid in map(int, filter(str.isdigit, os.listdir("/proc"))):
         # Any process may exit meanwhile.
         with contextlib.suppress(OSError):
-            pid = int(process.name)
-            if os.getsid(pid) == session or marker.encode() in (process / "environ").read_bytes():
+            sessions[pid] = os.getsid(pid)
+            if marker.encode() in Path(f"/proc/{pid}/environ").read_bytes():
+                marked.add(sessions[pid])
+    for pid, its_session in sessions.items():
+        if its_session in marked:
+            with contextlib.suppress(OSError):
                 os.kill(pid, signal.SIGKILL)

@@ -411,6 +411,7 @@ class TestBadInput:
         assert response.json["status"] == "invalid-param"
         response = final(lambda: cluster.ask("GET", "/v1/events/revised?history=true", token=cluster.token))
         assert response.status in (400, 413)
+        assert [cluster.pid(node) for node in NODES] == pids
         rows = cluster.replay("unique_id=revised", cluster.token)
         assert [row["revision"] for row in rows] == list(range(1, 401))
 

@@ -63,6 +63,7 @@ class TestErasuresInARow:
     def test_an_id_is_erased_beside_a_compaction(self, cluster, busy, secret):
         # The erasure would wait long for nodes that an earlier one has ended.
         assert [cluster.pid(node) for node in NODES] == busy.pids
+        busy.load.until_more(1)
         # One that is under way from the round before is as good.
         with cluster.spawn("compact") as compaction:
             cluster.run("erase", secret, "--reason", "request 12", "--wait", timeout=COMPACTION_SECONDS)
