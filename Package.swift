@@ -32,6 +32,10 @@ func settings(of name: String) -> [SwiftSetting] {
         .strictMemorySafety(),
         .treatAllWarnings(as: .error),
     ]
+    // This large module compiles faster for size, and imports of files are no slower.
+    if name == "ClientCommands" {
+        settings.append(.unsafeFlags(["-Osize"], .when(configuration: .release)))
+    }
     guard selectedTests == nil else { return settings }
     // The debug build serves the tests and the simulator. It alone has the planted bugs, as switches
     // that only they can turn on.
