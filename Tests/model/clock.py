@@ -1,6 +1,5 @@
 """The wall clocks of the processes under test, set through libfaketime. Monotonic clocks stay real."""
 
-import contextlib
 import os
 import time
 
@@ -26,13 +25,6 @@ class Clock:
             "FAKETIME_NO_CACHE": "1",
             "FAKETIME_DONT_FAKE_MONOTONIC": "1",
         }
-
-    def clean_up_after(self, pid):
-        """libfaketime leaves its shared memory behind, unless a process runs its exit handlers."""
-        for name in (f"faketime_shm_{pid}", f"sem.faketime_sem_{pid}"):
-            # Another user may have left it, under the same process id.
-            with contextlib.suppress(FileNotFoundError, PermissionError):
-                os.unlink(f"/dev/shm/{name}")
 
     def now(self):
         return time.time_ns() // 1000 + self.offset

@@ -8,6 +8,7 @@ import threading
 import time
 from typing import NamedTuple
 
+from support.fake_clock import remove_shared_memory
 from support.harness import BINARY, processor_seconds
 from violations import Violation, brief
 
@@ -66,7 +67,7 @@ class Cluster:
                 raise Violation("alive", f"`{words[0]}` does not end", " ".join(words)) from None
             finally:
                 process.kill()
-                self.clock.clean_up_after(process.pid)
+                remove_shared_memory(process.pid)
         done = subprocess.CompletedProcess(process.args, process.returncode, *output)
         if done.returncode < 0:
             raise Violation("alive", f"`{words[0]}` crashes", f"{' '.join(words)}\n{brief(done.stderr)}")
@@ -157,7 +158,7 @@ class Cluster:
         self.node_was_stopped |= name in self.nodes
         if name == self.gateway and number == signal.SIGKILL:
             self.gateway_killed_at = time.monotonic()
-        self.clock.clean_up_after(process.pid)
+        remove_shared_memory(process.pid)
 
     def stop_all(self):
         for name in list(self.running):

@@ -1,5 +1,7 @@
 """A wall clock that a test moves, for all processes that get its environment."""
 
+import contextlib
+import os
 import time
 from pathlib import Path
 from unittest import SkipTest
@@ -18,6 +20,14 @@ def faketime_library() -> str:
     if library := find_library():
         return str(library)
     raise SkipTest("libfaketime is not installed")
+
+
+def remove_shared_memory(pid: int) -> None:
+    """libfaketime leaves its shared memory behind, unless a process runs its exit handlers."""
+    for name in (f"faketime_shm_{pid}", f"sem.faketime_sem_{pid}"):
+        # Another user may have left it, under the same process id.
+        with contextlib.suppress(FileNotFoundError, PermissionError):
+            os.unlink(f"/dev/shm/{name}")
 
 
 class FakeClock:

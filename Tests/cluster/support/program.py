@@ -1,6 +1,5 @@
 """The program under test: a command that runs to its end, and a process that stays."""
 
-import contextlib
 import json
 import os
 import signal
@@ -10,6 +9,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, Self
 
+from support.fake_clock import remove_shared_memory
 from support.harness import BINARY
 
 # Only a command that hangs reaches this limit.
@@ -51,20 +51,26 @@ def daybook(
     binary: Word = BINARY,
     environment: Environment | None = None,
     text: bool = True,
+    input: str | bytes | None = None,
+    timeout: float | None = HANG_SECONDS,
     **options: Any,
 ) -> Done:
-    """Runs a command, which must exit with `code`; None accepts any. `options` are those of `subprocess.run`."""
+    """Runs a command, which must exit with `code`; None accepts any. `options` are those of `Popen`."""
     __tracebackhide__ = True
     defaults: dict[str, Any] = {
         "env": with_variables(environment),
-        "stdin": None if options.get("input") is not None else subprocess.DEVNULL,
+        "stdin": subprocess.DEVNULL if input is None else subprocess.PIPE,
         "stdout": subprocess.PIPE,
         "stderr": subprocess.PIPE,
         "encoding": "utf-8" if text else None,
-        "timeout": HANG_SECONDS,
     }
-    ended = subprocess.run([binary, *words], check=False, **defaults | options)
-    done = Done(ended.args, ended.returncode, ended.stdout, ended.stderr)
+    with subprocess.Popen([binary, *words], **defaults | options) as process:
+        try:
+            output = process.communicate(input, timeout)
+        finally:
+            process.kill()
+            remove_shared_memory(process.pid)
+    done = Done(process.args, process.returncode, *output)
     if code is not None and done.returncode != code:
         command = " ".join(os.fsdecode(word)[:200] for word in words)
         raise AssertionError(
@@ -134,8 +140,5 @@ class Daybook:
         except subprocess.TimeoutExpired:
             self.process.kill()
         code = self.process.wait()
-        # libfaketime removes these only in its exit handler.
-        for name in ("faketime_shm", "sem.faketime_sem"):
-            with contextlib.suppress(OSError):
-                os.unlink(f"/dev/shm/{name}_{self.pid}")
+        remove_shared_memory(self.pid)
         return code
