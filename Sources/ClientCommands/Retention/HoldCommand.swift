@@ -54,6 +54,16 @@ package enum HoldCommand {
         _ = try client.answer(
             to: IdempotentRequest.post("/v1/holds", [("unique_id", id), ("reason", reason)]))
         StandardStream.output.write(Printable.text("held \(id)") + "\n")
+        // An id may be held before its event arrives, so a mistyped one cannot be refused.
+        do {
+            _ = try client.answer(
+                to: HTTPRequest(target: "/v1/events/\(PercentEncoding.encode(id))"))
+        } catch {
+            let warning =
+                "warning: the hold may cover nothing, because no event with this unique_id "
+                + "could be read: \(error)"
+            StandardStream.error.write(Printable.text(warning) + "\n")
+        }
         return .done
     }
 

@@ -114,7 +114,10 @@ def absent(cluster):
 @pytest.mark.usefixtures("seen")
 class TestCompaction:
     def test_a_hold_is_added_listed_and_refused_to_others(self, cluster):
-        cluster.run("hold", "add", "id-7", "--reason", "case 4711")
+        mistyped = cluster.run("hold", "add", "Id-7", "--reason", "case 4711")
+        assert "warning: the hold may cover nothing" in mistyped.stderr
+        cluster.run("hold", "delete", "Id-7")
+        assert "warning" not in cluster.run("hold", "add", "id-7", "--reason", "case 4711").stderr
         rows = [json.loads(line) for line in cluster.run("hold", "list", "--json").stdout.splitlines()]
         assert [(row["unique_id"], row["reason"]) for row in rows] == [("id-7", "case 4711")]
         assert (
