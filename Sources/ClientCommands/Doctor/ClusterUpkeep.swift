@@ -91,8 +91,10 @@ extension ClusterExamination {
                 meaning: (lacksRoom
                     ? "Too few nodes have disk space, so events are refused."
                     : "Events are refused once a majority of the nodes is low on space.")
-                    + " Nothing is lost, and reads still work. A compaction removes old revisions.",
-                command: daybook("compact --wait")))
+                    + " Nothing is lost, and reads still work. Remove other files, enlarge the "
+                    + "disk, or let old events expire. The command removes nothing, and shows "
+                    + "what keeping only the last 365 days would free.",
+                command: daybook("compact --policy expire:365 --dry-run")))
     }
 
     /// `rate`: sequences a day; nil while nobody knows.
@@ -238,9 +240,9 @@ extension ClusterExamination {
                     + "one was requested at \(last).",
                 meaning:
                     "The events are hidden, but their bytes are still in files. A majority of the "
-                    + "nodes must rewrite those files. A compaction does that, and lists the "
-                    + "nodes that do not take part.",
-                command: daybook("compact --wait")))
+                    + "nodes must rewrite those files. Look for nodes that are down, low on "
+                    + "disk space or damaged.",
+                command: daybook("status")))
     }
 
     // MARK: Mail and sinks

@@ -244,7 +244,7 @@ def test_the_commands_for_backup(terminal, server):
 
 
 def test_the_commands_for_retention(terminal, server):
-    terminal.run(guide("365 --dry-run", "retention") + guide("compact --dry-run", "runbooks"))
+    terminal.run(guide("365 --dry-run", "retention") + guide("365 --dry-run", "runbooks"))
     terminal.run(guide("hold add nightly", "retention"), "case 4711")
     terminal.run(guide("erase nightly-import-17", "retention") + guide("erase --search", "retention"))
     assert re.findall(r"nightly-import-17|ada@example", terminal.run("daybook replay", "event-9")) == []
