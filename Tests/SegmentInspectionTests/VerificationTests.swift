@@ -42,6 +42,14 @@ struct VerificationTests {
         #expect(reports.map(\.file).sorted() == names)
     }
 
+    @Test func `a start that was cut short while it renewed the persist file left no damage`()
+        throws
+    {
+        let log = try written()
+        try log.disk.rename(FileName.persist, to: FileName.persist + ".new")
+        #expect(try damage(log.disk).isEmpty)
+    }
+
     @Test func `a flipped bit is found in whatever file it is, and the file and place are named`()
         throws
     {

@@ -130,7 +130,11 @@ package struct Verification<D: Disk> {
         }
         try copiedFile(FileName.vote, "term and vote", NodeFiles.vote, report)
         try copiedFile(
-            FileName.persist, "how far the log was durable", { NodeFiles.persist($0).0 }, report)
+            try persistName(), "how far the log was durable", { NodeFiles.persist($0).0 }, report)
+    }
+
+    private func persistName() throws(DiskError) -> String {
+        NodeFiles.persistName(among: try disk.list()) ?? FileName.persist
     }
 
     private func copiedFile(
@@ -160,7 +164,7 @@ package struct Verification<D: Disk> {
     private func durableEnd(_ report: (FileReport) -> Void) throws(DiskError) {
         var missing: (file: String, damage: Damage)?
         for _ in 0..<SegmentBytes.looks {
-            guard let bytes = try disk.smallFile(FileName.persist),
+            guard let bytes = try disk.smallFile(try persistName()),
                 let end = NodeFiles.persist(bytes).1
             else { return }
             let files = try SegmentFiles(disk: disk)

@@ -82,8 +82,7 @@ struct Inspection<D: Disk> {
     private static func persist(
         on disk: D, names: [String]
     ) throws(RecoveryFailure) -> (file: PersistFile, name: String) {
-        let candidates = [FileName.persist, PersistRecord.newName]
-        guard let name = candidates.first(where: names.contains) else {
+        guard let name = NodeFiles.persistName(among: names) else {
             throw .corrupt(file: FileName.persist, offset: 0, defect: .missing)
         }
         let bytes = try recovering { () throws(DiskError) in

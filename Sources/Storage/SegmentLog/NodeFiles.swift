@@ -22,6 +22,11 @@ package enum NodeFiles {
         return bad.first.map { .copy($0) } ?? .good
     }
 
+    /// The file with the persist records. A start that was cut short leaves it under another name.
+    package static func persistName(among names: [String]) -> String? {
+        [FileName.persist, PersistRecord.newName].first(where: names.contains)
+    }
+
     /// What the bytes of the file `persist` are, and how far they say that the log was durable.
     package static func persist(_ bytes: [UInt8]) -> (Finding, DurableEnd?) {
         guard let file = PersistFile(bytes.span) else { return (.damaged(.persist), nil) }
