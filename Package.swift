@@ -238,9 +238,9 @@ let package = Package(
             "ClientCommands",
             imports: [
                 "Bytes", "CCommit", "CConsole", "Crypto", "EventFiles", "ExportFormat",
-                "ExportVerification", "FileMakerLogs", "HTTPWire", "JSON", "Linux", "Monitoring",
-                "Queries", "Records", "Replica", "Restoration", "SegmentInspection", "SegmentLog",
-                "Tar", "Times", "Transparency", "TreeFiles",
+                "ExportVerification", "FileMakerLogs", "HTTPWire", "JSON", "Linux", "Maintenance",
+                "Monitoring", "Queries", "Records", "Replica", "Restoration", "SegmentInspection",
+                "SegmentLog", "Tar", "Times", "Transparency", "TreeFiles",
             ]),
         module("ModelCheck", imports: ["BugZoo", "Consensus", "Records"]),
         module(

@@ -302,11 +302,35 @@ import Testing
             ])
     }
 
-    private func boundedStep(_ bound: LogIndex) -> ControlPayload {
+    private func boundedStep(_ bound: LogIndex, isPartial: Bool = false) -> ControlPayload {
         .compact(
             Compaction(
                 inputs: Self.digests(1), cut: Sequence(3), policy: 0, policyVersion: 0,
-                timeBound: Timestamp(microseconds: .max), generation: 1, erasureBound: bound))
+                timeBound: Timestamp(microseconds: .max), generation: 1, erasureBound: bound,
+                isPartial: isPartial))
+    }
+
+    @Test func `erasures stay pending until the last step of their round`() throws {
+        var (ledger, log) = try begin(seals: 0)
+        _ = try erase(&ledger, &log)
+        try ledger.apply(log.entry(.seal))
+        for isPartial in [true, true, false] {
+            let step = boundedStep(ledger.retention.lastSeal, isPartial: isPartial)
+            let index = try control(step, &ledger, &log)
+            #expect(ledger.retention.open?.compaction.isPartial == isPartial)
+            try expectTable(of: ledger)
+            _ = try control(
+                .compactDone(compaction: index, outputs: Self.digests(1)), &ledger, &log)
+            #expect(ledger.retention.erased(through: index).isEmpty == isPartial)
+            _ = try control(.collect(compaction: index), &ledger, &log)
+            #expect(ledger.retention.pending.isEmpty == !isPartial)
+        }
+        // A restore from files that lack only the last step has the erasure's entry with its unique_id.
+        let last = ledger.retention.compactedThrough
+        ledger.reopenErasures(of: [], compactedThrough: last)
+        #expect(ledger.retention.newestErasure == nil)
+        ledger.reopenErasures(of: [], compactedThrough: last.previous)
+        #expect(ledger.retention.pending.count == 1 && !ledger.retention.deletions.isEmpty)
     }
 
     @Test func `a compaction with a bound leaves later erasures for the next round`() throws {

@@ -66,49 +66,15 @@ struct CompressionScheduleTests {
 
     @Test func `compression waits for room beside the log`() throws {
         var node: ScriptedNode = try restarted()
-        node.replica.measured(free: 8_000, total: 1_000_000, &node.current)
+        node.disk.capacity = node.disk.usedByteCount + 1_000
         node.turn()
         try node.write()
         #expect(!compressed(node).contains(true))
-        node.replica.measured(free: 500_000, total: 1_000_000, &node.current)
+        node.disk.capacity = nil
         node.now = node.now.advanced(byNanoseconds: 10_000_000_000)
         node.turn()
         try node.write()
         #expect(compressed(node).first == true)
-    }
-
-    @Test func `on a low disk a step's outputs are compressed before the next step is made`() throws
-    {
-        var founded = try ScriptedNode(members: 1, segmentBytes: 8_000)
-        try founded.lead()
-        for number in 0..<200 {
-            try founded.submit(UInt64(number + 1), [.init(id: "e\(number / 2)", note: number)])
-            founded.turn()
-            try founded.write()
-        }
-        var settings: ReplicaSettings = founded.settings
-        settings.uncompressedSegments = 0
-        settings.compactionSegments = 1
-        var node = try ScriptedNode(on: founded.disk, settings: settings)
-        try node.lead()
-        // Below the watermark, and too little for the other segments.
-        node.replica.measured(free: 12_000, total: 1_000_000, &node.current)
-        node.command(1, .compact(CompactionOrder(policy: .latest, sealsFirst: true)))
-        for _ in 0..<200 {
-            _ = try node.round()
-            for case .compaction(.make) in node.maintenance {
-                let waiting: Int = node.replica.catalogue.archive.segments.count {
-                    $0.generation > 0 && $0.byteCount > 4_096
-                        && node.replica.storedSizes.byteCount(of: $0) == $0.byteCount
-                }
-                #expect(waiting == 0)
-            }
-        }
-        #expect(node.replica.ledger.retention.lastResult?.outcome == .completed)
-        let outputs: [SegmentDescriptor] = node.replica.catalogue.archive.segments.filter {
-            $0.generation > 0 && node.replica.storedSizes.byteCount(of: $0) < $0.byteCount
-        }
-        #expect(outputs.count >= 3)
     }
 
     @Test func `a pause follows a task only if the log has had new events`() throws {

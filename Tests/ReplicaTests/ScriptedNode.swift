@@ -151,7 +151,7 @@ struct ScriptedNode {
             let files = maintenance
             maintenance = []
             for task in files {
-                replica.maintained(try maintainer.perform(task), &current)
+                replica.maintained(try maintainer.perform(task, within: settings.budget), &current)
             }
             turn()
         }
@@ -169,7 +169,7 @@ struct ScriptedNode {
         maintenance = []
         var reports: [MaintenanceReport] = []
         for task in files {
-            let report = try maintainer.perform(task)
+            let report = try maintainer.perform(task, within: settings.budget)
             reports.append(report)
             replica.maintained(report, &current)
         }

@@ -1,15 +1,13 @@
 import Bytes
 import JSON
 import Linux
+import Maintenance
 import Records
 import SegmentInspection
 import SegmentLog
 
 /// What a node's directory shows of trouble, by a look of seconds at most. Changes nothing.
 struct DirectoryExamination {
-    /// Free bytes below which a node takes no events, unless a fifth of the disk is less.
-    private static let watermark: UInt64 = 160 * 1_048_576
-
     private let given: String
     /// The cluster that the same command looked at.
     private let cluster: JSONAnswer?
@@ -210,7 +208,7 @@ struct DirectoryExamination {
 
     private mutating func lookAtRoom(_ disk: DirectoryDisk) throws(DiskError) {
         let (free, total) = try disk.room()
-        let watermark = min(Self.watermark, total / 5)
+        let watermark = RoomBudget(LogSettings()).watermark(total: total)
         guard total > 0, free < watermark else { return }
         findings.append(
             Finding(

@@ -50,10 +50,17 @@ extension Ledger {
 }
 
 extension Ledger {
-    /// Makes finished erasures pending again if one of their events is among `stored`, whose bytes
-    /// are still in the segments. That happens on a node that lagged behind the majority.
-    package mutating func reopenErasures(of stored: Set<Sequence>) {
-        retention.reopenErasures { $0.sequences.contains(where: stored.contains) }
+    /// Makes finished erasures pending again whose bytes may still be in the segments, as on a node that
+    /// lagged behind the majority. `stored` are the erased events that were found there, and
+    /// `compactedThrough` is the newest compaction that the segments show.
+    package mutating func reopenErasures(of stored: Set<Sequence>, compactedThrough: LogIndex) {
+        // The last step of a round may hold no event, but only entries that name a unique_id or a user.
+        let lags = compactedThrough < retention.compactedThrough
+        retention.reopenErasures {
+            lags && $0.removedBy ?? .zero > compactedThrough
+                || $0.sequences.contains(where: stored.contains)
+        }
+        if lags, rules.version >= .v3 { retention.deletedUsers(at: applied) }
     }
 }
 

@@ -166,7 +166,9 @@ package struct Retention: Equatable, Sendable {
 
     /// The erasures whose bytes are gone from an archive that shows the compaction at `index`.
     package func erased(through index: LogIndex) -> [Erased] {
-        if let open, open.index == index { return Array(erasures.rows(before: open.erasureBound)) }
+        if let open, open.index == index, !open.compaction.isPartial {
+            return Array(erasures.rows(before: open.erasureBound))
+        }
         return erasures.rows.filter { row in row.removedBy.map { $0 <= index } ?? false }
     }
 
@@ -300,7 +302,8 @@ package struct Retention: Equatable, Sendable {
     mutating func open(
         _ compaction: Compaction, at header: EntryHeader, users: RowTable<UserRow>, rules: LogRules
     ) {
-        guard objection(to: compaction) == nil, compaction.erasureBound == nil || rules >= .v4
+        guard objection(to: compaction) == nil, compaction.erasureBound == nil || rules >= .v4,
+            !compaction.isPartial || rules >= .v5
         else { return }
         open = makeStep(
             compaction, at: header.index, time: header.timestamp, end: header.firstSequence,
@@ -367,7 +370,7 @@ package struct Retention: Equatable, Sendable {
     mutating func collect(_ index: LogIndex, at header: EntryHeader) {
         guard let open, open.index == index, open.isDone else { return }
         self.open = nil
-        if open.compaction.policy == CompactionPolicy.erasures.rawValue {
+        if open.compaction.finishesErasures {
             let bound: LogIndex = open.erasureBound
             deletions.removeAll { $0 < bound }
             erasures.finish(before: bound, by: index)

@@ -1,5 +1,6 @@
 package import Columns
 package import Consensus
+package import Maintenance
 package import Records
 package import SegmentLog
 package import Transparency
@@ -63,7 +64,7 @@ package struct ReplicaSettings: Sendable {
     /// Signs them; nil where this node has no key.
     package var signer: LogSigner?
 
-    /// Segments of one step of a compaction.
+    /// Segments of one step of a compaction, where the disks have room for as many.
     package var compactionSegments = 8
     /// How often a node says how far it is with a compaction.
     package var compactionReportNanoseconds: UInt64 = 1_000_000_000
@@ -79,9 +80,6 @@ package struct ReplicaSettings: Sendable {
     package var compactionSchedule: CompactionSchedule?
     /// Whether a leader reads the log in the background to name the oldest event in its status.
     package var findsOldestEvent = false
-    /// Bytes of the disk below which events are not taken; nil: enough for two segments and one
-    /// step of a compaction (eight more), or a fifth of a disk on which that would be more.
-    package var reserveBytes: UInt64?
 
     /// Bytes at which a segment ends.
     package var segmentBytes: Int {
@@ -89,12 +87,7 @@ package struct ReplicaSettings: Sendable {
         set { log.segmentBytes = newValue }
     }
 
-    func watermark(total: UInt64) -> UInt64 {
-        reserveBytes ?? min(10 * UInt64(log.segmentBytes), total / 5)
-    }
-
-    /// Bytes that a follower leaves free: below them it takes no entries.
-    func floor(total: UInt64) -> UInt64 { min(UInt64(log.segmentBytes), total / 32) }
+    package var budget: RoomBudget { RoomBudget(log) }
 
     package init() {}
 }

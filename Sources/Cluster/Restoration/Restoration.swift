@@ -84,7 +84,7 @@ package struct Restoration<Source: Disk, Target: Disk> {
         let losses = Restored.Losses(
             of: ledger, end: origin.size, keepsTokens: keepsTokens,
             compacted: kept.lost.sequences, expiredEvents: kept.expiredCount)
-        ledger.reopenErasures(of: kept.unremoved)
+        ledger.reopenErasures(of: kept.unremoved, compactedThrough: parent.compactedThrough)
         let lastKeptAt: Timestamp? = end.lastTimestamp.map { max($0, kept.lastPrunedAt ?? $0) }
         end.append(founding(on: origin, after: end))
         end.seal(term: end.term)

@@ -143,8 +143,8 @@ package enum CompactionPolicy: UInt32, Sendable {
 
 /// A compaction that every replica is to run. Its entry's index names it.
 package struct Compaction: Equatable, Sendable {
-    /// Inputs whose outputs and removal records fit into one COMPACT_DONE. Erasures that are in more
-    /// segments wait.
+    /// Inputs whose outputs and removal records fit into one COMPACT_DONE. Before `LogRules.v5`,
+    /// erasures that are in more segments wait.
     package static let inputLimit: Int = 32_768
     /// The `policy` of a step that removes nothing, and records the stubs of its inputs. From
     /// `LogRules.v4` on; no command can order it.
@@ -166,6 +166,8 @@ package struct Compaction: Equatable, Sendable {
     /// Only with the policy `erasures`, from `LogRules.v4` on: a SEAL. The compaction removes the
     /// erasures before it, and no hold or later erasure makes it void. nil: it removes all.
     package let erasureBound: LogIndex?
+    /// Only with an erasure bound, from `LogRules.v5` on: more steps follow, so the erasures stay pending.
+    package let isPartial: Bool
     /// How far the step takes its run or baseline, in segments as they were sealed. It differs from
     /// the number of inputs only once an expiry has merged or skipped segments.
     package let sealCount: UInt64
@@ -173,12 +175,16 @@ package struct Compaction: Equatable, Sendable {
     package let expiry: ExpiryStep?
 
     package var isBaseline: Bool { policy == Self.baselinePolicy }
+    /// Whether the erasures before its bound are finished with it.
+    package var finishesErasures: Bool {
+        policy == CompactionPolicy.erasures.rawValue && !isPartial
+    }
     package var isStepOfRun: Bool { policy != CompactionPolicy.erasures.rawValue && !isBaseline }
 
     package init(
         inputs: [Digest], cut: Sequence, policy: UInt32, policyVersion: UInt32,
         timeBound: Timestamp, generation: UInt32, erasureBound: LogIndex? = nil,
-        sealCount: UInt64? = nil, expiry: ExpiryStep? = nil
+        isPartial: Bool = false, sealCount: UInt64? = nil, expiry: ExpiryStep? = nil
     ) {
         self.inputs = inputs
         self.cut = cut
@@ -187,6 +193,7 @@ package struct Compaction: Equatable, Sendable {
         self.timeBound = timeBound
         self.generation = generation
         self.erasureBound = erasureBound
+        self.isPartial = isPartial && erasureBound != nil
         self.sealCount = sealCount ?? UInt64(inputs.count)
         self.expiry = policy == CompactionPolicy.expire.rawValue ? expiry ?? ExpiryStep() : nil
     }
@@ -201,6 +208,8 @@ package struct Compaction: Equatable, Sendable {
         inputs = try cursor.digests(bytes)
         let isBounded: Bool = policy == CompactionPolicy.erasures.rawValue && cursor.remaining > 0
         erasureBound = isBounded ? LogIndex(try cursor.integer(bytes)) : nil
+        isPartial = isBounded && cursor.remaining > 0
+        if isPartial, try !cursor.flag(bytes) { throw ByteDefect(offset: cursor.offset - 1) }
         let isCounted: Bool = policy != CompactionPolicy.erasures.rawValue && cursor.remaining > 0
         sealCount = isCounted ? try cursor.counter(bytes) : UInt64(inputs.count)
         expiry = policy == CompactionPolicy.expire.rawValue ? try ExpiryStep(&cursor, bytes) : nil
@@ -214,6 +223,7 @@ package struct Compaction: Equatable, Sendable {
         body.append(littleEndian: generation)
         body.append(digests: inputs)
         if let erasureBound { body.append(littleEndian: erasureBound.value) }
+        if isPartial { body.append(1) }
         if expiry != nil || sealCount != UInt64(inputs.count) {
             body.append(littleEndian: sealCount)
         }

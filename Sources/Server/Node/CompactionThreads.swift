@@ -12,6 +12,7 @@ struct CompactionThreads: Sendable {
     static let count = 4
 
     let directory: String
+    let budget: RoomBudget
     let clients: ClientWrites
 
     /// What is left of one batch, and what came of the rest.
@@ -50,7 +51,11 @@ struct CompactionThreads: Sendable {
     ) -> Bool {
         let directory = directory
         let clients = yields ? clients : nil
-        guard let disk = try? DirectoryDisk(path: directory),
+        guard let disk = try? DirectoryDisk(path: directory), let room = try? disk.room() else {
+            return false
+        }
+        disk.files.reservedBytes = budget.reserve(for: .shrinking, on: room)
+        guard
             let thread = try? Thread.start(
                 name: "compaction",
                 {

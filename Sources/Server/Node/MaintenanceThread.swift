@@ -14,19 +14,19 @@ final class MaintenanceThread: Sendable {
     /// Starts the thread. `report` is called on it with what came of each task, or a failure, after
     /// which nothing more is done. Compactions give way to `clients`.
     init(
-        directory: String, manifest: Manifest, index: IndexTables, clients: ClientWrites,
-        report: @escaping Report
+        directory: String, manifest: Manifest, index: IndexTables, budget: RoomBudget,
+        clients: ClientWrites, report: @escaping Report
     ) throws(SystemError) {
         let tasks = try Mailbox<MaintenanceTask?>(isBlocking: true)
         let ended = try Mailbox<Bool>(isBlocking: true)
         (self.tasks, self.ended) = (tasks, ended)
         let disk = try DirectoryDisk(path: directory)
         var initial = Maintainer(disk: disk, manifest: manifest, tables: index)
-        let threads = CompactionThreads(directory: directory, clients: clients)
+        let threads = CompactionThreads(directory: directory, budget: budget, clients: clients)
         initial.runTogether = { threads.run($0, beside: $1) }
         let thread = try Thread.start(name: "maintenance") {
             do throws(ReadFailure) {
-                try Self.run(initial, tasks, report)
+                try Self.run(initial, budget, tasks, report)
             } catch {
                 report(.failure(error))
             }
@@ -43,8 +43,8 @@ final class MaintenanceThread: Sendable {
     }
 
     private static func run(
-        _ initial: Maintainer<DirectoryDisk>, _ tasks: Mailbox<MaintenanceTask?>,
-        _ report: Report
+        _ initial: Maintainer<DirectoryDisk>, _ budget: RoomBudget,
+        _ tasks: Mailbox<MaintenanceTask?>, _ report: Report
     ) throws(ReadFailure) {
         var maintainer = initial
         var waiting: [MaintenanceTask?] = []
@@ -53,7 +53,10 @@ final class MaintenanceThread: Sendable {
             tasks.waitAndTake(into: &waiting)
             for task in waiting {
                 guard let task else { return }
-                report(.success(try maintainer.perform(task)))
+                let done = try maintainer.perform(task, within: budget)
+                // The compaction threads rename and remove files that this one may have open.
+                if done.mayRemoveFiles { maintainer.disk.closeFiles() }
+                report(.success(done))
             }
         }
     }

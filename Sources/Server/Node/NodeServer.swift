@@ -137,7 +137,7 @@ package final class NodeServer {
         }
         maintenance = try MaintenanceThread(
             directory: configuration.directory, manifest: recovered.catalogue.archive,
-            index: index, clients: clientWrites
+            index: index, budget: configuration.settings.budget, clients: clientWrites
         ) { inbox.put(.maintained($0)) }
         reader = try ReaderThread(
             directory: configuration.directory, columns: configuration.settings.columns

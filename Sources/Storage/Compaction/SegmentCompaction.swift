@@ -9,8 +9,9 @@ package import SegmentLog
 /// which no manifest knows before the swap: what a crash leaves of it is removed at the next try
 /// or, as any file of a generation that the manifest does not name, at the next start.
 ///
-/// It goes into the room of a replaced segment where there is one: to allocate and to discard blocks
-/// holds up the disk, and every flush of the log, for longer than to write them.
+/// The output of a compressed input is written compressed. Any other goes into the room of a replaced
+/// segment where there is one: to allocate and to discard blocks holds up the disk, and every flush of
+/// the log, for longer than to write them.
 package struct SegmentCompaction<D: Disk> {
     /// Bytes read, and about as many written, at a time; more where an entry is longer. A client's
     /// event waits behind one or two of them.
@@ -90,11 +91,12 @@ package struct SegmentCompaction<D: Disk> {
     /// Writes the output, unless it would be the input. It is durable once its file is synced.
     /// Throws `corrupt` unless the bytes that it has read have the input's digest.
     package func run() throws(ReadFailure) -> Output {
+        let savedBytes: Int = try savedByteCount()
+        // A compressed output needs its length in advance, so its plan does not end at the first change.
         var search = compactor(.plan)
         try read(into: &search, checksDigest: true) { search throws(ReadFailure) in
-            !search.changes
+            savedBytes > 0 || !search.changes
         }
-        let savedBytes: Int = try savedByteCount()
         guard search.changes else {
             var tally: SegmentTally = try search.finish()
             tally.inputBytes -= savedBytes
@@ -103,34 +105,81 @@ package struct SegmentCompaction<D: Disk> {
                 removals: search.removals, leaves: [])
         }
         let file = FileName.segment(input.firstIndex, generation: rules.generation)
-        try begin(file)
-        var compactor = compactor(.run)
-        // The output of compressed inputs is compressed after the swap.
-        var size: CompressedSize? = savedBytes > 0 ? CompressedSize() : nil
-        try read(into: &compactor, checksDigest: true) { compactor throws(ReadFailure) in
-            guard compactor.output.count >= Self.pieceBytes else { return true }
-            size?.append(compactor.output)
-            try write(&compactor, to: file)
-            return true
-        }
-        size?.append(compactor.output)
-        if !compactor.output.isEmpty { try write(&compactor, to: file) }
+        let compressed =
+            savedBytes > 0
+            ? try writeCompressed(file, byteCount: search.finish().outputBytes) : nil
+        var compactor: Compactor =
+            if let compressed { compressed.compactor } else { try writeUncompressed(file) }
         var tally: SegmentTally = try compactor.finish()
         let digests = compactor.digests()
         precondition(
             digests.byteCount == tally.outputBytes,
             "\(file) has \(digests.byteCount) bytes instead of \(tally.outputBytes)")
         tally.inputBytes -= savedBytes
-        tally.outputBytes = size?.storedByteCount ?? tally.outputBytes
-        if recycled != nil {
-            do {
-                try disk.cutUnsynced(file, byteCount: digests.byteCount)
-            } catch { throw .disk(error) }
-        }
+        tally.outputBytes = compressed?.storedByteCount ?? tally.outputBytes
         return Output(
             descriptor: compactor.descriptor(digests),
             written: (digests, compactor.catalogue), tally: tally, removals: compactor.removals,
             leaves: compactor.leaves.hashes)
+    }
+
+    /// nil, with no file written, if compression would not make the output smaller.
+    private func writeCompressed(
+        _ file: String, byteCount: Int
+    ) throws(ReadFailure) -> (compactor: Compactor, storedByteCount: Int)? {
+        var writer: CompressedWriter<D>
+        do {
+            guard let begun = try CompressedWriter(file, byteCount: byteCount, on: disk) else {
+                return nil
+            }
+            writer = begun
+            if let recycled { try disk.remove(recycled) }
+        } catch { throw .disk(error) }
+        let compactor = try make { bytes, _ throws(DiskError) in try writer.append(bytes) }
+        precondition(
+            compactor.outputOffset == byteCount,
+            "\(file) has \(compactor.outputOffset) bytes instead of the planned \(byteCount)")
+        do {
+            guard let stored = try writer.finish() else { return nil }
+            try writer.commit()
+            return (compactor, stored)
+        } catch { throw .disk(error) }
+    }
+
+    private func writeUncompressed(_ file: String) throws(ReadFailure) -> Compactor {
+        var isRecycled = false
+        do {
+            if let recycled, try disk.byteCount(of: recycled) != nil {
+                try disk.reuseUnsynced(recycled, as: file)
+                isRecycled = true
+            } else {
+                try disk.createAnew(file)
+            }
+        } catch { throw .disk(error) }
+        let compactor = try make { bytes, offset throws(DiskError) in
+            try disk.writeUnsynced([bytes], to: file, at: offset)
+        }
+        do {
+            if isRecycled { try disk.cutUnsynced(file, byteCount: compactor.outputOffset) }
+        } catch { throw .disk(error) }
+        return compactor
+    }
+
+    /// Hands each piece of the output to `write`, with its offset.
+    private func make(
+        _ write: ([UInt8], Int) throws(DiskError) -> Void
+    ) throws(ReadFailure) -> Compactor {
+        func flush(_ compactor: inout Compactor) throws(ReadFailure) {
+            do { try write(compactor.output, compactor.outputOffset) } catch { throw .disk(error) }
+            compactor.drain()
+        }
+        var compactor = compactor(.run)
+        try read(into: &compactor, checksDigest: true) { compactor throws(ReadFailure) in
+            if compactor.output.count >= Self.pieceBytes { try flush(&compactor) }
+            return true
+        }
+        if !compactor.output.isEmpty { try flush(&compactor) }
+        return compactor
     }
 
     /// What compression saves of the inputs.
@@ -142,25 +191,6 @@ package struct SegmentCompaction<D: Disk> {
             saved += max(segment.byteCount - (stored ?? segment.byteCount), 0)
         }
         return saved
-    }
-
-    private func begin(_ file: String) throws(ReadFailure) {
-        do {
-            if let recycled {
-                try disk.reuseUnsynced(recycled, as: file)
-            } else {
-                try disk.createAnew(file)
-            }
-        } catch { throw .disk(error) }
-    }
-
-    private func write(
-        _ compactor: inout Compactor, to file: String
-    ) throws(ReadFailure) {
-        do {
-            try disk.writeUnsynced([compactor.output], to: file, at: compactor.outputOffset)
-        } catch { throw .disk(error) }
-        compactor.drain()
     }
 
     private func compactor(_ mode: Compactor.Mode) -> Compactor {

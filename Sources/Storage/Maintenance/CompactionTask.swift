@@ -49,7 +49,7 @@ package enum CompactionTaskReport: Equatable, Sendable {
     case preparing(compaction: LogIndex)
     /// In the order of the inputs.
     case made(compaction: LogIndex, [MadeSegment])
-    /// An input is damaged, or there is no room for an output.
+    /// An input is damaged, or there is no room for an output. No output of the compaction stays.
     case failed(compaction: LogIndex, ReadFailure)
     case swapped(compaction: LogIndex, Manifest, ExpiredRows)
     /// The same of an estimate.
@@ -99,7 +99,7 @@ extension Maintainer {
                 guard segments(with: tail).contains(where: { error.isDamage(of: $0.file) }) else {
                     throw error
                 }
-                return .failed(compaction: rules.compaction, error)
+                return try fail(error, rules)
             }
             guard let superseded else { return .preparing(compaction: rules.compaction) }
             return try make(inputs, rules, superseded)
@@ -183,7 +183,7 @@ extension Maintainer {
         return .made(compaction: rules.compaction, made)
     }
 
-    /// Throws unless an input is damaged or an output does not fit, which is swept away later.
+    /// Throws unless an input is damaged or an output does not fit.
     private func failure(
         _ error: ReadFailure, of inputs: [SegmentDescriptor], _ rules: CompactionRules
     ) throws(ReadFailure) -> CompactionTaskReport {
@@ -191,6 +191,22 @@ extension Maintainer {
             error.isCorrupt || error.isNoSpace
                 || inputs.contains(where: { error.isDamage(of: $0.file) })
         else { throw error }
+        return try fail(error, rules)
+    }
+
+    /// Removes the outputs at once. The entry that abandons the compaction may need their room.
+    private func fail(
+        _ error: ReadFailure, _ rules: CompactionRules
+    ) throws(ReadFailure) -> CompactionTaskReport {
+        var outputs: Set<String> = []
+        for input in manifest.segments where input.generation < rules.generation {
+            let file = FileName.segment(input.firstIndex, generation: rules.generation)
+            let places = FileName.places(input.firstIndex, generation: rules.generation)
+            outputs.formUnion([file, FileName.temporary(ofSegmentFile: file), places])
+        }
+        try onDisk { disk throws(DiskError) in
+            try disk.remove(try disk.list().filter(outputs.contains))
+        }
         return .failed(compaction: rules.compaction, error)
     }
 

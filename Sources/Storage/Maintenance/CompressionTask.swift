@@ -2,11 +2,11 @@ package import SegmentLog
 
 /// Work on how archived segments are stored.
 package enum CompressionTask: Equatable, Sendable {
-    /// Compresses segments in this order, and stops after `limit` that were not compressed yet.
-    case compress([SegmentDescriptor], limit: Int)
+    /// Compresses segments in this order, and stops after the first that was not compressed yet.
+    case compress([SegmentDescriptor])
     /// Reports the sizes of the segments' files. Writes nothing.
     case measure([SegmentDescriptor])
-    /// Compresses the whole, synced file that an archive transfer has fetched.
+    /// Compresses the whole, synced file that a transfer has fetched.
     case compressFetched(SegmentDescriptor)
 }
 
@@ -21,12 +21,13 @@ extension Maintainer {
     func perform(_ task: CompressionTask) throws(DiskError) -> MaintenanceReport {
         var stored: [StoredSegment] = []
         switch task {
-        case .compress(let segments, var limit):
-            for segment in segments where limit > 0 && manifest.names(segment) {
-                if try disk.storedByteCount(of: segment.file) == segment.byteCount { limit -= 1 }
+        case .compress(let segments):
+            for segment in segments where manifest.names(segment) {
+                let isUncompressed = try disk.storedByteCount(of: segment.file) == segment.byteCount
                 let outcome: CompressionOutcome = try SegmentCompression(of: segment, on: disk)
                     .run(isNode: true)
                 stored.append(StoredSegment(segment: segment, outcome: outcome))
+                if isUncompressed { break }
             }
         case .measure(let segments):
             for segment in segments where manifest.names(segment) {

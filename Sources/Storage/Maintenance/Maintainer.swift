@@ -10,13 +10,15 @@ import TreeFiles
 /// After an error nothing is known about the file that was written: the process ends, or opens
 /// everything anew. Every task may be cut short anywhere and is asked for again after a restart.
 package struct Maintainer<D: Disk> {
-    let disk: D
+    package let disk: D
     let hash = SHA256()
     package internal(set) var manifest: Manifest
     package var manifestWriter: ManifestWriter = .init()
     var tables: IndexTables
     var merge: TableMerge?
     var forgetting: Forgetting?
+    /// Bytes that the index table which is being written leaves free.
+    var tableReserve: UInt64 = 0
     /// Some tables wait to be rebuilt by the next start: none is merged any more.
     var hasVoidTables: Bool = false
     /// The column files were removed, and the tables cannot give the links for new ones.

@@ -81,6 +81,8 @@ package enum MaintenanceReport: Equatable, Sendable {
     /// The sizes of the files that are there already of the segments to be fetched, by name.
     case foundFetched([String: Int])
     case stored(file: String)
+    /// There was no room for the bytes of a `store`.
+    case notStored(file: String)
     /// The log on the disk is another one now, or has to become one: everything has to be opened anew.
     case installed
     /// Fetched segments contradict the tree, first at this event. They are removed, and the archive
@@ -104,7 +106,7 @@ package enum MaintenanceReport: Equatable, Sendable {
     /// Whether the task may have removed files that others have open.
     package var mayRemoveFiles: Bool {
         switch self {
-        case .compaction(.made), .compaction(.swept), .compressed, .done: true
+        case .compaction(.made), .compaction(.failed), .compaction(.swept), .compressed, .done: true
         case .columns(let outcomes):
             outcomes.contains { if case .written = $0 { true } else { false } }
         default: false

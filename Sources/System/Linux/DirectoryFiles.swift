@@ -15,6 +15,7 @@ package final class DirectoryFiles: StoredFiles {
     private static let cutByteCount = 512 * 1_024
 
     package let path: String
+    package var reservedBytes: UInt64 = 0
 
     private let directory: FileDescriptor
     private let isReadOnly: Bool
@@ -155,6 +156,7 @@ package final class DirectoryFiles: StoredFiles {
         _ parts: [[UInt8]], to number: Int32, _ name: String, at offset: Int
     ) throws(DiskError) -> Int {
         precondition(offset >= 0, "a write at \(offset) of \(name)")
+        try checkReserve(writing: parts, to: name)
         var first = 0
         var position = offset
         while first < parts.count {
@@ -199,7 +201,6 @@ package final class DirectoryFiles: StoredFiles {
         try syncDirectory("remove", last)
     }
 
-    /// Bytes that may still be written to the file system, and bytes of all of it.
     package func room() throws(DiskError) -> (free: UInt64, total: UInt64) {
         var room = daybook_room()
         _ = try check(unsafe daybook_room(directory.number, &room), "free space", path)

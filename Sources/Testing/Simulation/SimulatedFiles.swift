@@ -27,6 +27,7 @@ package final class SimulatedFiles: StoredFiles {
     private var postponesNext = false
     /// Bytes in all files together; beyond it operations fail with ENOSPC. nil: no bound.
     package var capacity: Int?
+    package var reservedBytes: UInt64 = 0
     /// Every read of this file fails with EIO.
     package var unreadableFile: String?
     /// How often each file was read, while that is counted (not nil).
@@ -147,6 +148,11 @@ package final class SimulatedFiles: StoredFiles {
         return FileStatus(number: UInt64(number), byteCount: byteCount)
     }
 
+    package func room() -> (free: UInt64, total: UInt64) {
+        let total = capacity ?? 1 << 40
+        return (UInt64(max(0, total - usedByteCount)), UInt64(total))
+    }
+
     package func read(
         _ name: String, at offset: Int, count: Int
     ) throws(DiskError) -> [UInt8] {
@@ -172,6 +178,7 @@ package final class SimulatedFiles: StoredFiles {
         _ parts: [[UInt8]], to name: String, at offset: Int
     ) throws(DiskError) {
         let size = try existingByteCount("write", name)
+        try checkReserve(writing: parts, to: name)
         let end = parts.reduce(offset) { $0 + $1.count }
         try perform("write", name, growth: max(0, end - size)) {
             $0.write(parts, to: name, at: offset)
@@ -192,6 +199,7 @@ package final class SimulatedFiles: StoredFiles {
         _ parts: [[UInt8]], to name: String, at offset: Int
     ) throws(DiskError) {
         let size = try existingByteCount("write", name)
+        try checkReserve(writing: parts, to: name)
         let end = parts.reduce(offset) { $0 + $1.count }
         try perform("write", name, growth: max(0, end - size), isSynced: false) {
             $0.write(parts, to: name, at: offset)

@@ -3,62 +3,23 @@
 Nothing acknowledged is lost, reads go on, and events are taken again when there is room.
 """
 
-import shutil
-import subprocess
-
 import pytest
-from support.cluster import GATEWAY, Cluster
-from support.harness import require, until
+from support.cluster import GATEWAY
+from support.harness import until
 from support.outages import until_posted
+from support.small_disks import MIB, SmallDiskCluster
 from support.stored_files import NO_COMPRESSION
 from support.wire import ask, event, json_lines
 
-DISK_BYTES = 64 * 1024 * 1024
-BALLAST_BYTES = 8 * 1024 * 1024
+SMALL_DISKS = {
+    "kind": SmallDiskCluster,
+    "disk_bytes": 64 * MIB,
+    "ballast_bytes": 8 * MIB,
+    # These events compress so well that no disk would fill.
+    "environment": NO_COMPRESSION,
+}
 # Events of one request, of about 15 KB each.
 BATCH = 100
-
-
-def succeeds(program, *arguments):
-    return subprocess.run([require(program), *arguments], capture_output=True, check=False).returncode == 0
-
-
-class SmallDiskCluster(Cluster):
-    """Each of the nodes `small` has a file system of its own, with a ballast in it."""
-
-    def __init__(self, directory, small, **options):
-        # These events compress so well that no disk would fill.
-        super().__init__(directory, environment=NO_COMPRESSION, **options)
-        self.small = small
-        self.mounted = []
-
-    def create(self):
-        super().create()
-        self.stop_all()
-        for node in self.small:
-            self.move_to_disk(node)
-        self.start_all()
-        self.until_ready()
-
-    def move_to_disk(self, node):
-        path, image = self.data(node), self.directory / f"disk-{node}.img"
-        copy = shutil.copytree(path, self.directory / f"copy-{node}")
-        with image.open("wb") as file:
-            file.truncate(DISK_BYTES)
-        assert succeeds("mkfs.ext4", "-q", "-m", "0", image)
-        if not succeeds("mount", "-o", "loop", image, path):
-            pytest.skip("this user may not mount file systems")
-        self.mounted.append(path)
-        shutil.copytree(copy, path, dirs_exist_ok=True)
-        (path / "ballast").write_bytes(b"\1" * BALLAST_BYTES)
-
-    def close(self):
-        super().close()
-        for path in self.mounted:
-            assert succeeds("umount", path) or succeeds("umount", "-l", path)
-
-    def make_room(self, node):
-        (self.data(node) / "ballast").unlink()
 
 
 @pytest.fixture(scope="class")
@@ -114,7 +75,7 @@ def until_told(cluster, is_full):
     until(lambda: told() == {is_full}, 60, f"health, status and metrics all say full={is_full}", 0.1)
 
 
-@pytest.mark.cluster(kind=SmallDiskCluster, small=(1, 2, 3))
+@pytest.mark.cluster(**SMALL_DISKS, small=(1, 2, 3))
 class TestThreeFullDisks:
     def test_events_get_503_and_no_node_stops(self, cluster, acknowledged):
         assert not fill(cluster, "all", 60, acknowledged), "no event was refused"
@@ -148,7 +109,7 @@ class TestThreeFullDisks:
         assert_all_there(cluster, acknowledged)
 
 
-@pytest.mark.cluster(kind=SmallDiskCluster, small=(3,))
+@pytest.mark.cluster(**SMALL_DISKS, small=(3,))
 class TestOneFullDisk:
     def test_two_nodes_go_on_and_the_full_one_neither_leads_nor_stops(self, cluster, acknowledged):
         assert fill(cluster, "one", 31, acknowledged), f"only {len(acknowledged)} events were taken"
@@ -172,7 +133,7 @@ class TestOneFullDisk:
         cluster.assert_running(3)
 
 
-@pytest.mark.cluster(kind=SmallDiskCluster, nodes=1, small=(1,))
+@pytest.mark.cluster(**SMALL_DISKS, nodes=1, small=(1,))
 def test_a_compaction_makes_room_on_a_disk_full_of_revisions(cluster):
     for turn in range(60):
         notes = [f"turn {turn}", "x" * 15000]

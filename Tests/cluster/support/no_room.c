@@ -23,7 +23,7 @@ static int is_output(const char *name, const char *suffix) {
 
 int openat(int directory, const char *name, int flags, ...) {
     if (!(flags & O_CREAT)) return NEXT(openat)(directory, name, flags);
-    if (is_output(name, "segment")) {
+    if (is_output(name, "segment") || is_output(name, "segment.new")) {
         errno = ENOSPC;
         return -1;
     }

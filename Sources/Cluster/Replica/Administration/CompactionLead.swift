@@ -19,7 +19,7 @@ struct CompactionLead {
     private var proposed = LogIndex.zero
     /// When this leader began to wait for the open compaction.
     private var waiting: (compaction: LogIndex, since: Instant)?
-    /// After a compaction without a majority.
+    /// After a step of erasures without a majority. A run that fails is over, and delays nothing.
     private var retryAt = Instant.zero
     /// The same for the baseline, whose failure delays neither erasures nor runs.
     private var baselineRetryAt: Instant = .zero
@@ -103,7 +103,11 @@ struct CompactionLead {
             return
         }
         let later: Instant = turn.now.advanced(byNanoseconds: log.settings.compactionNanoseconds)
-        if open.compaction.isBaseline { baselineRetryAt = later } else { retryAt = later }
+        if open.compaction.isBaseline {
+            baselineRetryAt = later
+        } else if !open.compaction.isStepOfRun {
+            retryAt = later
+        }
         turn.notices.append(.compactionAbandoned(open.index))
         propose(.compactAbandoned(compaction: open.index, .noMajority), &log, &turn)
     }
@@ -153,8 +157,8 @@ struct CompactionLead {
         switch step {
         case .wait: break
         case .seal: sealOnce(behind: target, &log, &turn)
-        case .compact(let inputs, let bound):
-            round = nil
+        case .compact(let inputs, let bound, let isPartial):
+            if !isPartial { round = nil }
             guard inputs.count <= Records.Compaction.inputLimit else {
                 retryAt = turn.now.advanced(byNanoseconds: log.settings.compactionNanoseconds)
                 let reason: String =
@@ -164,7 +168,9 @@ struct CompactionLead {
             begin(
                 inputs, CompactionPolicy.erasures.rawValue,
                 cut: log.ledger.retention.sealedSequence, timeBound: Timestamp(microseconds: .max),
-                erasureBound: log.ledger.rules.version >= .v4 ? bound : nil, &log, &turn)
+                erasureBound: log.ledger.rules.version >= .v4 ? bound : nil, isPartial: isPartial,
+                &log, &turn)
+            round?.proposed(proposed, inputCount: inputs.count)
         }
     }
 
@@ -174,12 +180,10 @@ struct CompactionLead {
         if run.needsSeal, log.ledger.retention.lastSeal < run.index {
             return sealOnce(behind: run.index, &log, &turn)
         }
-        // Outputs stand beside their inputs for a while.
-        let count = log.lacksRoom(now: turn.now) ? 1 : log.settings.compactionSegments
         let mergedBytes: Int = log.settings.segmentBytes
         guard log.hasCompacted,
             let inputs = StepInputs(
-                of: run, limit: count, mergedByteLimit: mergedBytes,
+                of: run, limit: log.stepLimit(now: turn.now), mergedByteLimit: mergedBytes,
                 releasedHolds: log.ledger.retention.releasedHoldEntries, log.catalogue.archive)
         else { return }
         let expiry = ExpiryStep(
@@ -206,8 +210,9 @@ struct CompactionLead {
 
     private mutating func begin(
         _ inputs: [SegmentDescriptor], _ policy: UInt32, cut: Sequence,
-        timeBound: Timestamp, erasureBound: LogIndex? = nil, sealCount: UInt64? = nil,
-        expiry: ExpiryStep? = nil, _ log: inout ReplicatedLog, _ turn: inout Turn
+        timeBound: Timestamp, erasureBound: LogIndex? = nil, isPartial: Bool = false,
+        sealCount: UInt64? = nil, expiry: ExpiryStep? = nil, _ log: inout ReplicatedLog,
+        _ turn: inout Turn
     ) {
         let generation = inputs.reduce(0) { max($0, $1.generation) } + 1
         propose(
@@ -215,8 +220,8 @@ struct CompactionLead {
                 Records.Compaction(
                     inputs: inputs.map(\.digest), cut: cut, policy: policy,
                     policyVersion: log.ledger.retention.version, timeBound: timeBound,
-                    generation: generation, erasureBound: erasureBound, sealCount: sealCount,
-                    expiry: expiry)), &log, &turn)
+                    generation: generation, erasureBound: erasureBound, isPartial: isPartial,
+                    sealCount: sealCount, expiry: expiry)), &log, &turn)
     }
 
     /// Seals the open segment behind the entry, with an entry of no meaning in one that is empty.

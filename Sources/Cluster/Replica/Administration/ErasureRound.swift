@@ -8,6 +8,7 @@ import SegmentLog
 // Invariants:
 // - a round takes at most two SEALs, however many erasures arrive meanwhile
 // - its inputs end at its bound, and both state tables are at or after that
+// - its steps go in log order, so an ERASE entry loses its unique_id only after its events have gone
 
 /// Which segments describe deleted users: their commands are in no index, and may be older than what
 /// the log remembers of deletions.
@@ -77,13 +78,13 @@ struct ErasureBurst {
     }
 }
 
-/// The way to one compaction of erasures: two SEALs after a fixed erasure, then its inputs.
+/// The way to the removal of erasures: two SEALs after a fixed erasure, then steps over its inputs.
 struct ErasureRound {
     enum Step {
         case wait
         case seal
-        /// Compact these segments, for the erasures before the SEAL `bound`.
-        case compact([SegmentDescriptor], bound: LogIndex)
+        /// Compact these segments, for the erasures before the SEAL `bound`. `isPartial`: more follow.
+        case compact([SegmentDescriptor], bound: LogIndex, isPartial: Bool)
     }
 
     /// The newest erasure when the round began.
@@ -92,6 +93,10 @@ struct ErasureRound {
     private let version: UInt32
     private var bound: LogIndex?
     private var userSearch: DeletedUserSearch?
+    /// The offsets of the inputs that no step has done yet. No segments merge while an erasure is pending.
+    private var remaining: ArraySlice<Int>?
+    /// The COMPACT entry of the previous step, and its number of inputs.
+    private var previous: (compaction: LogIndex, inputCount: Int)?
 
     init(through target: LogIndex, _ retention: Retention) {
         self.target = target
@@ -108,6 +113,11 @@ struct ErasureRound {
         userSearch?.looked(at: offset, version, describesOthers)
     }
 
+    /// The leader has proposed the step that `nextStep` returned.
+    mutating func proposed(_ compaction: LogIndex, inputCount: Int) {
+        previous = (compaction, inputCount)
+    }
+
     mutating func nextStep(_ log: ReplicatedLog, _ turn: inout Turn) -> Step {
         let archive: Manifest = log.catalogue.archive
         guard log.ledger.retention.lastSeal > target else { return .seal }
@@ -120,8 +130,21 @@ struct ErasureRound {
             return archive.lastIndex == log.ledger.retention.lastSeal ? .seal : .wait
         }
         self.bound = bound
-        guard let ofUsers = segmentsOfDeletedUsers(before: bound, log, &turn) else { return .wait }
-        return .compact(inputs(with: ofUsers, before: bound, log), bound: bound)
+        if remaining == nil {
+            guard let ofUsers = segmentsOfDeletedUsers(before: bound, log, &turn) else {
+                return .wait
+            }
+            remaining = inputs(with: ofUsers, before: bound, log)[...]
+        }
+        // A step that was abandoned is repeated.
+        if let step = previous.take(), step.compaction == log.ledger.retention.compactedThrough {
+            remaining?.removeFirst(step.inputCount)
+        }
+        let offsets = remaining ?? []
+        let limit = log.ledger.rules.version >= .v5 ? log.stepLimit(now: turn.now) : offsets.count
+        return .compact(
+            offsets.prefix(limit).map { archive.segments[$0] }, bound: bound,
+            isPartial: offsets.count > limit)
     }
 
     /// The offsets of the segments that describe deleted users; nil while they are searched for.
@@ -148,18 +171,18 @@ struct ErasureRound {
         return nil
     }
 
-    private func inputs(
-        with ofUsers: [Int], before bound: LogIndex, _ log: ReplicatedLog
-    ) -> [SegmentDescriptor] {
+    /// The offsets of the segments that have something to remove.
+    private func inputs(with ofUsers: [Int], before bound: LogIndex, _ log: ReplicatedLog) -> [Int]
+    {
         let archive: Manifest = log.catalogue.archive
         let (sequences, entries) = log.ledger.retention.pendingPlaces(before: bound)
         var offsets: Set<Int> = Set(ofUsers)
         offsets.formUnion(sequences.compactMap { archive.place(holding: $0) })
         offsets.formUnion(entries.compactMap { archive.place(holding: $0) })
-        guard offsets.isEmpty else { return offsets.sorted().map { archive.segments[$0] } }
+        guard offsets.isEmpty else { return offsets.sorted() }
         // Only a compaction tells the log that nothing has to be removed.
-        let smallest: SegmentDescriptor? = archive.segments.prefix { $0.lastIndex <= bound }
-            .min { $0.byteCount < $1.byteCount }
+        let segments = archive.segments.prefix { $0.lastIndex <= bound }
+        let smallest = segments.indices.min { segments[$0].byteCount < segments[$1].byteCount }
         return smallest.map { [$0] } ?? []
     }
 }

@@ -36,15 +36,16 @@ struct Archive {
     var editSearchDue: [LogIndex: Instant] = [:]
     /// Until then no archive is fetched: the last one contradicted the tree.
     var refusedUntil: Instant = .zero
+    /// Until then peers are asked for nothing: the disk had no room for the last answer.
+    var noRoomUntil: Instant = .zero
     var scrub: Scrub
-    var compression: CompressionSchedule
+    var compression: CompressionSchedule = .init()
     var columns: ColumnSchedule = .init()
     var compacting = Compacting()
     /// The step of a merge or purge of index tables that the maintainer is at, or will be.
     private var indexTask: MaintenanceTask?
 
     init(_ settings: ReplicaSettings, catalogue: Catalogue, seed: UInt64, now: Instant) {
-        compression = CompressionSchedule(archive: catalogue.archive)
         fetcher = Fetcher(
             bytesPerSecond: settings.fetchBytesPerSecond,
             answerNanoseconds: settings.consensus.electionTimeoutNanoseconds, seed: seed)
@@ -64,7 +65,7 @@ struct Archive {
     func deadline(_ log: ReplicatedLog) -> Instant {
         let isFound = log.damaged.contains { repair(of: $0) == nil }
         if isFound { return .zero }
-        var deadline = min(fetcher.deadline, compacting.deadline)
+        var deadline = min(max(fetcher.deadline, noRoomUntil), compacting.deadline)
         for read in parkedReads { deadline = min(deadline, read.deadline) }
         return isSettled
             ? min(deadline, scrub.deadline, compression.deadline, columns.deadline) : deadline
@@ -101,7 +102,7 @@ struct Archive {
             mergeIndex(log, &turn)
             log.adopt(manifest)
             turn.notices.append(.archived(through: manifest.lastIndex))
-        case .surveyed, .stored: fetched(report, &log, &turn)
+        case .surveyed, .stored, .notStored: fetched(report, &log, &turn)
         case .foundFetched(let sizes):
             pendingResumes -= 1
             if pendingResumes == 0 { plan.found(sizes, &fetches) }
@@ -135,9 +136,10 @@ struct Archive {
     }
 
     /// Has the rows of expired events taken out of the tables, one step at a time. That waits for the
-    /// end of a run, whose next step would make the same tables stale again.
+    /// end of a run or round, whose next step would make the same tables stale again.
     mutating func purgeIndex(_ log: ReplicatedLog, _ turn: inout Turn) {
         guard indexTask == nil, compacting.parts.isEmpty,
+            !compacting.isWithinRound || log.ledger.retention.newestErasure == nil,
             log.ledger.retention.run?.policy != .expire
         else { return }
         guard log.index.tables.nextPurge() != nil else {

@@ -33,17 +33,10 @@ struct ArchiveTransfer {
 
     /// The pause after fetched files were refused.
     static let refusalNanoseconds: UInt64 = 60_000_000_000
+    /// The pause after a fetched chunk found no room.
+    static let noRoomNanoseconds: UInt64 = 3_000_000_000
 
     var isSwapping: Bool { if case .swapping = phase { true } else { false } }
-
-    /// Whether the fetched file is compressed at once: the uncompressed archive may not fit the disk.
-    func compresses(_ segment: SegmentDescriptor, _ log: ReplicatedLog) -> Bool {
-        guard case .segments(let manifest, _) = phase, let rules, rules >= .v4,
-            let count = log.settings.uncompressedSegments,
-            let last = manifest.segments.dropLast(count).last
-        else { return false }
-        return segment.firstIndex <= last.firstIndex && log.hasRoomToCompress(segment.byteCount)
-    }
 }
 
 extension Archive {
@@ -222,7 +215,7 @@ extension Archive {
     ) {
         let file: String
         switch report {
-        case .surveyed(let name, _), .stored(let name): file = name
+        case .surveyed(let name, _), .stored(let name), .notStored(let name): file = name
         default: return
         }
         guard let index = fetches.firstIndex(where: { $0.file == file }) else { return }
@@ -231,6 +224,10 @@ extension Archive {
         let lackingBytes = fetches[index].lackingBytes
         if case .surveyed(_, let bad) = report {
             fetches[index].surveyed(bad: bad, &fetcher)
+        } else if case .notStored = report {
+            fetches[index].notStored(&fetcher)
+            noRoomUntil = turn.now.advanced(byNanoseconds: ArchiveTransfer.noRoomNanoseconds)
+            if isTransfer, outputs != nil, canMakeOutputs { return dropOutputs(log, &turn) }
         } else {
             if isTransfer { plan.hasAdvanced = true } else { noteRepairedChunk(at: index, &turn) }
             fetches[index].stored(&fetcher, &turn.maintenance)
@@ -246,11 +243,25 @@ extension Archive {
         let fetch = fetches.remove(at: place)
         guard fetch.cause == .transfer else { return finishRepair(fetch, &log, &turn) }
         plan.finish(fetch.segment)
-        if transfer?.compresses(fetch.segment, log) == true {
+        if compresses(fetched: fetch.segment, log) {
             turn.maintenance.append(.compression(.compressFetched(fetch.segment)))
         }
         turn.notices.append(
             .fetched(file: fetch.file, byteCount: fetch.segment.byteCount, of: progress))
+    }
+
+    /// Whether the file is compressed at once: the uncompressed archive may not fit the disk.
+    private func compresses(fetched segment: SegmentDescriptor, _ log: ReplicatedLog) -> Bool {
+        var (archive, rules) = (log.catalogue.archive, log.ledger.rules.version)
+        if let transfer {
+            guard case .segments(let manifest, _) = transfer.phase, let fetched = transfer.rules
+            else { return false }
+            (archive, rules) = (manifest, fetched)
+        }
+        guard rules >= .v4, let count = log.settings.uncompressedSegments,
+            let last = archive.segments.dropLast(count).last
+        else { return false }
+        return segment.firstIndex <= last.firstIndex
     }
 
     /// Once everything is here and the log writer has nothing to do, the archive is swapped; from

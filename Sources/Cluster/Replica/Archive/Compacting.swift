@@ -60,6 +60,8 @@ struct Compacting {
             if let range = output.removals, needsRecord { removals.append(range) }
         }
 
+        mutating func forgetOutputs() { (outputs, tally, removals) = ([], SegmentTally(), []) }
+
         /// What to tell the leader; nil while there is nothing to tell.
         func stage(under rules: LogRules) -> CompactionReport.Stage? {
             switch phase {
@@ -79,6 +81,8 @@ struct Compacting {
     var sweepIsDue = true
     /// Index tables may have rows of expired events, and there may be room to rewrite them.
     var purgeIsDue: Bool = true
+    /// The newest compaction was a step of erasures that another one follows.
+    var isWithinRound: Bool = false
     /// The maintainer removes files.
     var isSweeping = false
     /// Where the log ended at the start, or when the last takeover ended: files that were fetched
@@ -125,6 +129,7 @@ struct Compacting {
             }
         }
         guard let open = retention.open, parts.last?.open.index != open.index else { return }
+        isWithinRound = open.compaction.isPartial
         var part = Part(open: open)
         if open.compaction.isStepOfRun { part.run = retention.run?.index }
         if archive.compactedThrough >= open.index { part.phase = .swapped }
@@ -226,8 +231,6 @@ extension Archive {
             return
         }
         guard turn.now >= part.retryAt else { return }
-        // Uncompressed outputs of several steps would take the last room.
-        if log.disks.own.isLow, isSettled, compression.hasPendingOutputs(now: turn.now) { return }
         // Outputs that are being fetched meanwhile have the names of those that it would make.
         guard part.damagedInputs.isEmpty || isSettled,
             !part.damagedInputs.contains(where: log.damaged.contains)
@@ -304,9 +307,8 @@ extension Archive {
             return
         }
         compacting.parts[0].phase = .swapping
-        guard part.open.compaction.policy == CompactionPolicy.erasures.rawValue else {
-            return replaceInputs(&turn)
-        }
+        // The index is rewritten once for a round, in its last step.
+        guard part.open.compaction.finishesErasures else { return replaceInputs(&turn) }
         // Those of earlier erasures are out of the index already.
         let erased: [Erased] = log.ledger.retention.erased(by: part.open)
         // Where users were deleted alone, no event goes.
@@ -364,6 +366,7 @@ extension Archive {
             }
         case .failed(let index, let failure):
             guard compacting.parts.first?.open.index == index else { return }
+            compacting.parts[0].forgetOutputs()
             if failure.isNoSpace, retryLater(log, now: turn.now) { return }
             compacting.parts[0].phase = .failed
             compacting.parts[0].lackedRoom = failure.isNoSpace

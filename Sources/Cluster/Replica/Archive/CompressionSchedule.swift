@@ -8,8 +8,6 @@ import SegmentLog
 // Invariants:
 // - nothing is compressed before the applied log has rules 4
 // - one task is with the maintainer at a time
-// - a task begins only if the whole segment fits on the disk once more, beside what the log needs;
-//   but outputs of compactions are always tried, because they took the room of smaller files
 
 /// Decides when which archived segment is compressed, and keeps `ReplicatedLog.storedSizes`.
 struct CompressionSchedule {
@@ -25,33 +23,23 @@ struct CompressionSchedule {
         let startedAt: Instant
     }
 
-    /// Outputs of later compactions replace compressed files, and would fill the disk if they waited.
-    private let compactedAtStart: LogIndex
     /// Of the manifest that the queues were made from; nil if they have to be made again.
     private var version: UInt64?
     private var unmeasured: ArraySlice<SegmentDescriptor> = []
-    private var outputs: ArraySlice<SegmentDescriptor> = []
-    private var others: ArraySlice<SegmentDescriptor> = []
+    private var waiting: ArraySlice<SegmentDescriptor> = []
     /// Digests of the segments that were compressed or tried since the start.
     private var finished: Set<Digest> = []
     private var running: Running?
     /// The next sequence of the log when the previous task ended.
     private var sequenceBefore: Sequence?
     private var pausedUntil: Instant = .zero
-    private var noRoomUntil: Instant = .zero
-
-    init(archive: Manifest) { compactedAtStart = archive.compactedThrough }
 
     /// When a task is due.
     var deadline: Instant {
         guard running == nil else { return Instant(nanoseconds: .max) }
         if !unmeasured.isEmpty { return .zero }
-        if !outputs.isEmpty { return noRoomUntil }
-        return others.isEmpty ? Instant(nanoseconds: .max) : max(pausedUntil, noRoomUntil)
+        return waiting.isEmpty ? Instant(nanoseconds: .max) : pausedUntil
     }
-
-    /// Whether outputs of a compaction are about to be compressed. False while that failed for lack of room.
-    func hasPendingOutputs(now: Instant) -> Bool { !outputs.isEmpty && now >= noRoomUntil }
 
     /// Hands the next task to the maintainer, if one is due.
     mutating func advance(_ log: inout ReplicatedLog, _ turn: inout Turn) {
@@ -60,18 +48,10 @@ struct CompressionSchedule {
         else { return }
         if version != log.catalogue.archive.version { refresh(&log, uncompressedCount) }
         guard turn.now >= deadline else { return }
-        let task: CompressionTask
-        if !unmeasured.isEmpty {
-            task = .measure(Array(unmeasured.prefix(Self.batchCount)))
-        } else {
-            let batch: [SegmentDescriptor] = Array(
-                (outputs.isEmpty ? others : outputs).prefix(Self.batchCount))
-            if outputs.isEmpty, !log.hasRoomToCompress(batch.map(\.byteCount).max() ?? 0) {
-                pausedUntil = turn.now.advanced(byNanoseconds: Self.pauseLimitNanoseconds)
-                return
-            }
-            task = .compress(batch, limit: outputs.isEmpty ? 1 : log.settings.compactionSegments)
-        }
+        let task: CompressionTask =
+            unmeasured.isEmpty
+            ? .compress(Array(waiting.prefix(Self.batchCount)))
+            : .measure(Array(unmeasured.prefix(Self.batchCount)))
         running = Running(task: task, startedAt: turn.now)
         turn.maintenance.append(.compression(task))
     }
@@ -84,15 +64,7 @@ struct CompressionSchedule {
         finished.formIntersection(digests)
         let sizes: StoredSizes = log.storedSizes
         unmeasured = segments.filter { !sizes.isMeasured($0) }[...]
-        (outputs, others) = ([], [])
-        for segment in segments.dropLast(uncompressedCount)
-        where !finished.contains(segment.digest) {
-            if let compaction = segment.compaction?.compaction, compaction > compactedAtStart {
-                outputs.append(segment)
-            } else {
-                others.append(segment)
-            }
-        }
+        waiting = segments.dropLast(uncompressedCount).filter { !finished.contains($0.digest) }[...]
     }
 
     /// The maintainer has done the task.
@@ -111,7 +83,7 @@ struct CompressionSchedule {
             case .damaged:
                 log.note(damaged: row.segment.firstIndex)
                 finished.insert(row.segment.digest)
-            case .noSpace: noRoomUntil = now.advanced(byNanoseconds: Self.pauseLimitNanoseconds)
+            case .noSpace: pausedUntil = now.advanced(byNanoseconds: Self.pauseLimitNanoseconds)
             }
         }
         dropDone(log.storedSizes)
@@ -121,15 +93,14 @@ struct CompressionSchedule {
         guard sequenceBefore != next, !log.disks.own.isLow else { return }
         let duration: UInt64 = min(
             now.nanoseconds(since: running.startedAt), Self.pauseLimitNanoseconds)
-        pausedUntil = now.advanced(
-            byNanoseconds: min(duration * Self.pauseFactor, Self.pauseLimitNanoseconds))
+        let pause = min(duration * Self.pauseFactor, Self.pauseLimitNanoseconds)
+        pausedUntil = max(pausedUntil, now.advanced(byNanoseconds: pause))
     }
 
     private mutating func dropDone(_ sizes: StoredSizes) {
         let finished: Set<Digest> = finished
         unmeasured = unmeasured.drop(while: sizes.isMeasured)
-        outputs = outputs.drop { finished.contains($0.digest) }
-        others = others.drop { finished.contains($0.digest) }
+        waiting = waiting.drop { finished.contains($0.digest) }
     }
 
     /// A repair may have left the segment uncompressed.
@@ -137,13 +108,5 @@ struct CompressionSchedule {
         log.storedSizes.forget(segment)
         finished.remove(segment.digest)
         version = nil
-    }
-}
-
-extension ReplicatedLog {
-    /// Whether a temporary file of this size leaves the log its room. True if the disk was not measured.
-    func hasRoomToCompress(_ byteCount: Int) -> Bool {
-        disks.own.total == 0
-            || disks.own.free >= settings.floor(total: disks.own.total) + UInt64(byteCount)
     }
 }

@@ -73,7 +73,7 @@ extension Archive {
 
     /// Asks peers for what is wanted of them.
     mutating func sendFetches(_ log: ReplicatedLog, _ turn: inout Turn) {
-        guard !fetcher.isIdle else { return }
+        guard !fetcher.isIdle, turn.now >= noRoomUntil else { return }
         skipMissing(log, &turn)
         var sent: [(NodeID, Fetch)] = []
         fetcher.turn(now: turn.now, speaking: log.speakers.version) { sent.append(($0, $1)) }

@@ -36,14 +36,27 @@ extension Archive {
         }
     }
 
+    /// Whether this node's own part failed only for lack of room.
+    var canMakeOutputs: Bool {
+        compacting.parts.first.map { $0.phase == .failed && $0.lackedRoom } ?? false
+    }
+
+    /// Gives up a transfer that found no room, with its files. Segments arrive uncompressed, so making
+    /// the outputs may fit where fetching them does not.
+    mutating func dropOutputs(_ log: ReplicatedLog, _ turn: inout Turn) {
+        endTransfer(log)
+        plan.forgetFiles()
+        compacting.isSweeping = true
+        turn.maintenance.append(.compaction(.sweep(fetched: true)))
+    }
+
     /// Asks a peer for what is lacking, or makes it again where only room was.
     mutating func takeOverOutputs(_ log: ReplicatedLog, now: Instant) {
         guard lacksCompaction(log), isSettled, now >= max(compacting.takeOverAt, refusedUntil),
             log.consensus.leader != nil
         else { return }
         let peers = log.peers
-        let lackedRoom =
-            compacting.parts.first.map { $0.phase == .failed && $0.lackedRoom } ?? false
+        let lackedRoom = canMakeOutputs
         guard lackedRoom || !peers.isEmpty else { return }
         compacting.takeOverAt = now.advanced(
             byNanoseconds: log.settings.compactionReportNanoseconds)

@@ -33,7 +33,7 @@ struct SegmentFetch {
     private var outstanding = 0
     /// Bad chunks that were not asked for yet, the last one first.
     private var unrequested: [Int] = []
-    /// The sizes of the chunks that the maintainer is storing, in order.
+    /// The numbers of the chunks that the maintainer is storing, in order.
     private var storing: [Int] = []
     /// Bytes that are not in the file; an estimate before the first survey.
     var lackingBytes: Int
@@ -79,7 +79,7 @@ struct SegmentFetch {
                 ChunkDigests.digest(bytes.span, in: 0..<bytes.count, hash)
                     == digests.chunks[Int(number)]
             else { return false }
-            storing.append(range.count)
+            storing.append(Int(number))
             maintenance.append(.store(file: file, offset: range.lowerBound, bytes))
             return true
         default: return false
@@ -100,10 +100,18 @@ struct SegmentFetch {
     /// A chunk is on the disk; behind the last one the file is looked at once more.
     mutating func stored(_ fetcher: inout Fetcher, _ maintenance: inout [MaintenanceTask]) {
         guard let digests, !storing.isEmpty else { return }
-        lackingBytes -= storing.removeFirst()
+        lackingBytes -= digests.range(of: storing.removeFirst()).count
         outstanding -= 1
         requestChunks(digests, &fetcher)
         if outstanding == 0 { maintenance.append(.survey(file: file, digests, isResumed: false)) }
+    }
+
+    /// The disk had no room for a chunk, which is asked for again.
+    mutating func notStored(_ fetcher: inout Fetcher) {
+        guard let digests, !storing.isEmpty else { return }
+        unrequested.append(storing.removeFirst())
+        outstanding -= 1
+        requestChunks(digests, &fetcher)
     }
 
     private mutating func requestChunks(_ digests: ChunkDigests, _ fetcher: inout Fetcher) {

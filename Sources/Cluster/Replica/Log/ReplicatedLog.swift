@@ -199,7 +199,7 @@ struct ReplicatedLog {
     func isFull(for byteCount: Int) -> Bool {
         guard disks.own.total > 0, byteCount > 0 else { return false }
         let written = max(0, catalogue.byteCount - disks.measuredByteCount)
-        let needed = UInt64(written + byteCount) + settings.floor(total: disks.own.total)
+        let needed = UInt64(written + byteCount) + settings.budget.floor(total: disks.own.total)
         return disks.own.free < needed
     }
 

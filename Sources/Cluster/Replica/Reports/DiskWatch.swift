@@ -27,9 +27,24 @@ struct DiskWatch {
     }
 
     /// Whether a peer said so lately.
-    func isLow(_ peer: NodeID, now: Instant) -> Bool {
-        guard let known = peers.first(where: { $0.id == peer }) else { return false }
-        return known.disk.isLow && now.nanoseconds(since: known.heard) < 5 * Self.periodNanoseconds
+    func isLow(_ peer: NodeID, now: Instant) -> Bool { recent(peer, now: now)?.isLow ?? false }
+
+    /// What the peer said of its disk, unless that is long ago.
+    func recent(_ peer: NodeID, now: Instant) -> DiskSpace? {
+        guard let known = peers.first(where: { $0.id == peer }),
+            now.nanoseconds(since: known.heard) < 5 * Self.periodNanoseconds
+        else { return nil }
+        return known.disk
+    }
+}
+
+extension ReplicatedLog {
+    /// The inputs of the next step of a compaction, whose outputs have to fit on every member's disk.
+    func stepLimit(now: Instant) -> Int {
+        let known = [disks.own] + peers.compactMap { disks.recent($0, now: now) }
+        return known.filter { $0.total > 0 }.reduce(settings.compactionSegments) {
+            min($0, settings.budget.outputCount(on: ($1.free, $1.total)))
+        }
     }
 }
 
@@ -38,7 +53,7 @@ extension Replica {
     package mutating func measured(free: UInt64, total: UInt64, _ turn: inout Turn) {
         let wasLow = log.disks.own.isLow
         log.disks.own = DiskSpace(
-            free: free, total: total, watermark: log.settings.watermark(total: total))
+            free: free, total: total, watermark: log.settings.budget.watermark(total: total))
         // What the log writer has still to write is not gone from the free bytes yet.
         log.disks.measuredByteCount =
             log.catalogue.byteCount

@@ -19,9 +19,26 @@ package struct FileStatus: Equatable, Sendable {
 }
 
 /// A disk that shows files as they are stored.
-package protocol StoredFiles: Disk {
+package protocol StoredFiles: Disk, AnyObject {
+    /// While this is not 0, a write fails with ENOSPC unless as much is free beside its own length.
+    var reservedBytes: UInt64 { get set }
+
+    /// Bytes that may still be written to the file system, and bytes of all of it.
+    func room() throws(DiskError) -> (free: UInt64, total: UInt64)
+
     /// nil when there is no file of this name.
     func status(of name: String) throws(DiskError) -> FileStatus?
+}
+
+extension StoredFiles {
+    /// Throws if writing `parts` could take of `reservedBytes`.
+    package func checkReserve(writing parts: [[UInt8]], to name: String) throws(DiskError) {
+        guard reservedBytes > 0 else { return }
+        let needed = parts.reduce(reservedBytes) { $0 + UInt64($1.count) }
+        if try room().free < needed {
+            throw DiskError(operation: "write", file: name, code: DiskError.noSpace)
+        }
+    }
 }
 
 /// A disk on which compressed segments look uncompressed. `SegmentCompression` compresses them.

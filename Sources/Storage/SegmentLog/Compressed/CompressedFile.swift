@@ -102,7 +102,7 @@ extension FileName {
     }
 
     /// Where the other representation of a segment's file is written. A start removes it.
-    static func temporary(ofSegmentFile name: String) -> String {
+    package static func temporary(ofSegmentFile name: String) -> String {
         guard let known = FetchedFiles.segment(named: name) else { return name + newSuffix }
         return segment(known.firstIndex, generation: known.generation) + newSuffix
     }

@@ -338,6 +338,7 @@ package struct RetentionModel {
     }
 
     private mutating func collect(_ open: Open) {
+        if open.compaction.isPartial { return reached.append(.erasureTookSteps) }
         if open.isErasure {
             let bound: LogIndex = open.compaction.erasureBound ?? open.index
             deletions.removeAll { $0 < bound }

@@ -30,7 +30,7 @@ package enum CoverageCase: String, CaseIterable, Sendable {
     case eventErased, compactedThenErased, duplicateOfCompacted, lateRetryOfErased
     case compactedRowRead, erasedRowRead, holdKeptEvent, eraseRefusedByHold, userForgotten
     case compactionsUndone, earlierRemovalsRecorded, batchErased, erasureLeftForNextRound
-    case eventExpired, expiryLeftStub, segmentsMerged, expiredPostedAgain
+    case erasureTookSteps, eventExpired, expiryLeftStub, segmentsMerged, expiredPostedAgain
 
     // Members.
     case memberAdded, learnerPromoted, learnerRemoved, voterRemoved, formerLeaderRemoved

@@ -203,9 +203,7 @@ extension Simulation {
             now.nanoseconds(since: node.measuredAt) >= options.statusPeriod / 5
         else { return }
         node.measuredAt = now
-        let total = node.disk.capacity ?? 1 << 40
-        process.replica.measured(
-            free: UInt64(max(0, total - node.disk.usedByteCount)), total: UInt64(total),
-            &process.turn)
+        let room = node.disk.files.room()
+        process.replica.measured(free: room.free, total: room.total, &process.turn)
     }
 }

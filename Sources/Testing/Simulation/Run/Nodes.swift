@@ -184,7 +184,7 @@ extension Simulation {
         let task = process.maintenance.removeFirst()
         let report: MaintenanceReport
         do {
-            report = try process.maintainer.perform(task)
+            report = try process.maintainer.perform(task, within: replicaSettings.budget)
         } catch {
             // After an error a maintainer does nothing more.
             process.maintenance = []

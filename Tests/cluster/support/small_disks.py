@@ -1,0 +1,65 @@
+"""Clusters whose nodes have real, small file systems on loop devices."""
+
+import shutil
+import subprocess
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from support.cluster import Cluster
+from support.harness import require
+
+MIB = 1024 * 1024
+
+
+def succeeds(program: str, *arguments: str | Path) -> bool:
+    return subprocess.run([require(program), *arguments], capture_output=True, check=False).returncode == 0
+
+
+class SmallDiskCluster(Cluster):
+    """Each of the nodes `small` has a file system of its own, with a ballast in it."""
+
+    def __init__(
+        self, directory: Path, small: Sequence[int], disk_bytes: int, ballast_bytes: int = 0, **options: Any
+    ) -> None:
+        super().__init__(directory, **options)
+        self.small, self.disk_bytes, self.ballast_bytes = small, disk_bytes, ballast_bytes
+        self.mounted: list[Path] = []
+
+    def create(self) -> None:
+        super().create()
+        self.stop_all()
+        for node in self.small:
+            self.move_to_disk(node)
+        self.start_all()
+        self.until_ready()
+
+    def move_to_disk(self, node: int) -> None:
+        path, image = self.data(node), self.directory / f"disk-{node}.img"
+        copy = shutil.copytree(path, self.directory / f"copy-{node}")
+        with image.open("wb") as file:
+            file.truncate(self.disk_bytes)
+        assert succeeds("mkfs.ext4", "-q", "-m", "0", image)
+        if not succeeds("mount", "-o", "loop", image, path):
+            pytest.skip("this user may not mount file systems")
+        self.mounted.append(path)
+        shutil.copytree(copy, path, dirs_exist_ok=True)
+        (path / "ballast").write_bytes(b"\1" * self.ballast_bytes)
+
+    def close(self) -> None:
+        super().close()
+        for path in self.mounted:
+            assert succeeds("umount", path) or succeeds("umount", "-l", path)
+
+    def free_bytes(self, node: int) -> int:
+        return shutil.disk_usage(self.data(node)).free
+
+    def leave_free(self, node: int, byte_count: int) -> None:
+        """Grows the ballast."""
+        with (self.data(node) / "ballast").open("ab") as ballast:
+            ballast.write(b"\1" * (self.free_bytes(node) - byte_count))
+
+    def make_room(self, node: int) -> None:
+        (self.data(node) / "ballast").unlink()
