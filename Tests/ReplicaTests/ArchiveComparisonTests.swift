@@ -60,6 +60,23 @@ struct ArchiveComparisonTests {
         #expect(forged.verdict == .disputed && forged.alarms)
     }
 
+    @Test func `an honest node does not blame itself while a majority may yet agree with it`() {
+        let (honest, forged) = (summary(1, stubs: 3), summary(2, stubs: 3))
+        #expect(!judge(honest, [forged, summary(1, stubs: nil, through: 4)]).alarms)
+        #expect(judge(honest, [forged]).alarms)
+    }
+
+    @Test func `the alarm of a tie ends when a majority agrees`() {
+        let (honest, forged) = (summary(1, stubs: 3), summary(2, stubs: 3))
+        var comparison = ArchiveComparison()
+        for (peer, found) in zip(voters.dropFirst(), [forged, honest]) {
+            comparison.note(found, of: peer, now: .zero)
+            _ = comparison.judge(
+                honest, of: voters[0], isAltered: false, voters: voters, sharesTree: { _ in true })
+            #expect((comparison.objection != nil) == (found == forged))
+        }
+    }
+
     @Test func `peers that fell silent do not count`() {
         var comparison = ArchiveComparison()
         comparison.note(summary(2, stubs: 3), of: voters[1], now: .zero)

@@ -7,6 +7,7 @@ import Records
 // - a node takes a majority's archive only if that majority has verified it against the same tree
 // - unless its own events contradict the tree, it takes no archive with more stubs: a majority that
 //   was forged alike must not destroy the last copy of an event
+// - with as many stubs as a peer, it blames itself only while no majority has, or may yet report, its archive
 
 /// Compares this node's archive with its peers'. That finds what no leaf shows: a stub in place of
 /// an event, and edits of unsigned bytes.
@@ -24,12 +25,16 @@ struct ArchiveComparison {
 
     /// The newest summary of each peer.
     private var peers: [(id: NodeID, summary: ArchiveSummary, heard: Instant)] = []
-    /// Peers whose verified archive speaks against this one, until they agree again.
-    private var objections: [(id: NodeID, alteration: Alteration)] = []
+    /// When each peer last reported, with or without a summary.
+    private var heard: [NodeID: Instant] = [:]
+    /// Peers whose verified archive speaks against this one, until they agree again. `isTie`: only the
+    /// lack of a majority does.
+    private var objections: [(id: NodeID, alteration: Alteration, isTie: Bool)] = []
 
     var objection: Alteration? { objections.first?.alteration }
 
     mutating func note(_ summary: ArchiveSummary?, of id: NodeID, now: Instant) {
+        heard[id] = now
         guard let summary else { return }
         peers.removeAll { $0.id == id }
         peers.append((id, summary, now))
@@ -39,6 +44,7 @@ struct ArchiveComparison {
         peers.removeAll {
             !members.contains($0.id) || now.nanoseconds(since: $0.heard) > Self.expiryNanoseconds
         }
+        heard = heard.filter { now.nanoseconds(since: $0.value) <= Self.expiryNanoseconds }
         objections.removeAll { !members.contains($0.id) }
     }
 
@@ -56,7 +62,12 @@ struct ArchiveComparison {
         let same: [NodeID] = comparable.filter { $0.summary.digest == own.digest }.map(\.id)
         objections.removeAll { same.contains($0.id) }
         let majority: Int = voters.count / 2 + 1
-        let isSupported: Bool = (same + [node]).count(where: voters.contains) >= majority
+        let supporters: Int = (same + [node]).count(where: voters.contains)
+        if supporters >= majority { objections.removeAll(where: \.isTie) }
+        let undecided = voters.count { voter in
+            heard[voter] != nil && !comparable.contains { $0.id == voter }
+        }
+        let isSupported: Bool = supporters + undecided >= majority
         let verified = comparable.filter {
             !same.contains($0.id) && $0.summary.verifiedStubCount != nil && sharesTree($0.id)
         }
@@ -70,7 +81,11 @@ struct ArchiveComparison {
                 !objections.contains(where: { $0.id == id })
             else { continue }
             objections.append(
-                (id, Alteration(.archive, at: .zero, found: own.digest, expected: summary.digest)))
+                (
+                    id,
+                    Alteration(.archive, at: .zero, found: own.digest, expected: summary.digest),
+                    stubs == theirs
+                ))
         }
         return same.count == comparable.count ? .agreed : .disputed
     }
