@@ -170,12 +170,12 @@ let package = Package(
             imports: ["BugZoo", "Bytes", "Crypto", "Records", "SegmentLog", "Transparency"]),
         module(
             "SegmentInspection",
-            imports: ["Bytes", "Crypto", "RevisionTables", "Records", "SegmentLog"]),
+            imports: ["Bytes", "Crypto", "RevisionTables", "Records", "SegmentLog", "Transparency"]),
         module(
             "Maintenance",
             imports: [
                 "BugZoo", "Bytes", "Columns", "Compaction", "Crypto", "RevisionTables", "Records",
-                "SegmentLog", "Transparency", "TreeFiles",
+                "SegmentInspection", "SegmentLog", "Transparency", "TreeFiles",
             ]),
         module(
             "PeerWire",

@@ -66,7 +66,8 @@ import Testing
     }
 
     private func step(
-        _ ledger: Ledger, inputs: Int = 2, version: UInt32? = nil, cut: Sequence? = nil
+        _ ledger: Ledger, inputs: Int = 2, version: UInt32? = nil, cut: Sequence? = nil,
+        sparesErasures: Bool = false
     ) -> ControlPayload {
         .compact(
             Compaction(
@@ -74,7 +75,7 @@ import Testing
                 policy: (ledger.retention.run?.policy ?? .erasures).rawValue,
                 policyVersion: version ?? ledger.retention.version,
                 timeBound: ledger.retention.run?.timeBound ?? Timestamp(microseconds: .max),
-                generation: 1))
+                generation: 1, sparesErasures: sparesErasures))
     }
 
     private func erase(_ ledger: inout Ledger, _ log: inout TestLog) throws -> LogIndex {
@@ -288,6 +289,42 @@ import Testing
         _ = try control(step(ledger), &ledger, &log)
         #expect(ledger.retention.open != nil, "the run goes on")
         try expectTable(of: ledger)
+    }
+
+    @Test func `a step that spares erasures outlives one, and leaves it pending`() throws {
+        var (ledger, log) = try begin()
+        try run(&ledger, &log)
+        let index = try control(step(ledger, sparesErasures: true), &ledger, &log)
+        _ = try erase(&ledger, &log)
+        #expect(ledger.retention.open?.index == index)
+        try expectTable(of: ledger)
+        _ = try control(
+            .compactDone(compaction: index, outputs: Self.digests(2, 5)), &ledger, &log)
+        _ = try control(.collect(compaction: index), &ledger, &log)
+        #expect(ledger.retention.run?.doneCount == 2)
+        #expect(ledger.retention.pending.count == 1)
+    }
+
+    @Test func `the outputs of such a step do not count as free of earlier erasures`() throws {
+        var (ledger, log) = try begin()
+        try run(&ledger, &log)
+        _ = try erase(&ledger, &log)
+        let index = try control(step(ledger, sparesErasures: true), &ledger, &log)
+        #expect(ledger.retention.open?.index == index)
+        #expect(ledger.retention.erased(through: index).isEmpty)
+    }
+
+    @Test func `a run is not restored as completed from segments that lack its last step`() throws {
+        var (ledger, log) = try begin()
+        try run(&ledger, &log)
+        let index = try control(step(ledger, inputs: 3), &ledger, &log)
+        _ = try control(
+            .compactDone(compaction: index, outputs: Self.digests(3, 5)), &ledger, &log)
+        _ = try control(.collect(compaction: index), &ledger, &log)
+        ledger.reopenErasures(of: [], compactedThrough: index)
+        #expect(ledger.retention.lastResult?.outcome == .completed)
+        ledger.reopenErasures(of: [], compactedThrough: .zero)
+        #expect(ledger.retention.lastResult?.outcome == .stopped)
     }
 
     @Test func `entries that name a held unique_id are among what its erasure reaches`() throws {

@@ -20,4 +20,14 @@ import Testing
         #expect(read.run?.policy == (version == .v6 ? .expire : .newerThan))
         #expect([read.figures.compacted, read.figures.expired] == counts)
     }
+
+    @Test(arguments: [PeerVersion.v6, .v7])
+    func `only newer gateways are told what needs room`(version: PeerVersion) throws {
+        var status = NodeStatus(node: NodeID(1))
+        status.shortage = RoomShortage(work: .erasure, byteCount: 5)
+        var bytes: [UInt8] = []
+        status.append(to: &bytes, speaking: version)
+        let read = try NodeStatus(0..<bytes.count, bytes.span).shortage
+        #expect(read == (version == .v7 ? status.shortage : nil))
+    }
 }

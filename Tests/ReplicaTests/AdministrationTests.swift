@@ -50,30 +50,4 @@ struct AdministrationTests {
         #expect(try node.clusterReplies().map(\.id) == [2])
         #expect(node.replica.administration.givenUpPlans == 0)
     }
-
-    /// A node's own part of a compaction may end while it takes over what later ones made.
-    @Test func `outputs take their places when all are here and their own rows have left`() throws {
-        let node = try leader()
-        let segment = node.replica.catalogue.archive.segments[0]
-        let (earlier, later) = (LogIndex(900), LogIndex(901))
-        func isTakenOver(forgotten compaction: LogIndex, isFetching: Bool) -> Bool {
-            var (log, archive, turn) = (node.replica.log, node.replica.archive, Turn())
-            archive.outputs = OutputTransfer(
-                first: NodeID(2), phase: .segments([segment], through: later))
-            archive.compacting.forgetting = (compaction, [])
-            if isFetching {
-                archive.fetches = [
-                    SegmentFetch(segment, for: .transfer, file: "a", peers: [NodeID(2)])
-                ]
-            }
-            archive.maintained(
-                .compaction(.forgotten(compaction: compaction)), &log, &turn)
-            return turn.maintenance.contains {
-                if case .compaction(.takeOver) = $0 { true } else { false }
-            }
-        }
-        #expect(!isTakenOver(forgotten: earlier, isFetching: false))
-        #expect(!isTakenOver(forgotten: later, isFetching: true))
-        #expect(isTakenOver(forgotten: later, isFetching: false))
-    }
 }

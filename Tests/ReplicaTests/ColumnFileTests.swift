@@ -112,7 +112,7 @@ struct ColumnFileTests {
         #expect(report == .columns([.postponed]) && node.files == [])
     }
 
-    @Test func `no file is written on a low disk, and none is left by a full one`() throws {
+    @Test func `a low disk has no files, and a full one is left with none half written`() throws {
         var node = try ColumnNode(seed: 6)
         try node.post(entries: 20)
         let lost: String = node.files[0]
@@ -120,7 +120,7 @@ struct ColumnFileTests {
         node.node = try ScriptedNode(on: node.node.disk, settings: node.node.settings)
         node.node.replica.measured(free: 1_000, total: 1 << 30, &node.node.current)
         try node.node.lead()
-        #expect(node.missingCount == 1)
+        #expect(node.files == [] && node.missingCount == UInt32(node.archive.segments.count))
         node.node.replica.measured(free: 1 << 29, total: 1 << 30, &node.node.current)
         node.node.disk.capacity = node.node.disk.usedByteCount + 100
         let names: [String] = node.node.disk.names

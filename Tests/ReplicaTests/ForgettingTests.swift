@@ -2,6 +2,7 @@ import Bytes
 import Compaction
 import Ledger
 import Maintenance
+import PeerWire
 import Records
 import RevisionTables
 import SegmentLog
@@ -74,7 +75,8 @@ struct ForgettingTests {
         var steps = 0
         while !node.tasks.isEmpty || !node.maintenance.isEmpty {
             for report in try node.round() {
-                guard case .compaction(.forgetting) = report else { continue }
+                guard report == .merging, !node.replica.log.index.tables.expired.erased.isEmpty
+                else { continue }
                 steps += 1
                 if steps == 3 { node.command(2, Self.erase(Array("id 3".utf8))) }
             }
@@ -88,18 +90,18 @@ struct ForgettingTests {
         var node = try node(rowsInStep: 2)
         node.command(1, Self.erase(Self.secret))
         node.turn()
-        var refusals = 0
-        while !node.tasks.isEmpty || !node.maintenance.isEmpty {
-            for report in try node.round() {
-                // The next operation has to be the maintainer's, not the log writer's.
-                guard case .compaction(.forgetting) = report, refusals == 0, node.tasks.isEmpty
-                else { continue }
-                refusals = 1
-                node.disk.plan(.noSpace, at: node.disk.operationCount)
-            }
-        }
-        #expect(refusals == 1 && node.replica.ledger.retention.pending.count == 1)
-        node.pass(1_000)
+        while !node.maintenance.contains(.purgeIndex) { _ = try node.round() }
+        node.maintenance.removeAll { $0 == .purgeIndex }
+        try node.write()
+        node.maintenance = [.purgeIndex]
+        node.disk.capacity = node.disk.usedByteCount + 4_000
+        node.replica.measured(free: 4_000, total: 1 << 41, &node.current)
+        try node.write()
+        let status = node.replica.status(now: node.now)
+        #expect(status.shortage?.work == .erasure && node.replica.ledger.retention.pending.isEmpty)
+        #expect(!status.storage.compaction.isSettled)
+        #expect(try node.rowCount(of: Self.secret) == 0, "the rows are hidden meanwhile")
+        node.disk.capacity = nil
         node.replica.measured(free: 1 << 40, total: 1 << 41, &node.current)
         node.turn()
         try node.write()
@@ -159,24 +161,13 @@ struct ForgettingTests {
         return maintainer
     }
 
-    @Test func `tasks in any order never write from a table that was replaced`() throws {
+    @Test func `a merge that is under way keeps no rows that are erased meanwhile`() throws {
         let disk = SimulatedDisk()
         var maintainer = try maintainer(on: disk)
-        let forget = MaintenanceTask.compaction(
-            .forget(compaction: LogIndex(9), sequences: [Sequence(3), Sequence(5_003)]))
         #expect(try maintainer.perform(.mergeIndex) == .merging)
-        var isForgotten = false
-        while !isForgotten {
-            switch try maintainer.perform(forget) {
-            case .compaction(.forgot(_, let table)):
-                // The loop lets go of what this one replaces.
-                let old = try #require(try disk.list().first { $0 > table.file })
-                #expect(try maintainer.perform(.removeTables([old])) == .done)
-            case .compaction(.forgotten): isForgotten = true
-            default: break
-            }
-            if !isForgotten { #expect(try maintainer.perform(.mergeIndex) == .merged(nil)) }
-        }
+        let erased = [Sequence(3), Sequence(5_003)]
+        _ = try maintainer.perform(
+            .compaction(.swap(compaction: LogIndex(9), outputs: [], erased: erased)))
         var report = MaintenanceReport.merging
         while report == .merging { report = try maintainer.perform(.mergeIndex) }
         guard case .merged(let table?) = report else {
@@ -198,18 +189,27 @@ struct ForgettingTests {
         let plan = MaintenanceTask.compaction(.plan(place: 0, rules: rules))
         #expect(try node.maintainer.perform(plan) == .compaction(.planning))
         let old = try #require(try node.disk.list().first { $0.hasSuffix(".index") })
-        let forget = MaintenanceTask.compaction(
-            .forget(compaction: LogIndex(9), sequences: [Sequence(0)]))
-        guard case .compaction(.forgot) = try node.maintainer.perform(forget) else {
-            Issue.record("the table was not written again")
-            return
-        }
+        _ = try node.maintainer.perform(
+            .compaction(.swap(compaction: LogIndex(9), outputs: [], erased: [Sequence(0)])))
+        #expect(try node.maintainer.perform(plan) == .compaction(.planning))
+        while try node.maintainer.perform(.purgeIndex) == .merging {}
         #expect(try node.maintainer.perform(.removeTables([old])) == .done)
         #expect(try node.disk.byteCount(of: old) != nil, "the estimate reads it")
-        #expect(
-            try node.maintainer.perform(forget)
-                == .compaction(.forgotten(compaction: LogIndex(9))))
+        _ = try node.maintainer.perform(.compaction(.sweep(fetched: false)))
         #expect(try node.disk.byteCount(of: old) == nil)
+        #expect(try node.disk.byteCount(of: FileName.erasedRows) == nil)
         #expect(try node.maintainer.perform(plan) == .compaction(.planning))
+    }
+
+    @Test func `a damaged list of erased rows has the index built again`() throws {
+        let node = try node(rowsInStep: 100)
+        try ErasedRows.store([Sequence(0)], on: node.disk)
+        let archive = node.replica.catalogue.archive
+        let seed = RevisionKey.Seed(1)
+        let intact = try IndexTables.start(archive, disk: node.disk, seed: seed)
+        #expect(intact.tables.expired.erased == [Sequence(0)] && intact.rebuilt.isEmpty)
+        node.disk.flipBit(70, of: FileName.erasedRows)
+        let damaged = try IndexTables.start(archive, disk: node.disk, seed: seed)
+        #expect(damaged.rebuilt == [.zero..<archive.nextSequence])
     }
 }

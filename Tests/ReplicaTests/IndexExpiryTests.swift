@@ -127,9 +127,10 @@ struct IndexExpiryTests {
         node.maintenance.removeAll { $0 == .purgeIndex }
         try node.write()
         node.maintenance = [.purgeIndex]
+        node.replica.measured(free: 1 << 30, total: 1 << 31, &node.current)
         node.disk.plan(.noSpace, at: node.disk.operationCount)
         try node.write()
-        #expect(node.replica.archive.compacting.isSettled)
+        #expect(node.replica.status(now: node.now).shortage != nil)
         #expect(node.replica.log.index.tables.rowCount > 2)
         var again: ScriptedNode = try restart(on: SimulatedDisk(copying: node.disk), like: node)
         for stale in [node, again] { #expect(try stale.rowCount(of: Array("old 0".utf8)) == 0) }

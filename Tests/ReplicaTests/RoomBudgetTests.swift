@@ -5,6 +5,7 @@ import Records
 import RevisionTables
 import SegmentLog
 import Testing
+import Transparency
 
 @testable import Replica
 @testable import Simulation
@@ -143,15 +144,118 @@ struct RoomBudgetTests {
         }
     }
 
-    @Test func `a failed run does not delay an erasure`() throws {
-        var node = try leader(events: 100)
+    @Test func `a run passes over a damaged segment`() throws {
+        var node = try leader(events: 200)
         node.disk.flipBit(8 * 2_000, of: FileName.segment(LogIndex(1)))
         node.command(1, .compact(CompactionOrder(policy: .latest, sealsFirst: true)))
         try work(&node)
-        try #require(node.replica.ledger.retention.lastResult?.outcome == .noMajority)
-        node.command(2, .erase(uniqueID: Array("e49".utf8), reason: "r"))
+        #expect(node.replica.ledger.retention.lastResult?.outcome == .completed)
+        let generations = node.replica.catalogue.archive.segments.prefix(4).map(\.generation)
+        #expect(generations == [0, 1, 1, 1])
+    }
+
+    @Test func `an erasure in a damaged segment blocks no run, and ends when that is dropped`()
+        throws
+    {
+        var node = try leader(events: 200)
+        node.disk.flipBit(8 * 500, of: node.replica.catalogue.archive.segments[2].file)
+        node.command(1, .erase(uniqueID: Self.secret, reason: "r"))
         try work(&node)
-        #expect(node.replica.ledger.retention.erased.map { $0.removedBy != nil } == [true])
+        node.command(2, .compact(CompactionOrder(policy: .latest, sealsFirst: true)))
+        try work(&node)
+        #expect(node.replica.ledger.retention.lastResult?.outcome == .completed)
+        #expect(node.replica.ledger.retention.pending.count == 1)
+        node.command(3, .compact(CompactionOrder(policy: .dropDamaged, sealsFirst: true)))
+        try work(&node)
+        #expect(node.replica.ledger.retention.pending.isEmpty && !hasSecret(node))
+    }
+
+    @Test func `a run takes a step between any two rounds of erasures`() throws {
+        var node = try leader(events: 400)
+        node.command(1, .compact(CompactionOrder(policy: .latest, sealsFirst: true)))
+        var count: UInt64 = 0
+        while node.replica.ledger.retention.lastResult == nil {
+            count += 1
+            try #require(count < 190, "the run starves")
+            node.command(1 + count, .erase(uniqueID: Array("e\(count)".utf8), reason: "r"))
+            node.turn()
+            _ = try node.round()
+        }
+        #expect(node.replica.ledger.retention.erased.contains { $0.removedBy != nil })
+        try work(&node)
+        #expect(node.replica.ledger.retention.pending.isEmpty)
+    }
+
+    @Test(arguments: 0..<24 as Range<UInt64>)
+    func `after any damage, dropping leaves an archive that a start and the tree accept`(
+        seed: UInt64
+    )
+        throws
+    {
+        var random = RandomSource(seed: seed)
+        var node = try ScriptedNode.withArchive(members: 1)
+        if random.chance(50) {
+            node.pass(60_000)
+            node.command(1, .compact(CompactionOrder(policy: .latest, sealsFirst: true)))
+            try work(&node)
+        }
+        let root = node.replica.tree.report?.root
+        let segment = random.pick(Array(node.replica.catalogue.archive.segments.dropLast(2)))
+        var bytes = try #require(node.disk.contents(of: segment.file))
+        for _ in 0...random.below(3) {
+            let start = random.below(bytes.count)
+            for offset in start..<min(bytes.count, start + 1 + random.below(600)) {
+                bytes[offset] ^= 0x5A
+            }
+        }
+        node.disk.replace(
+            segment.file, with: random.chance(20) ? Array(bytes.prefix(bytes.count / 2)) : bytes)
+        node.command(2, .compact(CompactionOrder(policy: .dropDamaged, sealsFirst: true)))
+        try work(&node)
+        #expect(node.replica.ledger.retention.lastResult?.outcome == .completed)
+        #expect(!node.replica.catalogue.archive.names(segment))
+        try IndexTables.removeAll(on: node.disk)
+        node.disk.lose(FileName.treeHead)
+        var again = try ScriptedNode(on: node.disk, settings: node.settings)
+        for segment in again.replica.catalogue.archive.segments {
+            #expect(SegmentCheck.isGood(segment, on: again.disk))
+        }
+        var rebuilt: [TreeRoot] = []
+        for _ in 0..<40 where rebuilt.isEmpty {
+            let task = MaintenanceTask.growTree([], roots: [root?.size ?? 0], anew: false)
+            if case .tree(let report) = try again.maintainer.perform(task) {
+                rebuilt = report.roots
+            }
+        }
+        #expect(rebuilt.first == root)
+    }
+
+    @Test(arguments: [nil, 0, 1] as [UInt8?])
+    func `a segment is given up only for a whole fetched file`(damage: UInt8?) throws {
+        var node = try ScriptedNode.withArchive(members: 1)
+        let segment = node.replica.catalogue.archive.segments[1]
+        if let damage {
+            var bytes = try #require(node.disk.contents(of: segment.file))
+            bytes[bytes.count / 2] ^= damage
+            _ = try node.maintainer.perform(
+                .store(file: FetchedFiles.name(of: segment), offset: 0, bytes))
+        }
+        _ = try node.maintainer.perform(.giveUp([segment], for: segment))
+        #expect(node.disk.names.contains(segment.file) == (damage != 0))
+    }
+
+    @Test func `a fetched file goes when an expiry has merged its segment into another`() throws {
+        var node = try leader(events: 200)
+        let file = FetchedFiles.name(of: node.replica.catalogue.archive.segments[1])
+        node.pass(60_000)
+        node.command(
+            1, .compact(CompactionOrder(policy: .expire, keptMicroseconds: 1, sealsFirst: true)))
+        try work(&node)
+        _ = try node.maintainer.perform(.store(file: file, offset: 0, [1]))
+        let merged = node.replica.catalogue.archive.segments[0]
+        try #require(merged.sealCount > 1)
+        _ = try node.maintainer.perform(.resumeFetching([merged]))
+        #expect(!node.disk.names.contains(file))
     }
 
     @Test func `no job takes the room of entries, nor a merge that of events`() {

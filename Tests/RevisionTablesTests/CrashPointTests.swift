@@ -34,7 +34,7 @@ private struct Work {
         var tables = tables
         _ = tables.adopt(try writeTable(added, Self.first..<(Self.first + 30), on: disk))
         try mergeAll(&tables, on: disk)
-        var merge = try TableMerge(rewriting: tables.tables[0], leavingOut: [], disk: disk)
+        var merge = try TableMerge(purging: [tables.tables[0]], of: ExpiredRows(), disk: disk)
         try finish(&merge, &tables, on: disk)
     }
 }

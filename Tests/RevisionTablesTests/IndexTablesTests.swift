@@ -41,7 +41,7 @@ struct IndexTablesTests {
         }
     }
 
-    @Test func `a rewrite leaves out the rows of its keys and nothing else`() throws {
+    @Test func `a purge leaves out the rows of erased events and nothing else`() throws {
         let disk = SimulatedDisk()
         var model = Model(seed: 8, idCount: 60)
         var tables = IndexTables(seed: testSeed)
@@ -52,8 +52,17 @@ struct IndexTablesTests {
         }
         try mergeAll(&tables, on: disk)
         let keys = ["id-0", "id-7", "id-59", "never there"].map { testKey($0) }
-        for table in tables.holding(keys) {
-            var merge = try TableMerge(rewriting: table, leavingOut: keys, disk: disk)
+        var blocks = BlockReader(disk)
+        var erased: [Sequence] = []
+        for key in keys {
+            try tables.visit(key, in: .zero..<Sequence(900), .oldestFirst, &blocks) {
+                erased.append($0.sequence)
+                return true
+            }
+        }
+        tables.hide(erased: erased)
+        while let inputs = tables.nextPurge() {
+            var merge = try TableMerge(purging: inputs, of: tables.expired, disk: disk)
             try finish(&merge, &tables, on: disk)
         }
         for key in keys { model.remove(key) }
@@ -72,7 +81,7 @@ struct IndexTablesTests {
         let disk = SimulatedDisk()
         var model = Model(seed: 8, idCount: 6)
         let table = try writeTable(model.append(100, from: 0), 0..<100, on: disk)
-        var merge = try TableMerge(rewriting: table, leavingOut: [testKey("id-0")], disk: disk)
+        var merge = try TableMerge(purging: [table], of: ExpiredRows(), disk: disk)
         let rewritten = try #require(try merge.step(byteBudget: .max, disk: disk))
         let both = SimulatedDisk(copying: disk)
         let opened = try IndexTables.open(disk: both, through: Sequence(100), seed: testSeed)

@@ -193,6 +193,22 @@ struct BackupSource {
         "node=\(node.id)&index=\(segment.firstIndex)&generation=\(segment.generation)"
     }
 
+    /// The failure for a piece that the node cannot read.
+    private static func unreadable(_ query: String) -> CommandFailure {
+        func number(_ name: String) -> UInt64? {
+            query.split(separator: "&").first { $0.hasPrefix(name + "=") }
+                .flatMap { UInt64($0.dropFirst(name.count + 1)) }
+        }
+        var file = "one of its files"
+        if let index = number("index"), let generation = number("generation") {
+            file = FileName.segment(LogIndex(index), generation: UInt32(clamping: generation))
+        }
+        return CommandFailure(
+            .refused,
+            "node \(number("node") ?? 0) cannot read \(file), which is damaged: `daybook doctor` "
+                + "says how to repair it or give it up")
+    }
+
     /// One attempt. More only while a rate limit refuses it, and once if the node cannot read it.
     func piece(_ query: String, mayRetry: Bool = true) throws(Failure) -> [UInt8] {
         do {
@@ -215,8 +231,7 @@ struct BackupSource {
                 client.pause(nanoseconds: 200_000_000)
                 return try piece(query, mayRetry: false)
             case 409:
-                throw .failed(
-                    CommandFailure(.refused, "the node cannot read the requested file (\(query))"))
+                throw .failed(Self.unreadable(query))
             default: throw .failed(refusal.failure)
             }
         } catch let failure as CommandFailure {

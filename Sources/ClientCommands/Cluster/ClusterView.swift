@@ -21,6 +21,8 @@ struct ClusterView {
         var noProgressMilliseconds: UInt64
         let uptimeMilliseconds: UInt64?
         let hasDiskRoom: Bool?
+        /// For events or for background work.
+        let lacksRoom: Bool
         let diskWentBack: Bool
         let isTransferring: Bool
         /// The newest compaction that its files show.
@@ -164,6 +166,7 @@ extension ClusterView.Node {
         lastIndex = answer.number("last_index", row) ?? 0
         lag = answer.number("lag_entries", row) ?? 0
         isStalled = answer.flag("stalled", row)
+        lacksRoom = answer.isTrue("disk_low", row) || answer.member("needs_room", row) != nil
         noProgressMilliseconds = answer.number("no_progress_ms", row) ?? 0
         uptimeMilliseconds = answer.number("uptime_ms", row)
         let isMeasured = (answer.number("disk_total_bytes", row) ?? 0) > 0

@@ -79,7 +79,8 @@ enum LinkText {
     }
 
     static func stall(_ node: ClusterView.Node) -> String {
-        "lacks \(Counted.text(node.lag, "entry", "entries")), and has made no progress for "
+        (node.lag > 0 ? "lacks \(Counted.text(node.lag, "entry", "entries")), and " : "")
+            + "has made no progress for "
             + ClusterExamination.span(node.noProgressMilliseconds)
     }
 

@@ -80,7 +80,7 @@ package enum StatusCommand {
             Printable.text("cluster \(answer.text("cluster_id", root)), ")
             + Printable.text("version \(answer.text("version", root))") + "\n"
             + Printable.text(verdict) + "\n" + LinkText.lines(view) + RetentionLines.text(answer)
-            + compaction(answer) + takeovers(answer)
+            + compaction(answer) + takeovers(answer) + RoomAdvice(status: answer).lines
             + damage(answer) + trees(answer) + SigningFindings.lines(answer, view)
             + mail(answer) + sinks(answer) + AccessLines.text(answer) + doubts(answer)
             + clocks(answer)
@@ -101,6 +101,9 @@ package enum StatusCommand {
         }
         if case let count = answer.text("pending_erasures", log), count != "0" {
             parts.append(Counted.text(count, "erasure is", "erasures are") + " under way")
+        }
+        if !parts.isEmpty, let damage = CompactionObstacles(status: answer).damageWarning {
+            parts.append(damage)
         }
         if case let count = answer.text("holds", log), count != "0" {
             parts.append(count == "1" ? "1 legal hold" : "\(count) legal holds")

@@ -207,7 +207,8 @@ struct ClusterExamination {
                         + "archive: \(ByteText.text(Int(clamping: fetched))) of "
                         + "\(ByteText.text(Int(clamping: total))).",
                     meaning: "Until it is done, new events are not on its disk." + toleranceSentence
-                        + " If the number does not rise, check its network.",
+                        + (state?.lacksRoom == true
+                            ? "" : " If the number does not rise, check its network."),
                     command: daybook("status")))
         } else if case let lag = number("lag_entries", node), lag > Self.lagEntries {
             findings.append(

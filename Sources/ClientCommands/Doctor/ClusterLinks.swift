@@ -49,8 +49,10 @@ extension ClusterExamination {
         Finding(
             name: "node-stalled", node: id(row), problem: "\(title(row)) \(LinkText.stall(node)).",
             meaning: "New events are not on its disk." + toleranceSentence
-                + " Check its disk, and whether its network passes large packets.",
-            host: host(row), command: Self.linkLog)
+                + (node.lacksRoom
+                    ? " It waits for disk space."
+                    : " Check its disk, and whether its network passes large packets."),
+            host: host(row), command: node.lacksRoom ? Self.freeSpace : Self.linkLog)
     }
 
     /// Cuts that no finding about one node explains.

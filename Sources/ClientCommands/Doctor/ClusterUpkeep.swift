@@ -20,7 +20,10 @@ extension ClusterExamination {
                     "It is copying them from other nodes. No event is lost."
                 } else if isWhole {
                     "No other node has an intact copy. Reading these events fails; all others are "
-                        + "readable. List the damaged files, then copy them from a backup."
+                        + "readable. Backups fail, searches and erasures that reach them wait, and expiry skips them. "
+                        + "List the damaged files, then copy them from a backup. Without one, "
+                        + "`daybook compact --policy drop-damaged --dry-run` shows how many events "
+                        + "have to be given up."
                 } else {
                     "No reachable node has an intact copy. Start the other nodes: one of them may "
                         + "have it."
@@ -68,6 +71,12 @@ extension ClusterExamination {
 
     private func alteration(of node: Int) -> Finding? {
         guard answer.member("alteration", node) != nil else { return nil }
+        // Damage has a finding of its own.
+        let damage = Alteration.message(.damaged, at: Sequence(number("altered_from", node)))
+        guard
+            answer.text("alteration", node) != damage
+                || answer.text("damaged_entries", node).isEmpty
+        else { return nil }
         return Finding(
             name: "files-altered", node: id(node),
             problem: "\(title(node)) has altered files: \(answer.text("alteration", node)).",
@@ -78,23 +87,33 @@ extension ClusterExamination {
             host: host(node), command: "journalctl -u daybook-node --grep altered")
     }
 
+    static let freeSpace: String = "df -h /var/lib/daybook"
+
     mutating func lookAtRoom(of node: Int) {
-        guard answer.isTrue("disk_low", node) else { return }
+        let advice = RoomAdvice(status: answer)
+        guard let need = advice.need(of: node) else { return }
+        let isLow = answer.isTrue("disk_low", node)
         let free = ByteText.text(Int(clamping: number("disk_free_bytes", node)))
-        let watermark = ByteText.text(Int(clamping: number("disk_watermark_bytes", node)))
+        let effect =
+            if !isLow {
+                "The work goes on when there is room."
+            } else if lacksRoom {
+                "Too few nodes have disk space, so events are refused."
+            } else {
+                "Events are refused once a majority of the nodes is low on space."
+            }
+        let remedy =
+            advice.expiry == nil
+            ? "Remove other files or enlarge the disk: no event is old enough to expire."
+            : "Remove other files, enlarge the disk, or let old events expire. The command removes "
+                + "nothing, and shows what that would free."
         findings.append(
             Finding(
-                name: "disk-full", node: id(node),
-                problem:
-                    "\(title(node)) is low on disk space and accepts no events: \(free) free, "
-                    + "\(watermark) required.",
-                meaning: (lacksRoom
-                    ? "Too few nodes have disk space, so events are refused."
-                    : "Events are refused once a majority of the nodes is low on space.")
-                    + " Nothing is lost, and reads still work. Remove other files, enlarge the "
-                    + "disk, or let old events expire. The command removes nothing, and shows "
-                    + "what keeping only the last 365 days would free.",
-                command: daybook("compact --policy expire:365 --dry-run")))
+                name: isLow ? "disk-full" : "room-needed", node: id(node),
+                problem: "\(title(node)) has \(free) free, and \(need).",
+                meaning: "\(effect) Nothing is lost, and reads still work. \(remedy)",
+                host: advice.expiry == nil ? host(node) : nil,
+                command: advice.expiry.map(daybook) ?? Self.freeSpace))
     }
 
     /// `rate`: sequences a day; nil while nobody knows.
@@ -196,7 +215,7 @@ extension ClusterExamination {
         let (done, all) = (answer.text("done_segments", run), answer.text("segments", run))
         // The status does not say how many days.
         let kind: String = answer.text("policy", run)
-        let policy: String = kind == "latest" ? kind : "\(kind):DAYS"
+        let policy: String = kind == "latest" || kind == "drop-damaged" ? kind : "\(kind):DAYS"
         findings.append(
             Finding(
                 name: "compaction-failed",

@@ -210,11 +210,20 @@ struct DirectoryExamination {
         let (free, total) = try disk.room()
         let watermark = RoomBudget(LogSettings()).watermark(total: total)
         guard total > 0, free < watermark else { return }
+        if case let count = try disk.files.freeFileCount(), count < DirectoryFiles.fewFiles {
+            return findings.append(
+                Finding(
+                    name: "disk-full",
+                    problem: "The file system of \(path) is out of inodes: \(count) are free.",
+                    meaning:
+                        "The node accepts no events until other files are removed. Nothing is lost.",
+                    command: "df -i \(ShellWord.quoted(path))"))
+        }
         findings.append(
             Finding(
                 name: "disk-full",
                 problem: "\(path) is low on disk space: \(ByteText.text(Int(free))) free, "
-                    + "\(ByteText.text(Int(watermark))) required.",
+                    + "\(ByteText.text(Int(watermark))) required with default settings.",
                 meaning:
                     "The node starts, but accepts no events until space is freed. Nothing is lost.",
                 command: "df -h \(ShellWord.quoted(path))"))

@@ -38,6 +38,11 @@ struct CheckedNodes {
         if status.member("answers_leader", node).map(status.raw) == "false" {
             return " (it does not answer the leader)"
         }
+        if status.member("needs_room", node) != nil,
+            let need = RoomAdvice(status: status).need(of: node)
+        {
+            return " (it \(need))"
+        }
         if status.member("takeover", node) != nil { return " (it is catching up)" }
         return status.isTrue("disk_low", node) ? " (its disk is full)" : ""
     }

@@ -13,10 +13,13 @@ package enum CompactCommand {
                 Compacts everything recorded so far, on all nodes. A removed revision leaves a
                 stub, so a repeated post is still recognized as a duplicate. expire:DAYS removes
                 the stubs too and frees their space; a repeated post is then recorded as new.
+                drop-damaged gives up the damaged entries of which no node has a good copy.
                 Requires an administrator token.
                 """,
             flags: Flag.connection + [
-                .value("policy", "POLICY", "latest (default), newer-than:DAYS or expire:DAYS"),
+                .value(
+                    "policy", "POLICY",
+                    "latest (default), newer-than:DAYS, expire:DAYS or drop-damaged"),
                 .toggle("dry-run", "show what would be removed, and change nothing"), .waitForNodes,
                 .json,
             ],
@@ -28,7 +31,7 @@ package enum CompactCommand {
 
     static func run(_ arguments: Arguments) throws -> ExitCode {
         let policy = arguments.value("policy") ?? "latest"
-        let kind: CompactionPolicy = try parse(policy: policy)
+        let kind = try CompactionOrder(byHand: policy)?.policy ?? parse(policy: policy)
         let client = try HTTPClient(arguments)
         if arguments.isSet("dry-run") {
             let total: EstimateSum = try CompactionPreview.fetch(policy: policy, client)
@@ -36,6 +39,7 @@ package enum CompactCommand {
             CompactionPreview.warn(kind, client)
             return .done
         }
+        if kind == .dropDamaged { try requireAllNodes(client) }
         LaggingReaders.warn(kind, client)
         let answer = try JSONAnswer(
             try client.answer(to: IdempotentRequest.post("/v1/compactions", [("policy", policy)])))
@@ -50,7 +54,16 @@ package enum CompactCommand {
         let result = try Settling.wait(client) { state in state.isOver(run: run) }
         let summary = RunSummary(run: run, result)
         StandardStream.output.write(arguments.isSet("json") ? summary.json : summary.text)
-        return summary.state == "completed" ? .done : .refused
+        return summary.state == "completed" && summary.damage == nil ? .done : .refused
+    }
+
+    /// A run that began without a node would wait for it, and drop events long after the command.
+    private static func requireAllNodes(_ client: HTTPClient) throws {
+        let status = try JSONAnswer(try client.answer(to: HTTPRequest(target: "/v1/cluster")))
+        guard let id = CheckedNodes(ClusterState(answer: status)).unchecked.first else { return }
+        throw CommandFailure(
+            .notReady,
+            "node \(id) does not answer, and may have a good copy: start it or remove it first")
     }
 
     /// Validates the value of `--policy`.
@@ -76,12 +89,17 @@ struct RunSummary {
     /// A sentence for each node that took no part because of its clock.
     private var withheld: [String] = []
     private let files: CheckedNodes
+    /// What the run has passed over.
+    let damage: String?
+    private let roomNeeds: [String]
 
     init(run: String, _ cluster: ClusterState) {
         self.run = run
         (state, policy, segments) = cluster.run(run)
         let answer = cluster.answer
         files = CheckedNodes(cluster)
+        let obstacles = CompactionObstacles(status: answer)
+        (damage, roomNeeds) = (obstacles.damageWarning, obstacles.roomNeeds)
         for node in answer.elements("nodes", answer.document.root) {
             guard let part = answer.member("compaction", node), answer.text("run", part) == run
             else { continue }
@@ -92,7 +110,12 @@ struct RunSummary {
                         + "the log's time")
             }
             func number(_ name: StaticString) -> UInt64 { UInt64(answer.text(name, part)) ?? 0 }
-            guard number("bytes_before") >= before else { continue }
+            // Bytes alone mislead: a node that lags may have compressed less.
+            let count =
+                number("events_compacted") &+ number("events_erased") &+ number("events_expired")
+            guard (count, number("bytes_before")) >= (compacted &+ erased &+ expired, before) else {
+                continue
+            }
             compacted = number("events_compacted")
             erased = number("events_erased")
             expired = number("events_expired")
@@ -102,9 +125,11 @@ struct RunSummary {
     }
 
     private var removed: String {
-        policy == "expire"
-            ? "\(Counted.text(expired, "event")) expired, \(compacted) compacted away"
-            : "\(Counted.text(compacted, "event")) compacted away"
+        switch policy {
+        case "expire": "\(Counted.text(expired, "event")) expired, \(compacted) compacted away"
+        case "drop-damaged": "\(Counted.text(expired, "event")) dropped"
+        default: "\(Counted.text(compacted, "event")) compacted away"
+        }
     }
 
     var text: String {
@@ -112,13 +137,22 @@ struct RunSummary {
             "run \(run) (\(policy)) \(state): \(Counted.text(segments, "segment")), "
                 + "\(removed), \(erased) erased, \(before) bytes became \(after)") + "\n"
             + files.warnings(mayHave: "its old files")
-            + withheld.map { Printable.text($0) + "\n" }.joined()
-            + (state == "no-majority" && withheld.isEmpty ? Self.noMajorityHint : "")
+            + reasons.map { Printable.text($0) + "\n" }.joined()
+            + (state == "no-majority" && reasons.isEmpty ? noMajorityHint : "")
     }
 
-    private static let noMajorityHint: String =
-        "too few nodes could make the new files; their logs name the cause, such as a full disk or a "
-        + "damaged segment\n"
+    /// Why the run did not do all that it should.
+    private var reasons: [String] {
+        withheld + (damage.map { [$0] } ?? []) + (state == "no-majority" ? roomNeeds : [])
+    }
+
+    private var noMajorityHint: String {
+        policy == "drop-damaged"
+            ? "all nodes have to run and lack the same entries. They repair what they can from each "
+                + "other, so try again; if their damage still differs, copy one node's file to the others\n"
+            : "too few nodes could make the new files; their logs name the cause, such as a full disk "
+                + "or a damaged segment\n"
+    }
 
     var json: String {
         var line: [UInt8] = []
@@ -133,8 +167,8 @@ struct RunSummary {
         object.member("bytes_after", after, to: &line)
         object.member("events_expired", expired, to: &line)
         files.append(&object, to: &line)
-        if !withheld.isEmpty {
-            object.member("because", withheld.joined(separator: "; "), to: &line)
+        if !reasons.isEmpty {
+            object.member("because", reasons.joined(separator: "; "), to: &line)
         }
         object.close(to: &line)
         return String(decoding: line, as: UTF8.self) + "\n"

@@ -1,4 +1,5 @@
 import JSON
+import Records
 
 /// What `GET /v1/cluster` shows that makes a run differ from its dry run or its schedule.
 struct CompactionObstacles {
@@ -32,10 +33,31 @@ struct CompactionObstacles {
         return UInt64(status.text("protocol", node)) ?? 0 < Self.wholePreviewProtocol
     }
 
+    /// What a run leaves out; nil unless all reachable nodes have damaged entries.
+    var damageWarning: String? {
+        let entries = nodes.filter { status.isTrue("reachable", $0) }.map {
+            status.text("damaged_entries", $0)
+        }
+        guard let first = entries.first,
+            entries.allSatisfy({ EntryRanges(first).overlaps(EntryRanges($0)) })
+        else { return nil }
+        return "damaged segments are left as they are by expiry and erasures (entries \(first)); "
+            + "run `daybook doctor`"
+    }
+
+    /// A sentence for each node that lacks room.
+    var roomNeeds: [String] {
+        nodes.filter { status.member("needs_room", $0) != nil }.compactMap { node in
+            RoomAdvice(status: status).need(of: node).map {
+                "node \(status.text("id", node)) \($0)"
+            }
+        }
+    }
+
     /// Why the figures of a dry run may not be those of its run.
-    func dryRunWarnings(isByAge: Bool) -> [String] {
-        var warnings: [String] = []
-        if isByAge, isLogAhead {
+    func dryRunWarnings(for policy: CompactionPolicy) -> [String] {
+        var warnings: [String] = policy == .dropDamaged ? [] : damageWarning.map { [$0] } ?? []
+        if policy.isByAge, isLogAhead {
             warnings.append(
                 "a run would fail now and remove nothing: \(Self.logAheadText); "
                     + "this dry run counts ages from the log's time")

@@ -7,6 +7,9 @@ import Records
 enum CompactionPreview {
     private static let priceOfExpiry: String =
         "an expired event leaves no unique_id behind: if it is posted again, it is recorded as new"
+    private static let priceOfDropping: String =
+        "dropped events are gone for good, held ones too, and readers see them as expired. If a "
+        + "backup has the damaged segment, copy it from there instead"
 
     static func fetch(policy: String, _ client: HTTPClient) throws -> EstimateSum {
         try fetch("/v1/compactions", client) { object, body in
@@ -42,10 +45,11 @@ enum CompactionPreview {
     /// Writes to standard error what the figures do not show.
     static func warn(_ policy: CompactionPolicy, _ client: HTTPClient) {
         var warnings: [String] = policy == .expire ? [priceOfExpiry] : []
+        if policy == .dropDamaged { warnings.append(priceOfDropping) }
         if let body = try? client.answer(to: HTTPRequest(target: "/v1/cluster")),
             let status = try? JSONAnswer(body)
         {
-            warnings += CompactionObstacles(status: status).dryRunWarnings(isByAge: policy.isByAge)
+            warnings += CompactionObstacles(status: status).dryRunWarnings(for: policy)
         }
         for warning in warnings { StandardStream.error.write("warning: \(warning)\n") }
         LaggingReaders.warn(policy, client)

@@ -135,7 +135,8 @@ enum Settling {
                     changedAt = Clock.monotonicNanoseconds()
                     patience.progress(now: changedAt)
                 }
-                let obstacles: String = nodes.obstacles
+                let damage = CompactionObstacles(status: state.answer).damageWarning
+                let obstacles: String = nodes.obstacles + (damage.map { "; " + $0 } ?? "")
                 failure = CommandFailure(
                     .notReady, "the operation has started but not finished" + obstacles)
                 if Clock.monotonicNanoseconds() - changedAt >= noticeNanoseconds, obstacles != told

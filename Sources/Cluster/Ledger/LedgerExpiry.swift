@@ -11,6 +11,7 @@ extension Ledger {
     package var mayLackRows: Bool { expiryBound != nil || startedAfterExpiry }
 
     mutating func raiseExpiryBound(for order: CompactionOrder, at time: Timestamp) {
+        if order.policy == .dropDamaged { expiryBound = time }
         guard order.policy == .expire else { return }
         let bounds: [Timestamp] = order.applications.map { $0.bound(at: time).timeBound }
         expiryBound = (bounds + [order.timeBound(at: time), expiryBound].compactMap { $0 }).max()

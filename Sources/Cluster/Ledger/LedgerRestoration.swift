@@ -56,6 +56,14 @@ extension Ledger {
     package mutating func reopenErasures(of stored: Set<Sequence>, compactedThrough: LogIndex) {
         // The last step of a round may hold no event, but only entries that name a unique_id or a user.
         let lags = compactedThrough < retention.compactedThrough
+        if lags, let last = retention.lastResult {
+            // Where only erasures may be lacking, nothing is said about the run.
+            let hasErasures = retention.erased.contains {
+                $0.removedBy ?? applied > compactedThrough
+            }
+            retention.undoLastRun(at: last.endedAt)
+            if hasErasures, last.run < compactedThrough { retention.lastResult = nil }
+        }
         retention.reopenErasures {
             lags && $0.removedBy ?? .zero > compactedThrough
                 || $0.sequences.contains(where: stored.contains)

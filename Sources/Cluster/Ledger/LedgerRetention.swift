@@ -129,7 +129,10 @@ extension Ledger {
         case .compactDone(let index, let outputs, let isRecorded):
             guard let step = retention.open?.compaction else { return }
             let next: RemovalBaseline = baseline(after: step, isRecorded: isRecorded)
-            if retention.done(index, outputs: outputs) { baseline = next }
+            guard retention.done(index, outputs: outputs) else { return }
+            baseline = next
+            // Removal records may be among the lost entries.
+            if step.dropsDamaged, outputs != step.inputs { restartBaseline(.dropDamaged) }
         case .compactAbandoned(let kept, .outputsLost):
             guard rules.version >= .v4, kept < retention.compactedThrough else { return }
             retention.undoCompactions(after: kept, at: header)

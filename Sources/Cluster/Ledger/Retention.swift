@@ -5,7 +5,8 @@ package import Records
 // Invariants:
 // - everything here is a function of the applied entries alone
 // - at most one compaction is open; a change of what it would make voids it until it is done. One
-//   with an erasure bound depends only on entries before that, so nothing voids it
+//   with an erasure bound depends only on entries before that, so nothing voids it. No erasure voids
+//   one that spares erasures
 // - a run goes over the segments in their order, from the first
 // - a unique_id is held or erased, never both; an erased one stays closed for ever
 // - hidden events are those of erased unique_ids and erased administrative records, in ascending order
@@ -166,7 +167,9 @@ package struct Retention: Equatable, Sendable {
 
     /// The erasures whose bytes are gone from an archive that shows the compaction at `index`.
     package func erased(through index: LogIndex) -> [Erased] {
-        if let open, open.index == index, !open.compaction.isPartial {
+        if let open, open.index == index, !open.compaction.isPartial,
+            !open.compaction.sparesErasures
+        {
             return Array(erasures.rows(before: open.erasureBound))
         }
         return erasures.rows.filter { row in row.removedBy.map { $0 <= index } ?? false }
@@ -259,7 +262,7 @@ package struct Retention: Equatable, Sendable {
         // The holds of a compaction that is done stand in state tables until it is collected. A
         // node that has its part still to do takes over what the others made.
         open?.held.removeAll(where: isNamed)
-        change()
+        if open?.compaction.sparesErasures == true { version += 1 } else { change() }
     }
 
     /// Commands in segments may describe users who are gone. What an open compaction makes it goes on
@@ -284,12 +287,15 @@ package struct Retention: Equatable, Sendable {
             let isDue: Bool = bound <= lastSeal && oldestErasure ?? bound < bound
             return isDue ? nil : "no erasure waits before its bound"
         }
-        guard compaction.policyVersion == version else {
-            return "retention \(version) and not \(compaction.policyVersion)"
+        // The leader proposes a step that spares erasures only while no hold is on its way.
+        if !compaction.sparesErasures {
+            guard compaction.policyVersion == version else {
+                return "retention \(version) and not \(compaction.policyVersion)"
+            }
+            let isErasure = compaction.policy == CompactionPolicy.erasures.rawValue
+            guard isErasure == (newestErasure != nil) else { return "erasures come first" }
+            guard compaction.isStepOfRun else { return nil }
         }
-        let isErasure = compaction.policy == CompactionPolicy.erasures.rawValue
-        guard isErasure == (newestErasure != nil) else { return "erasures come first" }
-        guard compaction.isStepOfRun else { return nil }
         guard let run, run.policy.rawValue == compaction.policy, run.cut == compaction.cut,
             run.timeBound == compaction.timeBound,
             run.applications == compaction.expiry?.applications ?? [],
@@ -303,7 +309,7 @@ package struct Retention: Equatable, Sendable {
         _ compaction: Compaction, at header: EntryHeader, users: RowTable<UserRow>, rules: LogRules
     ) {
         guard objection(to: compaction) == nil, compaction.erasureBound == nil || rules >= .v4,
-            !compaction.isPartial || rules >= .v5
+            !compaction.isPartial && !compaction.sparesErasures || rules >= .v5
         else { return }
         open = makeStep(
             compaction, at: header.index, time: header.timestamp, end: header.firstSequence,
@@ -319,8 +325,10 @@ package struct Retention: Equatable, Sendable {
             index: index, startedAt: time, compaction: compaction,
             follows: compactedThrough,
             held: compaction.erasureBound == nil ? holds.map(\.uniqueID) : [],
-            cases: compaction.isStepOfRun ? cases.scopes(before: end) : .empty,
-            users: deletions.isEmpty ? nil : users.map(\.id), keepsWriters: rules >= .v3,
+            cases: compaction.isStepOfRun && !compaction.dropsDamaged
+                ? cases.scopes(before: end) : .empty,
+            users: deletions.isEmpty || compaction.sparesErasures ? nil : users.map(\.id),
+            keepsWriters: rules >= .v3,
             settled: rules >= .v3 && !compaction.isBaseline ? previousSeal : .zero)
     }
 
@@ -350,15 +358,22 @@ package struct Retention: Equatable, Sendable {
         compactedThrough = header.index
         if let run {
             end(run, .stopped, at: header.timestamp)
-        } else if let last = lastResult, last.run > kept {
-            lastResult = RunResult(
-                run: last.run, policy: last.policy, startedAt: last.startedAt,
-                endedAt: header.timestamp, segmentCount: 0, outcome: .stopped)
+        } else if lastResult?.run ?? .zero > kept {
+            undoLastRun(at: header.timestamp)
         }
         reopenErasures { $0.removedBy ?? .zero > kept }
         // The state no longer says which commands describe deleted users or name erased
         // unique_ids. A deletion has the leader search all segments for both.
         deletedUsers(at: header.index)
+    }
+
+    /// The segments do not show all that the last run did.
+    mutating func undoLastRun(at time: Timestamp) {
+        lastResult = lastResult.map {
+            RunResult(
+                run: $0.run, policy: $0.policy, startedAt: $0.startedAt, endedAt: time,
+                segmentCount: 0, outcome: .stopped)
+        }
     }
 
     /// Makes finished erasures pending again.
@@ -385,7 +400,7 @@ package struct Retention: Equatable, Sendable {
         if let run, run.doneCount == run.segmentCount { end(run, .completed, at: time) }
     }
 
-    private mutating func end(
+    mutating func end(
         _ run: CompactionRun, _ outcome: RunResult.Outcome, at time: Timestamp
     ) {
         lastResult = RunResult(

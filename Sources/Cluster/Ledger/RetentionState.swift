@@ -87,7 +87,7 @@ extension Retention {
 extension Retention {
     /// Makes it that of a log which ends with `seal`, and in which no compaction is under way.
     mutating func end(with seal: EntryHeader, segmentCount: UInt64) {
-        run = nil
+        if let run { end(run, .stopped, at: seal.timestamp) }
         open = nil
         sealCount = segmentCount
         lastSeal = seal.index

@@ -36,6 +36,7 @@ package struct ClusterCommand: Equatable, Sendable {
             case .raiseRules: LogRules.newest.spoken
             case .retention: .v6
             case .caseHolds, .coverage: .v6
+            case .estimate(let order, _) where order.policy == .dropDamaged: .v7
             case .estimate(let order, _): order.policy == .expire ? .v6 : .v3
             case .transfer, .seal, .holds, .members: .v3
             }

@@ -104,6 +104,9 @@ package struct NodeStatus: Equatable, Sendable {
     /// nil for older nodes, and with `--columns off`.
     package var columns: ColumnStatus?
 
+    // From `PeerVersion.v7` on.
+    package var shortage: RoomShortage?
+
     package init(node: NodeID) {
         self.node = node
         role = .follower
@@ -181,7 +184,10 @@ package struct NodeStatus: Equatable, Sendable {
         storage.compaction.figures.expired = try cursor.integer(bytes)
         storage.compaction.total.expired = try cursor.integer(bytes)
         storage.compaction.caseHolds = try cursor.integer(bytes)
-        if try cursor.flag(bytes) { space = try SpaceUsage(&cursor, bytes) }
+        let present: UInt8 = try cursor.integer(bytes)
+        guard present < 4 else { throw ByteDefect(offset: cursor.offset - 1) }
+        if present & 1 != 0 { space = try SpaceUsage(&cursor, bytes) }
+        if present & 2 != 0 { shortage = try RoomShortage(&cursor, bytes) }
         if cursor.remaining > 0 { columns = try ColumnStatus(&cursor, bytes) }
         try cursor.finish()
     }
@@ -239,8 +245,10 @@ package struct NodeStatus: Equatable, Sendable {
         payload.append(littleEndian: storage.compaction.figures.expired)
         payload.append(littleEndian: storage.compaction.total.expired)
         payload.append(littleEndian: storage.compaction.caseHolds)
-        payload.append(space == nil ? 0 : 1)
+        let shortage = version >= .v7 ? shortage : nil
+        payload.append((space == nil ? 0 : 1) | (shortage == nil ? 0 : 2))
         space?.append(to: &payload)
+        shortage?.append(to: &payload)
         columns?.append(to: &payload)
     }
 }

@@ -106,6 +106,9 @@ package struct Replica {
             case .searched(.oldest, _, _): oldestEvent.receive(report, now: turn.now)
             case .searched, .listedRuns: administration.compactions.scheduled.receive(report, log)
             default:
+                if case .skipped(let segment) = report {
+                    _ = archive.repair(unreadable: segment, &log, &turn)
+                }
                 if administration.looked(report, &turn) { archive.compacting.sweepIsDue = true }
             }
         case .tree(let report):
@@ -262,12 +265,19 @@ package struct Replica {
         signing.advance(log, &turn)
         tree.hasSigner = signing.hasSigner(log)
         oldestEvent.advance(log, &turn)
-        if archive.isSettled { archive.compression.advance(&log, &turn) }
+        let isWhole = archive.isSettled && log.replaced.isEmpty
+        // A transfer that waits for room may get it from this.
+        if isWhole || archive.mayCompressWhileShort(log) {
+            archive.compression.advance(&log, &turn)
+        }
         archive.compact(log, &turn)
-        if archive.isSettled { archive.columns.advance(log, &turn) }
+        if !archive.isSwapping {
+            let isShort = archive.shortage(log) != nil
+            archive.columns.advance(log, isShort: isShort, mayBuild: isWhole, &turn)
+        }
         administration.compactions.note(archive.report(log), of: log.identity.nodeID)
-        administration.compactions.advance(&log, &turn)
         archive.repair(&log, &turn)
+        administration.compactions.advance(&log, &turn)
         archive.sendFetches(log, &turn)
         if !archive.isSwapping {
             tree.grow(log, &turn)

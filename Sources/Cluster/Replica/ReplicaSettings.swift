@@ -71,7 +71,7 @@ package struct ReplicaSettings: Sendable {
     /// How long a leader waits for a majority to make the same files, and before it tries again.
     package var compactionNanoseconds: UInt64 = 300_000_000_000
     /// How long no further erasure must have come before a leader begins the compaction of several: each
-    /// takes two SEALs, and makes one that is open void. The first after a while is not waited for.
+    /// takes two SEALs. The first after a while is not waited for.
     package var erasurePauseNanoseconds: UInt64 = 0
     /// With a greater difference between its clock and a command's time a node withholds its
     /// report: a wrong clock must not take away history.

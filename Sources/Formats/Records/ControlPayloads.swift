@@ -127,6 +127,8 @@ package enum CompactionPolicy: UInt32, Sendable {
     case newerThan = 2
     /// Such events with their stubs and index rows. From `LogRules.v4` on.
     case expire = 4
+    /// Entries that no member can read any more. From `LogRules.v5` on, and in no schedule.
+    case dropDamaged = 5
 
     /// Whether the clock decides what goes.
     package var isByAge: Bool { self == .newerThan || self == .expire }
@@ -137,6 +139,7 @@ package enum CompactionPolicy: UInt32, Sendable {
         case .latest: "latest"
         case .newerThan: "newer-than"
         case .expire: "expire"
+        case .dropDamaged: "drop-damaged"
         }
     }
 }
@@ -168,6 +171,9 @@ package struct Compaction: Equatable, Sendable {
     package let erasureBound: LogIndex?
     /// Only with an erasure bound, from `LogRules.v5` on: more steps follow, so the erasures stay pending.
     package let isPartial: Bool
+    /// Only in a step of a run, from `LogRules.v5` on: it leaves pending erasures to their round, and
+    /// no erasure makes it void.
+    package let sparesErasures: Bool
     /// How far the step takes its run or baseline, in segments as they were sealed. It differs from
     /// the number of inputs only once an expiry has merged or skipped segments.
     package let sealCount: UInt64
@@ -179,12 +185,14 @@ package struct Compaction: Equatable, Sendable {
     package var finishesErasures: Bool {
         policy == CompactionPolicy.erasures.rawValue && !isPartial
     }
+    package var dropsDamaged: Bool { policy == CompactionPolicy.dropDamaged.rawValue }
     package var isStepOfRun: Bool { policy != CompactionPolicy.erasures.rawValue && !isBaseline }
 
     package init(
         inputs: [Digest], cut: Sequence, policy: UInt32, policyVersion: UInt32,
         timeBound: Timestamp, generation: UInt32, erasureBound: LogIndex? = nil,
-        isPartial: Bool = false, sealCount: UInt64? = nil, expiry: ExpiryStep? = nil
+        isPartial: Bool = false, sparesErasures: Bool = false, sealCount: UInt64? = nil,
+        expiry: ExpiryStep? = nil
     ) {
         self.inputs = inputs
         self.cut = cut
@@ -194,6 +202,7 @@ package struct Compaction: Equatable, Sendable {
         self.generation = generation
         self.erasureBound = erasureBound
         self.isPartial = isPartial && erasureBound != nil
+        self.sparesErasures = sparesErasures && policy != CompactionPolicy.erasures.rawValue
         self.sealCount = sealCount ?? UInt64(inputs.count)
         self.expiry = policy == CompactionPolicy.expire.rawValue ? expiry ?? ExpiryStep() : nil
     }
@@ -213,6 +222,8 @@ package struct Compaction: Equatable, Sendable {
         let isCounted: Bool = policy != CompactionPolicy.erasures.rawValue && cursor.remaining > 0
         sealCount = isCounted ? try cursor.counter(bytes) : UInt64(inputs.count)
         expiry = policy == CompactionPolicy.expire.rawValue ? try ExpiryStep(&cursor, bytes) : nil
+        sparesErasures = isCounted && cursor.remaining > 0
+        if sparesErasures, try !cursor.flag(bytes) { throw ByteDefect(offset: cursor.offset - 1) }
     }
 
     func append(to body: inout [UInt8]) {
@@ -224,10 +235,11 @@ package struct Compaction: Equatable, Sendable {
         body.append(digests: inputs)
         if let erasureBound { body.append(littleEndian: erasureBound.value) }
         if isPartial { body.append(1) }
-        if expiry != nil || sealCount != UInt64(inputs.count) {
+        if expiry != nil || sparesErasures || sealCount != UInt64(inputs.count) {
             body.append(littleEndian: sealCount)
         }
         expiry?.append(to: &body)
+        if sparesErasures { body.append(1) }
     }
 }
 

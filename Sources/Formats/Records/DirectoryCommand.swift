@@ -64,6 +64,15 @@ package struct CompactionOrder: Equatable, Sendable {
         self.init(policy: byAge, keptMicroseconds: days * 86_400_000_000, sealsFirst: sealsFirst)
     }
 
+    /// The order of a run by hand, which may also be `drop-damaged`.
+    package init?(byHand policy: String) {
+        guard policy == CompactionPolicy.dropDamaged.slug else {
+            self.init(policy, sealsFirst: true)
+            return
+        }
+        self.init(policy: .dropDamaged, sealsFirst: true)
+    }
+
     package init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
         let place = cursor.offset
         guard let policy = CompactionPolicy(rawValue: try cursor.integer(bytes)) else {

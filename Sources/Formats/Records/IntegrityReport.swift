@@ -24,6 +24,8 @@ package struct Alteration: Equatable, Sendable {
         case unrecorded = 8
 
         package var slug: String { "\(self)" }
+        /// Whether readers may have got other events than those of the log.
+        package var isOfEvents: Bool { self != .damaged && self != .tree }
     }
 
     package let sequence: Sequence

@@ -14,12 +14,14 @@ package struct RemovalRecord: Equatable, Sendable {
         case beforeUpgrade = 1
         case restored = 2
         case outputsLost = 3
+        case dropDamaged = 4
 
         package var slug: String {
             switch self {
             case .beforeUpgrade: "before-upgrade"
             case .restored: "restored"
             case .outputsLost: "outputs-lost"
+            case .dropDamaged: CompactionPolicy.dropDamaged.slug
             }
         }
     }

@@ -22,7 +22,8 @@ final class LogThread: Sendable {
     /// Starts the thread, and those that help it. `report` is called on one of them: with the count
     /// of tasks done, in their order, or a failure, after which nothing more is done.
     init(
-        directory: String, settings: LogSettings, recovered: Recovered, report: @escaping Report
+        directory: String, settings: LogSettings, recovered: Recovered, room: RoomWait,
+        report: @escaping Report
     ) throws(SystemError) {
         let work = try Mailbox<Work>(isBlocking: true)
         let ended = try Mailbox<Bool>(isBlocking: true)
@@ -34,6 +35,7 @@ final class LogThread: Sendable {
             }
         }
         let disk = try DirectoryDisk(path: directory)
+        disk.files.waitForRoom = { room.wait() }
         let writer = LogWriter(disk: disk, settings: settings, recovered: recovered)
         let persist = try PersistThread(
             directory: directory, recovered: recovered, report: report)

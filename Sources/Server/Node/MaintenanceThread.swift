@@ -15,7 +15,7 @@ final class MaintenanceThread: Sendable {
     /// which nothing more is done. Compactions give way to `clients`.
     init(
         directory: String, manifest: Manifest, index: IndexTables, budget: RoomBudget,
-        clients: ClientWrites, report: @escaping Report
+        clients: ClientWrites, room: RoomWait, report: @escaping Report
     ) throws(SystemError) {
         let tasks = try Mailbox<MaintenanceTask?>(isBlocking: true)
         let ended = try Mailbox<Bool>(isBlocking: true)
@@ -26,7 +26,7 @@ final class MaintenanceThread: Sendable {
         initial.runTogether = { threads.run($0, beside: $1) }
         let thread = try Thread.start(name: "maintenance") {
             do throws(ReadFailure) {
-                try Self.run(initial, budget, tasks, report)
+                try Self.run(initial, budget, room, tasks, report)
             } catch {
                 report(.failure(error))
             }
@@ -43,7 +43,7 @@ final class MaintenanceThread: Sendable {
     }
 
     private static func run(
-        _ initial: Maintainer<DirectoryDisk>, _ budget: RoomBudget,
+        _ initial: Maintainer<DirectoryDisk>, _ budget: RoomBudget, _ room: RoomWait,
         _ tasks: Mailbox<MaintenanceTask?>, _ report: Report
     ) throws(ReadFailure) {
         var maintainer = initial
@@ -53,6 +53,7 @@ final class MaintenanceThread: Sendable {
             tasks.waitAndTake(into: &waiting)
             for task in waiting {
                 guard let task else { return }
+                maintainer.disk.files.waitForRoom = task.isIndispensable ? { room.wait() } : nil
                 let done = try maintainer.perform(task, within: budget)
                 // The compaction threads rename and remove files that this one may have open.
                 if done.mayRemoveFiles { maintainer.disk.closeFiles() }

@@ -70,6 +70,7 @@ package final class NodeServer {
     let reader: ReaderThread
     let maintenance: MaintenanceThread
     private let space: SpaceThread
+    private let room: RoomWait
     private let clientWrites = ClientWrites()
     var replica: Replica
     var turn = Turn()
@@ -115,6 +116,7 @@ package final class NodeServer {
                 "the tlog-key of \(configuration.directory) belongs to another log, \(name): "
                     + "replace it with this cluster's key")
         }
+        room = RoomWait(log: log)
         let index = try NodeDirectory.openIndex(
             configuration.directory, of: recovered.catalogue.archive, log)
         sources = [
@@ -128,7 +130,7 @@ package final class NodeServer {
             seed: RandomBytes.makeSeed(), now: Self.now)
         logThread = try LogThread(
             directory: configuration.directory, settings: configuration.settings.log,
-            recovered: recovered
+            recovered: recovered, room: room
         ) { result in
             switch result {
             case .success(let count): inbox.put(.written(count))
@@ -137,7 +139,7 @@ package final class NodeServer {
         }
         maintenance = try MaintenanceThread(
             directory: configuration.directory, manifest: recovered.catalogue.archive,
-            index: index, budget: configuration.settings.budget, clients: clientWrites
+            index: index, budget: configuration.settings.budget, clients: clientWrites, room: room
         ) { inbox.put(.maintained($0)) }
         reader = try ReaderThread(
             directory: configuration.directory, columns: configuration.settings.columns
@@ -243,8 +245,8 @@ package final class NodeServer {
         guard now.nanoseconds(since: measuredAt) >= 20_000_000 else { return }
         measuredAt = now
         diskDeadline = now.advanced(byNanoseconds: 1_000_000_000)
-        let room = try disk.room()
-        replica.measured(free: room.free, total: room.total, &turn)
+        let (free, total) = try disk.room()
+        replica.measured(free: free, total: total, &turn)
         if space.isDue(now: now) { space.start(read { $0.spaceSurvey(at: Self.wall) }, now: now) }
         replica.certificateEnd = connections.security.certificates.first?.end ?? 0
         monitor?.note(read { $0.status(now: now) }, now: now)
@@ -267,6 +269,7 @@ package final class NodeServer {
 
     /// Returns when no thread of this server touches a file any more.
     private func stopThreads() {
+        room.end()
         logThread.stop()
         maintenance.stop()
         reader.jobs.put(.stop)

@@ -19,6 +19,8 @@ package struct CompactionRules: Equatable, Sendable {
     package var held: HeldIDs
     package var cases: HeldScopes = .empty
     package var erased: ErasedEvents
+    /// Events of pending erasures, which stay for their round.
+    package var spared: Set<Sequence> = []
     /// The users of the directory at the COMPACT entry: commands lose what describes others. nil:
     /// all stay as they are.
     package var knownUsers: Set<UserID>?

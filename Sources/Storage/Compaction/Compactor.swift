@@ -1,6 +1,6 @@
 import Bytes
 import Crypto
-import Records
+package import Records
 package import SegmentLog
 
 // Invariants:
@@ -10,6 +10,13 @@ package import SegmentLog
 //   leaf under a subtree of a pruned run
 // - the output follows from the input's bytes, the rules and the superseded bits alone
 // - what the output's checksums do not say any more (the chain into the next segment) its header says
+
+/// A part of a damaged segment.
+package enum SalvagedEntry {
+    case intact(EntryHeader, offset: Int)
+    /// A pruned entry with the hashes of the events that cannot be read, or a SEAL without a body.
+    case lost(EntryHeader, [Subtree], lastRecordedAt: Timestamp)
+}
 
 /// Makes the next generation of one archived segment out of its bytes, which come in pieces. An
 /// expiry can make one output of several neighbouring segments.
@@ -79,13 +86,14 @@ package struct Compactor {
         previous = before?.seal
         previousChecksum = before?.seal.checksum ?? 0
         let sealCount = UInt32(clamping: inputs.reduce(0) { $0 + $1.sealCount })
+        let prunes = rules.policy == .expire || rules.policy == .dropDamaged
         catalogue = SegmentCatalogue(
             header: SegmentHeader(
                 clusterID: input.clusterID, after: self.before,
                 compaction: CompactedHeader(
                     generation: rules.generation, cut: rules.cut, compaction: rules.compaction,
                     sealChecksum: last.seal.checksum,
-                    sealCount: rules.policy == .expire || input.hasExpiry ? sealCount : nil)))
+                    sealCount: prunes || input.hasExpiry ? sealCount : nil)))
     }
 
     /// Goes on with the next of the merged inputs, after all bytes of this one were taken.
@@ -124,6 +132,33 @@ package struct Compactor {
         hasher.update(output.span, in: hashed..<output.count)
         self.hasher = hasher
         return read
+    }
+
+    /// Makes the whole output of a damaged input, in place of `take`. `entries` follow each other without
+    /// a gap, up to the SEAL.
+    package mutating func salvage(
+        _ entries: [SalvagedEntry], in bytes: Span<UInt8>
+    ) throws(ReadFailure) {
+        output = header.encoded
+        (rewriter.tally.inputBytes, rewriter.tally.outputBytes) = (input.byteCount, output.count)
+        // The file changes even if only its header was damaged.
+        rewriter.tally.pruned += 1
+        do throws(EntryDefect) {
+            for entry in entries {
+                switch entry {
+                case .intact(let entry, let start):
+                    _ = try rewriter.judge(entry, bytes, at: start)
+                    try rewrite(entry, bytes)
+                case .lost(let entry, let subtrees, let lastRecordedAt):
+                    rewriter.lose(subtrees, lastRecordedAt: lastRecordedAt)
+                    pruned = entry
+                    try endPrunedEntry()
+                }
+            }
+        } catch { throw corrupt(at: 0, .entry(error)) }
+        isSealed = true
+        let made = output
+        hasher.update(made.span, in: 0..<made.count)
     }
 
     /// Whether anything of what was taken so far changes.
@@ -187,9 +222,7 @@ package struct Compactor {
                 try prune(entry, bytes)
             } else {
                 try endPrunedEntry()
-                let outputStart: Int = beginEntry()
-                let bodyByteCount: Int = try rewriter.rewrite(entry, bytes, to: &output)
-                try seal(entry, bodyByteCount: bodyByteCount, at: outputStart)
+                try rewrite(entry, bytes)
             }
         } catch { throw corrupt(at: start, .entry(error)) }
         previous = entry
@@ -202,6 +235,13 @@ package struct Compactor {
             }
             isSealed = true
         }
+    }
+
+    /// Appends the entry that was judged last.
+    private mutating func rewrite(_ entry: EntryHeader, _ bytes: Span<UInt8>) throws(EntryDefect) {
+        let start = beginEntry()
+        let bodyByteCount = try rewriter.rewrite(entry, bytes, to: &output)
+        try seal(entry, bodyByteCount: bodyByteCount, at: start)
     }
 
     /// Lets the pruned entry stand for this one too. It keeps to one term, so that the manifest

@@ -81,6 +81,15 @@ struct EntryRewriter {
         if entry.kind != .pruned { tally.pruned += 1 }
     }
 
+    /// Adds the hashes of events that cannot be read to `run`.
+    mutating func lose(_ subtrees: [Subtree], lastRecordedAt: Timestamp) {
+        for subtree in subtrees {
+            removals.insert(expired: subtree.sequences)
+            if subtree.height == 0 { tally.expired += 1 } else { tally.stubs += subtree.count }
+        }
+        run.append(unfolded: subtrees, recordedAt: lastRecordedAt)
+    }
+
     /// Appends the new body of the judged entry, and returns its length. `run` is empty before and
     /// after.
     mutating func rewrite(

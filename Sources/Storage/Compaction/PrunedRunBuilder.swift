@@ -33,6 +33,12 @@ struct PrunedRunBuilder {
         subtrees.append(right)
     }
 
+    /// Appends subtrees without folding them, where the anchors are not known.
+    mutating func append(unfolded found: [Subtree], recordedAt: Timestamp) {
+        lastRecordedAt = max(lastRecordedAt, recordedAt)
+        subtrees += found
+    }
+
     /// The stored runs of all that was appended. The builder is empty afterwards.
     mutating func takeRuns() -> [UInt8] {
         var bytes: [UInt8] = []

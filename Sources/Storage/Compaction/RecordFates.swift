@@ -59,8 +59,9 @@ struct RecordFates {
         }
         if stored.resource == .pruned { return rules.policy == .expire ? .pruned : .stays }
         guard sequence < rules.cut, recordedAt < latestBound else { return .stays }
+        if !rules.spared.isEmpty, rules.spared.contains(sequence) { return .stays }
         switch rules.policy {
-        case .erasures: return .stays
+        case .erasures, .dropDamaged: return .stays
         case .expire: return try expiry(of: stored, bytes, sequence, recordedAt)
         case .latest where !superseded.contains(sequence): return .stays
         case .latest, .newerThan:

@@ -123,6 +123,25 @@ package struct SegmentCompaction<D: Disk> {
             leaves: compactor.leaves.hashes)
     }
 
+    /// Makes the output of a damaged input from what is left of its `bytes`. It is written if `isWritten`.
+    package func salvage(
+        _ entries: [SalvagedEntry], in bytes: [UInt8], isWritten: Bool
+    ) throws(ReadFailure) -> Output {
+        var compactor = compactor(.run)
+        try compactor.salvage(entries, in: bytes.span)
+        let digests = compactor.digests()
+        let descriptor = compactor.descriptor(digests)
+        do throws(DiskError) {
+            if isWritten {
+                try disk.createAnew(descriptor.file)
+                try disk.writeUnsynced([compactor.output], to: descriptor.file, at: 0)
+            }
+        } catch { throw .disk(error) }
+        return Output(
+            descriptor: descriptor, written: (digests, compactor.catalogue), tally: compactor.tally,
+            removals: compactor.removals, leaves: compactor.leaves.hashes)
+    }
+
     /// nil, with no file written, if compression would not make the output smaller.
     private func writeCompressed(
         _ file: String, byteCount: Int

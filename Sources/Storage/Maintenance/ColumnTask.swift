@@ -8,6 +8,8 @@ package enum ColumnTask: Equatable, Sendable {
     case check([SegmentDescriptor])
     /// Writes the segment's file, in place of any that it has.
     case build(SegmentDescriptor, blockRows: Int)
+    /// Removes the segments' files, to make room.
+    case remove([SegmentDescriptor])
 }
 
 /// What a `ColumnTask` found or did for one segment.
@@ -30,6 +32,12 @@ extension Maintainer {
                 let file: ColumnFile<D>? = ColumnFile(of: segment, in: manifest, on: disk)
                 return file?.validByteCount().map { .valid(byteCount: $0) } ?? .missing
             }
+        case .remove(let segments):
+            let files = Set(segments.map(\.columns))
+            try onDisk { disk throws(DiskError) in
+                try disk.remove(try disk.list().filter(files.contains))
+            }
+            return segments.map { _ in .missing }
         case .build(let segment, let blockRows): return [try build(segment, blockRows: blockRows)]
         }
     }

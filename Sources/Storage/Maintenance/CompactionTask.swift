@@ -27,14 +27,12 @@ package enum CompactionTask: Equatable, Sendable {
     /// that of the retention, and for the report.
     case lookForUsers(
         place: Int, version: UInt32, knownUsers: Set<UserID>, erasedMarks: Set<Digest> = [])
-    /// Rows of these events, which rise, leave the index: one step. Asked for until it is
-    /// forgotten; before the swap, so that a crash between them has it done again.
-    case forget(compaction: LogIndex, sequences: [Sequence])
     /// Segments of a peer's archive that lie beside this node's own take their places; its tail
     /// stays. They are what the compactions made through this entry.
-    case takeOver([SegmentDescriptor], through: LogIndex)
-    /// The manifest names the outputs instead of the inputs from now on.
-    case swap(compaction: LogIndex, outputs: [SegmentDescriptor])
+    case takeOver([SegmentDescriptor], through: LogIndex, erased: [Sequence] = [])
+    /// The manifest names the outputs instead of the inputs from now on. The rows of `erased` events are
+    /// hidden first, so that a crash in between repeats both.
+    case swap(compaction: LogIndex, outputs: [SegmentDescriptor], erased: [Sequence] = [])
     /// Files of segments, and state tables, that the archive covers and does not name are removed;
     /// `fetched`: and what is left of takeovers that nobody goes on with.
     case sweep(fetched: Bool)
@@ -56,7 +54,9 @@ package enum CompactionTaskReport: Equatable, Sendable {
     case planning
     /// nil where the manifest has no such place.
     case planned(SegmentDescriptor?, SegmentTally)
-    /// The segment is damaged.
+    /// The segment is damaged, and a run would pass over it.
+    case skipped(SegmentDescriptor)
+    /// Something that the estimate depends on is damaged.
     case unplanned(ReadFailure)
     case searched(EventSearch.Purpose, from: Sequence, EventSearch.Result)
     case countedCovered(CoverageCount.Result)
@@ -67,18 +67,11 @@ package enum CompactionTaskReport: Equatable, Sendable {
     /// The tree is not pruned yet; `swept` follows the last step.
     case pruningTree
     case swept
-    /// There are more steps.
-    case forgetting(compaction: LogIndex)
-    /// A table was rewritten, and its input is not removed yet.
-    case forgot(compaction: LogIndex, IndexTable)
-    case forgotten(compaction: LogIndex)
-    /// There is no room to write a table again: asked for later it goes on.
-    case lacksRoom(compaction: LogIndex)
 
     /// It is for a leader that asked what segments hold, and not of a compaction.
     package var isOfQuestion: Bool {
         switch self {
-        case .planning, .planned, .unplanned, .lookedForUsers, .searched, .listedRuns,
+        case .planning, .planned, .skipped, .unplanned, .lookedForUsers, .searched, .listedRuns,
             .countedCovered:
             true
         default: false
@@ -123,13 +116,13 @@ extension Maintainer {
             return .lookedForUsers(
                 place: place, version: version,
                 describesOthers: try describesOthers(than: knownUsers, orNames: marks, at: place))
-        case .forget(let compaction, let sequences):
-            return try forget(compaction, sequences)
-        case .takeOver(let segments, let compaction):
+        case .takeOver(let segments, let compaction, let erased):
+            try hideRows(of: erased)
             try takeOver(segments, through: compaction)
             return try swapped(compaction)
-        case .swap(let compaction, let outputs):
+        case .swap(let compaction, let outputs, let erased):
             if manifest.compactedThrough < compaction {
+                try hideRows(of: erased)
                 var next = manifest
                 next.replace(with: outputs, through: compaction)
                 replacedFiles += replaced(by: outputs)
@@ -167,7 +160,7 @@ extension Maintainer {
                 SegmentMaking(
                     input: input, rules: rules, superseded: superseded,
                     recycled: place < recycled.count ? recycled[place] : nil,
-                    tree: root))
+                    tree: root, manifest: manifest))
         }
         let results = try run(makings) { () throws(ReadFailure) in try removeFound(replacedFiles) }
         replacedFiles = []
@@ -236,11 +229,6 @@ extension Maintainer {
         }
         var next = manifest
         next.replace(with: segments, through: compaction)
-        for segment in segments {
-            let place = next.segments.firstIndex { $0.firstIndex == segment.firstIndex } ?? 0
-            try segment.describe(
-                after: place > 0 ? next.segments[place - 1] : nil, on: disk)
-        }
         try store(next)
     }
 
@@ -253,15 +241,23 @@ extension Maintainer {
         // A compaction may have replaced the segment since the estimate began.
         var rules = rules
         rules.generation = segments[place].generation + 1
-        do {
-            let compaction = SegmentCompaction(
-                disk: disk, input: segments[place], after: place > 0 ? segments[place - 1] : nil,
-                rules: rules, superseded: superseded)
-            let isArchived = place < manifest.segments.count
-            let tally = isArchived ? try compaction.planStored() : try compaction.planPrefix()
-            return .planned(segments[place], tally)
+        let input = CompactionInput(segments[place], after: place > 0 ? segments[place - 1] : nil)
+        let compaction = SegmentCompaction(
+            disk: disk, input: input.segment, after: input.before, rules: rules,
+            superseded: superseded)
+        let isArchived = place < manifest.segments.count
+        do throws(ReadFailure) {
+            do throws(ReadFailure) {
+                let tally = isArchived ? try compaction.planStored() : try compaction.planPrefix()
+                return .planned(input.segment, tally)
+            } catch  where isArchived && error.isDamage(of: input.segment.file) {
+                guard rules.policy == .dropDamaged else { return .skipped(input.segment) }
+                let salvage = SegmentSalvage(
+                    input: input, manifest: manifest, tree: try openTree().newestRoot, disk: disk)
+                return .planned(input.segment, try salvage.run(compaction, isWritten: false).tally)
+            }
         } catch {
-            guard error.isCorrupt || error.isDamage(of: segments[place].file) else { throw error }
+            guard error.isCorrupt || error.isUnreadable else { throw error }
             return .unplanned(error)
         }
     }
@@ -351,7 +347,8 @@ extension Maintainer {
                 let index = FileName.archivedSegment(named: name) ?? FileName.state(named: name)
                 let isReplaced = index.map { $0 <= manifest.lastIndex } ?? false
                 return isReplaced || FileName.isColumns(name)
-                    || fetched && FetchedFiles.isName(name)
+                    || fetched && (FetchedFiles.isName(name) || FetchedFiles.isReplacedName(name))
+                    || name == FileName.erasedRows && tables.expired.erased.isEmpty
             }
         } catch { throw .disk(error) }
     }

@@ -1,5 +1,6 @@
 import Records
 import SegmentLog
+import TreeFiles
 
 // Files that are fetched from peers: segments under repair, and the segments of a takeover.
 //
@@ -53,17 +54,19 @@ extension Maintainer {
     /// Removes the fetched files that `segments` replace, since they may hold erased events.
     /// Returns the sizes of the files that are there of `segments`.
     func resumeFetching(_ segments: [SegmentDescriptor]) throws(ReadFailure) -> [String: Int] {
-        var wanted: [LogIndex: SegmentDescriptor] = [:]
-        for segment in segments { wanted[segment.firstIndex] = segment }
         var sizes: [String: Int] = [:]
         try onDisk { disk throws(DiskError) in
             var replaced: [String] = []
             for name in try disk.list() {
-                guard let found = FetchedFiles.segment(named: name),
-                    let segment = wanted[found.firstIndex]
+                guard let found = FetchedFiles.segment(named: name) else { continue }
+                // An expiry may have merged the segment into an earlier one.
+                let index = segments.partitionPoint { $0.lastIndex < found.firstIndex }
+                guard index < segments.count, segments[index].firstIndex <= found.firstIndex
                 else { continue }
+                let segment = segments[index]
                 if found.generation < segment.generation { replaced.append(name) }
-                guard found.generation == segment.generation else { continue }
+                guard found.generation == segment.generation, found.firstIndex == segment.firstIndex
+                else { continue }
                 // A takeover that was cut just before its manifest has renamed its files.
                 let file = FetchedFiles.name(of: segment)
                 if name != file { try disk.rename(name, to: file) }
@@ -74,13 +77,46 @@ extension Maintainer {
         return sizes
     }
 
-    /// Removes all fetched files but those of `segments`.
+    /// Removes segments whose events a whole, durable fetched file has too. The manifest still names
+    /// them, so a mark tells the next start that they are not lost. Returns those that it removed.
+    func giveUp(
+        _ segments: [SegmentDescriptor], for fetched: SegmentDescriptor
+    ) throws(ReadFailure) -> [SegmentDescriptor] {
+        var isWhole = false
+        try onDisk { disk throws(DiskError) in
+            // An earlier task may have refused the file, or the disk may have damaged it.
+            let file = FetchedFiles.name(of: fetched)
+            let digest = try SegmentEvents(file, byteCount: fetched.byteCount, on: disk).digest
+            isWhole = digest == fetched.digest
+            guard isWhole else { return }
+            let marks = segments.map(FetchedFiles.replacedName)
+            for mark in marks { try disk.createAnew(mark) }
+            try disk.sync(marks)
+            let files = Set(segments.flatMap { [$0.file, $0.places, $0.columns] })
+            try disk.remove(try disk.list().filter(files.contains))
+        }
+        return isWhole ? segments : []
+    }
+
+    /// Removes all fetched files, or only the `refused` ones if segments were given up for others.
+    func removeRefused(_ refused: [SegmentDescriptor]) throws(ReadFailure) {
+        try onDisk { disk throws(DiskError) in
+            let names = try disk.list()
+            let hasGivenUp = names.contains(where: FetchedFiles.isReplacedName)
+            try disk.remove(
+                hasGivenUp ? refused.map(FetchedFiles.name) : names.filter(FetchedFiles.isName))
+        }
+    }
+
+    /// Removes the marks of segments that were given up, and all fetched files but those of `segments`.
     func removeFetched(except segments: [SegmentDescriptor]) throws(ReadFailure) {
         let kept = Set(
             segments.flatMap { [FetchedFiles.name(of: $0), FetchedFiles.verifiedName(of: $0)] })
         try onDisk { disk throws(DiskError) in
             try disk.remove(
-                try disk.list().filter { FetchedFiles.isName($0) && !kept.contains($0) })
+                try disk.list().filter {
+                    FetchedFiles.isName($0) && !kept.contains($0) || FetchedFiles.isReplacedName($0)
+                })
         }
     }
 }

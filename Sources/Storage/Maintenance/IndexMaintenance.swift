@@ -7,20 +7,10 @@ package import SegmentLog
 // erased events leave, and what is missing at a start is made again from the segments.
 //
 // Invariants:
-// - one table at a time is written from others, and from those that are in use then. Erased events come
-//   first: a merge that is under way is given up for them, and none begins before their rows have left
+// - one table at a time is written from others, and from those that are in use then. A merge that is
+//   under way is given up when rows of erased events are hidden
 // - a file that was replaced goes when the node's loop has let go of it and no pass reads it
-// - when the rows of erased events have left, no file holds them any more, replaced ones included
-// - rows of expired events are hidden with the manifest that shows them as expired, and leave later
-
-/// Rows of erased events that leave the index.
-struct Forgetting {
-    let compaction: LogIndex
-    /// Those of tables that are not written again yet.
-    var left: ArraySlice<Sequence>
-    /// The table that is written again.
-    var merge: TableMerge?
-}
+// - rows of expired and erased events are hidden with the manifest that shows them so, and leave later
 
 extension Maintainer {
     /// Writes the table of a segment with `sequences`; nil when those are none.
@@ -37,11 +27,10 @@ extension Maintainer {
         }
     }
 
-    /// Goes one step on with the merge that is under way, or begins the next. While erased events
-    /// leave, and when there is no room, the tables stay as they are. `purges`: the next one drops
-    /// expired rows.
+    /// Goes one step on with the merge that is under way, or begins the next. When there is no room,
+    /// the tables stay as they are. `purges`: the next one drops hidden rows.
     mutating func mergeStep(purges: Bool) throws(ReadFailure) -> MaintenanceReport {
-        guard forgetting == nil, !hasVoidTables else { return .merged(nil) }
+        guard !hasVoidTables else { return .merged(nil) }
         var next = merge.take()
         do throws(IndexFailure) {
             if next == nil {
@@ -53,6 +42,9 @@ extension Maintainer {
                     ? try TableMerge(purging: inputs, of: tables.expired, disk: disk)
                     : try TableMerge(joining: inputs, expired: tables.expired, disk: disk)
             }
+            guard next?.byteCounts.unwritten ?? 0 <= spareBytes else {
+                throw .disk(DiskError(operation: "merge", file: "index", code: DiskError.noSpace))
+            }
             guard let table = try next?.step(byteBudget: mergeStepBytes, disk: disk) else {
                 merge = next
                 return .merging
@@ -62,48 +54,21 @@ extension Maintainer {
         } catch .disk(let error) where error.code == DiskError.noSpace {
             try abandon(next)
             // A purge may fit where the merge before it did not.
-            return purges && next?.isPurge == false ? .merging : .merged(nil)
+            if purges, next?.isPurge == false { return .merging }
+            return purges ? .notPurged(byteCount: next?.byteCounts.all ?? 0) : .merged(nil)
         } catch {
             throw try discarding(error)
         }
     }
 
-    /// Goes one step on with rewriting the tables that have rows of these events. Without room for
-    /// that it stays where it is.
-    mutating func forget(
-        _ compaction: LogIndex, _ sequences: [Sequence]
-    ) throws(ReadFailure) -> CompactionTaskReport {
-        if forgetting?.compaction != compaction {
-            if !PlantedBug.mergeOutlivesErasure.isPlanted { try abandon(merge.take()) }
-            try abandon(forgetting.take()?.merge)
-        }
-        var work = forgetting.take() ?? Forgetting(compaction: compaction, left: sequences[...])
-        guard let next = tables.table(holding: work.left.first) else {
-            try endPasses()
-            return .forgotten(compaction: compaction)
-        }
-        do throws(IndexFailure) {
-            if work.merge == nil {
-                work.merge = try TableMerge(
-                    rewriting: next, leavingOutEvents: sequences, expired: tables.expired,
-                    disk: disk)
-            }
-            let table = try work.merge?.step(byteBudget: mergeStepBytes, disk: disk)
-            if let table {
-                work.merge = nil
-                work.left = work.left.drop { table.sequences.contains($0) }
-                _ = tables.adopt(table)
-            }
-            forgetting = work
-            return table.map { .forgot(compaction: compaction, $0) }
-                ?? .forgetting(compaction: compaction)
-        } catch .disk(let error) where error.code == DiskError.noSpace {
-            try abandon(work.merge.take())
-            forgetting = work
-            return .lacksRoom(compaction: compaction)
-        } catch {
-            throw try discarding(error)
-        }
+    /// Hides the rows of erased events, durably. A purge takes them out.
+    mutating func hideRows(of erased: [Sequence]) throws(ReadFailure) {
+        guard !erased.isEmpty else { return }
+        if !PlantedBug.mergeOutlivesErasure.isPlanted { try abandon(merge.take()) }
+        tables.hide(erased: erased)
+        let all = tables.expired.erased
+        try onDisk { disk throws(DiskError) in try ErasedRows.store(all, on: disk) }
+        try endPasses()
     }
 
     private func abandon(_ merge: TableMerge?) throws(ReadFailure) {
@@ -153,10 +118,15 @@ extension IndexTables {
         _ archive: Manifest, disk: some Disk, seed: RevisionKey.Seed
     ) throws(ReadFailure) -> Start {
         let opened: Opened
+        let erased: [Sequence]?
         do {
+            erased = try ErasedRows.load(from: disk)
+            // Without the list, only the segments tell which rows have to go.
+            if erased == nil { try removeAll(on: disk) }
             opened = try open(disk: disk, through: archive.nextSequence, seed: seed)
         } catch { throw .disk(error) }
         var tables = opened.tables
+        tables.hide(erased: erased ?? [])
         try tables.hideExpiredRows(of: archive, disk: disk)
         for range in opened.missing {
             for place in archive.segments.indices {

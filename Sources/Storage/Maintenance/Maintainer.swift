@@ -16,9 +16,10 @@ package struct Maintainer<D: Disk> {
     package var manifestWriter: ManifestWriter = .init()
     var tables: IndexTables
     var merge: TableMerge?
-    var forgetting: Forgetting?
     /// Bytes that the index table which is being written leaves free.
     var tableReserve: UInt64 = 0
+    /// Bytes that the present task may still write to an index table.
+    var spareBytes: Int = .max
     /// Some tables wait to be rebuilt by the next start: none is merged any more.
     var hasVoidTables: Bool = false
     /// The column files were removed, and the tables cannot give the links for new ones.
@@ -74,6 +75,9 @@ package struct Maintainer<D: Disk> {
         case .store(let file, let offset, let bytes):
             try store(bytes, in: file, at: offset)
             return .stored(file: file)
+        case .giveUp(let own, let fetched):
+            if let refusal = try refusal(of: [fetched]) { return refusal }
+            return .gaveUp(try giveUp(own, for: fetched))
         case .install(let manifest, let state, let erased):
             let fetched: [SegmentDescriptor] = manifest.segments.filter { !self.manifest.names($0) }
             if let refusal = try refusal(of: fetched) { return refusal }
@@ -84,7 +88,7 @@ package struct Maintainer<D: Disk> {
                 try segment.describe(after: previous, on: disk)
             } catch {
                 // Damaged again since it was mended: whoever reads it next has it mended again.
-                guard error.isDamage(of: segment.file) else { throw error }
+                guard error.isDamage(of: segment.file) || error.isNoSpace else { throw error }
             }
             return .done
         case .mergeIndex: return try mergeStep(purges: false)
@@ -109,10 +113,10 @@ package struct Maintainer<D: Disk> {
             do { return try perform(task) } catch { throw .disk(error) }
         case .columns(let task): return .columns(try perform(task))
         case .compaction(let task):
-            if case .takeOver(let fetched, _) = task, let refusal = try refusal(of: fetched) {
+            if case .takeOver(let fetched, _, _) = task, let refusal = try refusal(of: fetched) {
                 return refusal
             }
-            if case .takeOver(let fetched, _) = task { try voidTables(lackingRowsOf: fetched) }
+            if case .takeOver(let fetched, _, _) = task { try voidTables(lackingRowsOf: fetched) }
             let report: CompactionTaskReport = try perform(task)
             if case .takeOver = task, hasVoidTables { return .installed }
             return .compaction(report)
@@ -127,7 +131,8 @@ package struct Maintainer<D: Disk> {
             let found = try KnownLeaves(root: tree.newestRoot, disk: disk).contradiction(
                 in: fetched, replacing: manifest)
         else { return nil }
-        try removeFetched(except: [])
+        try removeRefused(
+            fetched.filter { ($0.firstSequence..<$0.nextSequence).contains(found.sequence) })
         return .refusedFetched(found)
     }
 
@@ -159,10 +164,9 @@ package struct Maintainer<D: Disk> {
 
     /// Takes over a peer's archive (Raft paper section 7, with files in place of a snapshot).
     ///
-    /// The manifest is the one step that counts; nothing is given up before it. It says that the
+    /// The manifest is the one step that counts. It says that the
     /// tail behind it is void, which contradicts what is committed or is not there; the start that
-    /// follows removes that (`FetchedFiles.finish`), and builds index tables with rows of `erased`
-    /// events anew.
+    /// follows removes that (`FetchedFiles.finish`).
     private mutating func install(
         _ next: Manifest, _ state: StateTableFile, _ erased: [Sequence]
     ) throws(ReadFailure) {
@@ -174,9 +178,11 @@ package struct Maintainer<D: Disk> {
         next.beginTakeover(from: manifest)
         try voidColumns()
         try voidTables(lackingRowsOf: fetched)
-        let stale = tables.tables.filter { erased.contains(where: $0.sequences.contains) }
+        // Until the manifest counts, the old log may still have to apply these erasures.
+        var hiding = tables
+        hiding.hide(erased: erased)
         try onDisk { disk throws(DiskError) in
-            try IndexTables.void(stale, disk: disk)
+            try ErasedRows.store(hiding.expired.erased, in: FetchedFiles.erasedRows, on: disk)
             try FetchedFiles.verify(fetched, on: disk)
             try state.store(on: disk)
         }

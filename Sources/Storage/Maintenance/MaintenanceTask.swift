@@ -20,6 +20,8 @@ package enum MaintenanceTask: Equatable, Sendable {
     /// Verified bytes of an archived segment; the file is made when it is not there. A file of a
     /// takeover is durable only after a survey without bad chunks.
     case store(file: String, offset: Int, [UInt8])
+    /// These segments go at once, to make room. The fetched one has their entries.
+    case giveUp([SegmentDescriptor], for: SegmentDescriptor)
     /// The archive of a peer takes the place of this node's log: its segments are on this disk
     /// already, those that were fetched under names of their own. It has erased these events, of
     /// which this node's index may have rows.
@@ -28,7 +30,7 @@ package enum MaintenanceTask: Equatable, Sendable {
     case describe(SegmentDescriptor, after: SegmentDescriptor?)
     /// One step of a merge of index tables, the one that is under way or the next.
     case mergeIndex
-    /// The same, where the next one drops the rows of expired events.
+    /// The same, where the next one drops the rows of expired and erased events.
     case purgeIndex
     /// Files of index tables that were merged, and that nobody uses any more, are removed.
     case removeTables([String])
@@ -83,16 +85,19 @@ package enum MaintenanceReport: Equatable, Sendable {
     case stored(file: String)
     /// There was no room for the bytes of a `store`.
     case notStored(file: String)
+    case gaveUp([SegmentDescriptor])
     /// The log on the disk is another one now, or has to become one: everything has to be opened anew.
     case installed
-    /// Fetched segments contradict the tree, first at this event. They are removed, and the archive
-    /// is unchanged.
+    /// Fetched segments contradict the tree, first at this event. Those that do are removed, and the
+    /// archive is unchanged.
     case refusedFetched(Alteration)
     /// There are more steps of the merge.
     case merging
     /// A merge is finished, and its inputs are not removed yet; nil when there is none to do, or no
     /// room for it.
     case merged(IndexTable?)
+    /// There is no room for the next table of a purge, which has so many bytes.
+    case notPurged(byteCount: Int)
     /// What was read of the segment ends before chunk `through`.
     case scrubbed(SegmentDescriptor, through: Int, byteCount: Int, isGood: Bool, AuditResult)
     case audited(AuditResult)
@@ -106,9 +111,9 @@ package enum MaintenanceReport: Equatable, Sendable {
     /// Whether the task may have removed files that others have open.
     package var mayRemoveFiles: Bool {
         switch self {
-        case .compaction(.made), .compaction(.failed), .compaction(.swept), .compressed, .done: true
-        case .columns(let outcomes):
-            outcomes.contains { if case .written = $0 { true } else { false } }
+        case .compaction(.made), .compaction(.failed), .compaction(.swept), .compressed, .done,
+            .columns, .gaveUp, .notPurged, .merged:
+            true
         default: false
         }
     }

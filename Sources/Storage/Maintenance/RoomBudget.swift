@@ -1,3 +1,4 @@
+package import Records
 package import SegmentLog
 
 /// Divides the free space of a node's disk between the log and background work.
@@ -7,9 +8,9 @@ package import SegmentLog
 package struct RoomBudget: Sendable {
     /// Background work that can stop when room is short, and go on later.
     package enum Job: Sendable {
-        /// Replaces a file by a smaller one.
+        /// Replaces a file by a smaller one, which may come from a peer.
         case shrinking
-        /// Copies a peer's segments.
+        /// Copies a peer's segments that replace none.
         case fetching
         /// Joins index tables, which only makes look-ups faster.
         case merging
@@ -36,6 +37,12 @@ package struct RoomBudget: Sendable {
         }
     }
 
+    /// Free bytes with which the job can write `byteCount` bytes.
+    package func neededFree(for job: Job, writing byteCount: Int, total: UInt64) -> UInt64 {
+        let bytes = UInt64(byteCount)
+        return bytes + reserve(for: job, on: (2 * bytes, total))
+    }
+
     /// How many outputs of a compaction fit above the watermark. One may go below it.
     package func outputCount(on disk: (free: UInt64, total: UInt64)) -> Int {
         let spare = disk.free - min(disk.free, watermark(total: disk.total))
@@ -45,21 +52,31 @@ package struct RoomBudget: Sendable {
 
 extension MaintenanceTask {
     /// nil for a task that takes little room, or without which the node cannot go on.
-    fileprivate var job: RoomBudget.Job? {
+    package func job(in archive: Manifest) -> RoomBudget.Job? {
         switch self {
-        case .compaction(.make), .compaction(.forget), .purgeIndex, .compression: .shrinking
-        case .store(let file, _, _): FetchedFiles.isName(file) ? .fetching : nil
+        case .compaction(.make), .purgeIndex, .compression: .shrinking
+        case .store(let file, _, _):
+            FetchedFiles.segment(named: file).map { archive.fetchJob(from: $0.firstIndex) }
         case .mergeIndex: .merging
         default: nil
         }
     }
 
-    /// Whether it is one of the many tasks that write an index table.
-    fileprivate var writesTable: Bool {
+    /// Whether it cannot be put off once it has begun. The loop hands it over only if there is room.
+    package var isIndispensable: Bool {
         switch self {
-        case .mergeIndex, .purgeIndex, .compaction(.forget): true
+        case .archive, .install, .giveUp, .markDifference, .compaction(.swap),
+            .compaction(.takeOver):
+            true
         default: false
         }
+    }
+}
+
+extension Manifest {
+    /// The job of fetching the segment that begins with this entry.
+    package func fetchJob(from firstIndex: LogIndex) -> RoomBudget.Job {
+        firstIndex <= lastIndex ? .shrinking : .fetching
     }
 }
 
@@ -69,20 +86,29 @@ extension Maintainer {
         _ task: MaintenanceTask, within budget: RoomBudget
     ) throws(ReadFailure) -> MaintenanceReport where D == CompressedDisk<Files> {
         let files = disk.files
-        if let job = task.job {
-            do { files.reservedBytes = budget.reserve(for: job, on: try files.room()) } catch {
-                throw .disk(error)
+        if let job = task.job(in: manifest) {
+            let room: (free: UInt64, total: UInt64)
+            do { room = try files.room() } catch { throw .disk(error) }
+            files.reservedBytes = budget.reserve(for: job, on: room)
+            // A table keeps the reserve that it began with, which would otherwise shrink with each task.
+            if task == .mergeIndex || task == .purgeIndex {
+                if merge == nil { tableReserve = files.reservedBytes }
+                files.reservedBytes = tableReserve
+                spareBytes = Int(clamping: room.free) - Int(clamping: tableReserve)
             }
         }
-        // A table keeps the reserve that it began with, which would otherwise shrink with each task.
-        if task.writesTable {
-            if merge == nil, forgetting?.merge == nil { tableReserve = files.reservedBytes }
-            files.reservedBytes = tableReserve
-        }
-        defer { files.reservedBytes = 0 }
+        defer { (files.reservedBytes, spareBytes) = (0, .max) }
         do { return try perform(task) } catch {
-            guard error.isNoSpace, case .store(let file, _, _) = task else { throw error }
-            return .notStored(file: file)
+            guard error.isNoSpace else { throw error }
+            switch task {
+            case .store(let file, _, _): return .notStored(file: file)
+            // The next start, and the next pass of the scrubber, try again.
+            case .storeState: return .done
+            case .scrub(let segment, _, let chunks):
+                return .scrubbed(
+                    segment, through: chunks.upperBound, byteCount: 0, isGood: true, .skipped)
+            default: throw error
+            }
         }
     }
 }

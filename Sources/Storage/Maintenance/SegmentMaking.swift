@@ -44,14 +44,14 @@ package struct SegmentMaking: Sendable {
     let recycled: String?
     /// The root of the node's tree, whose files do not change meanwhile.
     let tree: TreeRoot
+    let manifest: Manifest
 
     /// Makes the output and its places, durable on return. Memory is that of `SegmentCompaction`.
     package func run(on disk: some Disk) throws(ReadFailure) -> MadeSegment {
-        let output = try SegmentCompaction(
+        let compaction = SegmentCompaction(
             disk: disk, input: input.segment, merging: input.merged, after: input.before,
-            rules: rules,
-            superseded: superseded, recycling: recycled
-        ).run()
+            rules: rules, superseded: superseded, recycling: recycled)
+        let output = try output(of: compaction, on: disk)
         let made = MadeSegment(
             descriptor: output.descriptor, tally: output.tally,
             removals: output.removals.hasStubs ? output.removals.range : nil,
@@ -77,12 +77,25 @@ package struct SegmentMaking: Sendable {
         return made
     }
 
+    private func output<D>(
+        of compaction: SegmentCompaction<D>, on disk: D
+    ) throws(ReadFailure) -> SegmentCompaction<D>.Output {
+        do { return try compaction.run() } catch {
+            guard rules.policy == .dropDamaged, error.isDamage(of: input.segment.file) else {
+                throw error
+            }
+            return try SegmentSalvage(input: input, manifest: manifest, tree: tree, disk: disk)
+                .run(compaction, isWritten: true)
+        }
+    }
+
     /// The input's, with other counts: it may match more than it has to, which costs a read at
     /// worst. nil where something was erased or expired, of which no trace may stay, or the input has none.
     private func carriedSummary(
         _ tally: SegmentTally, on disk: some Disk
     ) throws(ReadFailure) -> SegmentSummary? {
-        guard tally.erased == 0, tally.redacted == 0, rules.policy != .expire else { return nil }
+        guard tally.erased == 0, tally.redacted == 0, tally.pruned == 0, rules.policy != .expire
+        else { return nil }
         let places: SegmentPlaces?
         do {
             places = try SegmentPlaces.load(

@@ -6,11 +6,12 @@ package import SegmentLog
 // - `segments` are all of the archive that an expiry has changed, in order
 // - a table whose stamp is that of its range has no row of an expired event
 // - in any other table, a mask covers every such row
+// - a table that was written since an event was added to `erased` has no row of it
 
-/// The rows that tables still have although their events expired. Look-ups, merges and passes skip
+/// The rows that tables still have although their events expired or were erased. Look-ups, merges and passes skip
 /// them, so a long run rewrites no table before its end.
 ///
-/// Nothing of this is stored. A table's header has a *stamp* of the segments that it agrees with, and
+/// Only `erased` is stored (`ErasedRows`). A table's header has a *stamp* of the segments that it agrees with, and
 /// a start reads the segments of tables with another stamp.
 package struct ExpiredRows: Equatable, Sendable {
     /// A segment that an expiry has changed.
@@ -40,15 +41,27 @@ package struct ExpiredRows: Equatable, Sendable {
 
     private var segments: [Segment] = []
     private var masks: [Mask] = []
+    /// Erased events that may still have rows, in ascending order.
+    package private(set) var erased: [Sequence] = []
 
     package init() {}
 
-    package var isEmpty: Bool { masks.isEmpty }
+    package var isEmpty: Bool { masks.isEmpty && erased.isEmpty }
     package var memoryByteCount: Int { masks.reduce(0) { $0 + $1.survivors.memoryByteCount } }
 
     func contains(_ sequence: Sequence) -> Bool {
+        if !erased.isEmpty, hasErased(in: sequence..<sequence.advanced(by: 1)) { return true }
         guard !masks.isEmpty, let mask = firstMask(endingAfter: sequence) else { return false }
         return mask.segment.sequences.contains(sequence) && !mask.survivors[sequence]
+    }
+
+    private func hasErased(in range: Range<Sequence>) -> Bool {
+        let offset = erased.partitionPoint { $0 < range.lowerBound }
+        return offset < erased.count && erased[offset] < range.upperBound
+    }
+
+    mutating func insert(erased sequences: [Sequence]) {
+        erased = Set(erased + sequences).sorted()
     }
 
     /// Whether rows of `range` may be expired.
@@ -63,7 +76,11 @@ package struct ExpiredRows: Equatable, Sendable {
         return segments[start..<end].reduce(0) { $0 &+ $1.fingerprint }
     }
 
-    func isStale(_ table: IndexTable) -> Bool {
+    func needsPurge(_ table: IndexTable) -> Bool {
+        isStale(table) || hasErased(in: table.sequences)
+    }
+
+    package func isStale(_ table: IndexTable) -> Bool {
         table.header.expiryStamp != stamp(of: table.sequences)
     }
 
@@ -74,7 +91,7 @@ package struct ExpiredRows: Equatable, Sendable {
         survivors: (Segment) throws(Failure) -> SequenceBits
     ) throws(Failure) -> ExpiredRows {
         var result = ExpiredRows()
-        result.segments = next
+        (result.segments, result.erased) = (next, erased)
         let stale: [IndexTable] = tables.filter(result.isStale)
         for segment in next {
             guard stale.contains(where: { $0.sequences.overlaps(segment.sequences) }) else {
@@ -91,8 +108,9 @@ package struct ExpiredRows: Equatable, Sendable {
         return result
     }
 
-    /// Drops the masks that none of `tables` needs.
-    mutating func releaseMasks(unusedBy tables: [IndexTable]) {
+    /// Drops what none of `tables` needs, now that one was written for `range`.
+    mutating func release(_ range: Range<Sequence>, unusedBy tables: [IndexTable]) {
+        erased.removeAll(where: range.contains)
         guard !masks.isEmpty else { return }
         let stale: [IndexTable] = tables.filter(isStale)
         masks.removeAll { mask in !stale.contains { $0.sequences.overlaps(mask.segment.sequences) }

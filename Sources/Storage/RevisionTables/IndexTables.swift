@@ -74,13 +74,18 @@ package struct IndexTables: Sendable {
             "\(table.file) overlaps another table")
         tables.insert(table, at: place)
         measure()
-        expired.releaseMasks(unusedBy: tables)
+        expired.release(range, unusedBy: tables)
         // The same table read again keeps its file.
         return covered.filter { $0.file != table.file }
     }
 
     /// Takes in what `ExpiredRows.following` returned for the same tables.
     package mutating func adopt(_ expired: ExpiredRows) { self.expired = expired }
+
+    /// Hides the rows of erased events until a purge. No merge may be under way.
+    package mutating func hide(erased sequences: [Sequence]) {
+        expired.insert(erased: sequences.filter { table(holding: $0) != nil })
+    }
 
     /// Takes the damaged table with this file out of the set, which has a gap then.
     package mutating func drop(_ file: String) {
@@ -118,10 +123,10 @@ package struct IndexTables: Sendable {
         return nil
     }
 
-    /// The first table that may have expired rows, after what earlier expiries left in front of it,
+    /// The first table that may have hidden rows, after what earlier expiries left in front of it,
     /// so that nearly empty tables do not pile up. Nil when there is none, or there is a gap.
     package func nextPurge() -> [IndexTable]? {
-        guard !hasGap, let last = tables.firstIndex(where: expired.isStale) else { return nil }
+        guard !hasGap, let last = tables.firstIndex(where: expired.needsPurge) else { return nil }
         var first: Int = last
         var rowCount: Int = 0
         while first > 0, last - first + 1 < Self.fanIn, tables[first - 1].header.expiryStamp != 0 {
@@ -133,14 +138,8 @@ package struct IndexTables: Sendable {
     }
 
     /// The table that has the rows of this event, if it has any.
-    package func table(holding sequence: Sequence?) -> IndexTable? {
-        guard let sequence else { return nil }
-        return tables.first { $0.sequences.contains(sequence) }
-    }
-
-    /// The tables that may have rows of one of `keys`, and are to be rewritten to leave them out.
-    package func holding(_ keys: [RevisionKey]) -> [IndexTable] {
-        tables.filter { table in keys.contains { table.mayHold($0) } }
+    private func table(holding sequence: Sequence) -> IndexTable? {
+        tables.first { $0.sequences.contains(sequence) }
     }
 
     private mutating func measure() {

@@ -1,5 +1,5 @@
 import BugZoo
-package import Records
+import Records
 package import SegmentLog
 
 /// Several adjacent tables made into one, or one written again without some rows, in steps.
@@ -9,7 +9,7 @@ package import SegmentLog
 /// output, whatever the size.
 package struct TableMerge {
     package let inputs: [IndexTable]
-    /// Whether its purpose is to drop expired rows. Every other merge drops them too.
+    /// Whether its purpose is to drop hidden rows. Every other merge drops them too.
     package private(set) var isPurge: Bool = false
     private let level: UInt32
     private let rewrite: UInt32
@@ -17,10 +17,6 @@ package struct TableMerge {
     /// nil while the rows that stay are counted, so that the filter shrinks with them.
     private var writer: TableWriter?
     private var keptCount: Int = 0
-    /// Rising; those before the present row's key are dropped as the merge goes on.
-    private var leftOut: ArraySlice<RevisionKey>
-    /// Rows of these events are dropped; rising.
-    private let dropped: [Sequence]
     private let expired: ExpiredRows
 
     /// Joins `tables`, which follow each other without gaps, into one of a higher level.
@@ -31,7 +27,7 @@ package struct TableMerge {
         try self.init(tables, level: level + 1, rewrite: 0, expired: expired, disk: disk)
     }
 
-    /// Writes one or more neighbours as one table of the same level, without expired rows.
+    /// Writes one or more neighbours as one table of the same level, without hidden rows.
     package init(
         purging tables: [IndexTable], of expired: ExpiredRows, disk: some Disk
     ) throws(IndexFailure) {
@@ -42,28 +38,9 @@ package struct TableMerge {
         isPurge = true
     }
 
-    /// Writes `table` again without the rows of `keys`.
-    package init(
-        rewriting table: IndexTable, leavingOut keys: [RevisionKey], disk: some Disk
-    ) throws(IndexFailure) {
-        try self.init(
-            [table], level: table.header.level, rewrite: table.header.rewrite + 1,
-            leavingOut: keys, expired: ExpiredRows(), disk: disk)
-    }
-
-    /// Writes `table` again without the rows of the events `sequences`, which rise.
-    package init(
-        rewriting table: IndexTable, leavingOutEvents sequences: [Sequence],
-        expired: ExpiredRows = ExpiredRows(), disk: some Disk
-    ) throws(IndexFailure) {
-        try self.init(
-            [table], level: table.header.level, rewrite: table.header.rewrite + 1,
-            dropping: sequences, expired: expired, disk: disk)
-    }
-
     private init(
-        _ tables: [IndexTable], level: UInt32, rewrite: UInt32, leavingOut keys: [RevisionKey] = [],
-        dropping sequences: [Sequence] = [], expired: ExpiredRows, disk: some Disk
+        _ tables: [IndexTable], level: UInt32, rewrite: UInt32, expired: ExpiredRows,
+        disk: some Disk
     ) throws(IndexFailure) {
         precondition(!tables.isEmpty, "a merge of nothing")
         for (left, right) in zip(tables, tables.dropFirst()) {
@@ -74,13 +51,14 @@ package struct TableMerge {
         inputs = tables
         self.level = level
         self.rewrite = rewrite
-        leftOut = keys.sorted()[...]
-        dropped = sequences
         self.expired = expired
         rows = try MergedRows(tables, disk: disk)
         guard !expired.overlaps(self.sequences) else { return }
         writer = try makeWriter(rowCapacity: tables.reduce(0) { $0 + $1.rowCount }, disk: disk)
     }
+
+    /// Bytes of the whole new table, and of the part that is not written yet; 0 while rows are counted.
+    package var byteCounts: (all: Int, unwritten: Int) { writer?.byteCounts ?? (0, 0) }
 
     private var sequences: Range<Sequence> {
         inputs[0].sequences.lowerBound..<inputs[inputs.count - 1].sequences.upperBound
@@ -111,7 +89,7 @@ package struct TableMerge {
         while !rows.isEmpty {
             guard rowsLeft > 0 else { return nil }
             rowsLeft -= 1
-            if !isLeftOut(rows.key), !isDropped(rows.sequence), !expired.contains(rows.sequence) {
+            if !isLost(rows.sequence), !expired.contains(rows.sequence) {
                 try rows.append(to: &output, disk: disk)
             }
             try rows.advance(disk: disk)
@@ -135,21 +113,7 @@ package struct TableMerge {
     /// Removes what was written so far, when the merge is not to be finished.
     package func abandon(disk: some Disk) throws(DiskError) { try writer?.abandon(disk: disk) }
 
-    private func isDropped(_ sequence: Sequence) -> Bool {
-        if PlantedBug.mergeLosesRow.isPlanted, inputs.last?.sequences.lowerBound == sequence {
-            return true
-        }
-        var low = 0
-        var high = dropped.count
-        while low < high {
-            let middle = (low + high) / 2
-            if dropped[middle] < sequence { low = middle + 1 } else { high = middle }
-        }
-        return low < dropped.count && dropped[low] == sequence
-    }
-
-    private mutating func isLeftOut(_ key: RevisionKey) -> Bool {
-        while let first = leftOut.first, first < key { leftOut.removeFirst() }
-        return leftOut.first == key
+    private func isLost(_ sequence: Sequence) -> Bool {
+        PlantedBug.mergeLosesRow.isPlanted && inputs.last?.sequences.lowerBound == sequence
     }
 }

@@ -36,6 +36,13 @@ struct TableWriter {
         try disk.create(newName, byteCount: 0)
     }
 
+    /// Bytes of the file with all rows that were announced, and of the part that is not written yet.
+    var byteCounts: (all: Int, unwritten: Int) {
+        let blockCount = (rowCapacity + BlockLayout.rows - 1) / BlockLayout.rows
+        let all = header.blocksOffset + blockCount * BlockLayout.byteCount
+        return (all, all - blocks.offset + header.blocksOffset)
+    }
+
     private var newName: String { name.text + ".new" }
 
     /// Appends the row at `offset` of `bytes`. False, and nothing is done, when it does not rise

@@ -21,6 +21,14 @@ package struct SegmentFile: Equatable, Sendable {
     }
 }
 
+extension SegmentFile {
+    package init(_ segment: SegmentDescriptor, after previous: SegmentDescriptor?) {
+        self.init(
+            name: segment.file, firstIndex: segment.firstIndex, generation: segment.generation,
+            descriptor: segment, previous: previous, isLast: false)
+    }
+}
+
 /// Which segments are the log's, in order, and which lie beside them. Nothing of them is read.
 package struct SegmentFiles: Equatable, Sendable {
     /// nil when there is none, or no copy of it is whole.

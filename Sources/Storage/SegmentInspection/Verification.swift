@@ -3,6 +3,7 @@ import Crypto
 import Records
 import RevisionTables
 package import SegmentLog
+import Transparency
 
 /// What was found of one file.
 package struct FileReport: Equatable, Sendable {
@@ -131,6 +132,13 @@ package struct Verification<D: Disk> {
         try copiedFile(FileName.vote, "term and vote", NodeFiles.vote, report)
         try copiedFile(
             try persistName(), "how far the log was durable", { NodeFiles.persist($0).0 }, report)
+        guard Ed25519.isAvailable, let key = try disk.smallFile(FileName.logKey) else { return }
+        let isKey = LogSigner(file: String(decoding: key, as: UTF8.self)) != nil
+        let reason = "not a signing key, so the node does not start: copy it from another node"
+        report(
+            FileReport(
+                FileName.logKey, key.count, "key that signs checkpoints",
+                isKey ? [] : [Damage(0..<key.count, reason)]))
     }
 
     private func persistName() throws(DiskError) -> String {

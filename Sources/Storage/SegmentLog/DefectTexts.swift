@@ -31,7 +31,7 @@ extension SegmentHeaderDefect {
     package var text: String {
         switch self {
         case .truncated(let have): "only \(have) bytes"
-        case .zeroed: "all zero"
+        case .zeroed: "zeros, or a compressed chunk with a wrong checksum"
         case .magic: "no segment begins like this"
         case .format(let format): "format \(format) is not known"
         case .checksum: "the checksum is wrong"
@@ -44,7 +44,7 @@ extension EntryDefect {
     package var text: String {
         switch self {
         case .truncated(let have, let need): "\(have) bytes where \(need) are needed"
-        case .zeroed: "zeros where an entry belongs"
+        case .zeroed: "zeros where an entry belongs, or a compressed chunk with a wrong checksum"
         case .format(let format): "format \(format) is not known"
         case .kind(let kind): "kind \(kind) is not known"
         case .length(let length): "\(length) is no length of an entry"

@@ -15,6 +15,17 @@ package enum FetchedFiles {
         segment.file + FileName.verifiedSuffix
     }
 
+    /// The list of erased rows that takes effect with the manifest of a takeover.
+    package static let erasedRows: String = FileName.erasedRows + FileName.fetchedSuffix
+    private static let replacedSuffix: String = ".replaced"
+
+    /// The empty file that stands for a segment which was given up for a fetched one.
+    package static func replacedName(of segment: SegmentDescriptor) -> String {
+        segment.file + replacedSuffix
+    }
+
+    package static func isReplacedName(_ name: String) -> Bool { name.hasSuffix(replacedSuffix) }
+
     /// Whether the file is one of these, of whatever takeover.
     package static func isName(_ name: String) -> Bool {
         name.hasSuffix(FileName.fetchedSuffix) || name.hasSuffix(FileName.verifiedSuffix)
@@ -42,6 +53,9 @@ package enum FetchedFiles {
         guard var manifest = try Manifest.load(from: disk, hash) else { return }
         try adopt(manifest.segments, on: disk)
         guard manifest.voidsTail else { return }
+        if try disk.byteCount(of: erasedRows) != nil {
+            try disk.rename(erasedRows, to: FileName.erasedRows)
+        }
         for name in try disk.list().reversed() {
             guard let known = FileName.segment(named: name), known.generation == 0 else {
                 continue

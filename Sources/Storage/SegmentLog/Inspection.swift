@@ -39,11 +39,13 @@ struct Inspection<D: Disk> {
             let offset = catalogue.keptByteCount(of: last.name)
             cut = .init(file: last.name, offset: offset, defect: defect)
         }
+        let marks = Set(names.filter(FetchedFiles.isReplacedName))
         recovered = Recovered(
             catalogue: catalogue, vote: vote.record.vote, identity: identity, cut: cut,
             faulty: tail.faulty, damagedCopies: persist.file.damagedCopies,
             voteCounter: vote.record.counter, persistCounter: persist.file.newest.counter,
-            state: archive.state, missing: archive.missing)
+            state: archive.state, missing: archive.missing,
+            replaced: archive.missing.filter { marks.contains(FetchedFiles.replacedName(of: $0)) })
     }
 
     // MARK: - Reading

@@ -124,4 +124,6 @@ package struct Recovered: Equatable, Sendable {
     package let state: StateTableFile?
     /// Archived segments whose files are not there, or not of their length.
     package let missing: [SegmentDescriptor]
+    /// Those of them that were given up for fetched segments.
+    package var replaced: [SegmentDescriptor] = []
 }

@@ -34,6 +34,9 @@ package enum FileName {
     package static let vote = "vote"
     /// How far the log was durable (`PersistRecord`).
     package static let persist = "persist"
+    package static let logKey: String = "tlog-key"
+    /// Erased events whose rows are still in index tables (`ErasedRows`).
+    package static let erasedRows: String = "erased-rows"
     package static let spare = "spare.segment"
     static let segmentSuffix = ".segment"
     /// Of a file that is being written beside the one whose place it takes.

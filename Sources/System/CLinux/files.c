@@ -123,6 +123,7 @@ int daybook_room(int descriptor, struct daybook_room *room) {
     struct statvfs status;
     if (fstatvfs(descriptor, &status) < 0) return -errno;
     room->free_bytes = (uint64_t)status.f_bavail * status.f_frsize;
+    room->free_files = status.f_files == 0 ? UINT64_MAX : (uint64_t)status.f_favail;
     room->total_bytes = (uint64_t)status.f_blocks * status.f_frsize;
     return 0;
 }

@@ -10,12 +10,17 @@ package import SegmentLog
 package final class DirectoryFiles: StoredFiles {
     /// Descriptors kept open; at the limit the one longest unused is closed.
     package static let openFileLimit = 64
+    /// Below this many free inodes, they limit the free space.
+    package static let fewFiles: UInt64 = 256
     /// Bytes given back to the file system at a time. One mounted with `discard` may tell the disk of
     /// them at once, and a log's flush waits behind that: 0.8 ms a MiB where a flush takes 0.2.
     private static let cutByteCount = 512 * 1_024
 
     package let path: String
     package var reservedBytes: UInt64 = 0
+    /// Called when the disk has no room for a write or a new file, which is repeated if it returns true.
+    /// Unlike a failed sync, that leaves nothing unknown: all of the bytes are written again.
+    package var waitForRoom: (() -> Bool)?
 
     private let directory: FileDescriptor
     private let isReadOnly: Bool
@@ -54,9 +59,9 @@ package final class DirectoryFiles: StoredFiles {
 
     package func create(_ name: String, byteCount: Int) throws(DiskError) {
         precondition(byteCount >= 0, "a file of \(byteCount) bytes")
-        // Zeros that turn out not to fit would take the last room from others' writes meanwhile.
+        // Zeros must not take the room in which a compaction frees more.
         let free = Int(clamping: try room().free)
-        guard byteCount == 0 || byteCount + byteCount / 8 < free else {
+        guard byteCount == 0 || byteCount < free / 3 else {
             throw DiskError(operation: "create", file: name, code: ENOSPC)
         }
         let file = try makeFile(name)
@@ -161,8 +166,12 @@ package final class DirectoryFiles: StoredFiles {
         var position = offset
         while first < parts.count {
             let group = parts[first..<min(first + GatheredWrite.partLimit, parts.count)]
-            var pending = GatheredWrite(descriptor: number, offset: position)
-            _ = try check(pending.write(group), "write", name)
+            var code: Int32
+            repeat {
+                var pending = GatheredWrite(descriptor: number, offset: position)
+                code = pending.write(group)
+            } while -code == ENOSPC && waitForRoom?() == true
+            _ = try check(code, "write", name)
             first += group.count
             position += group.reduce(0) { $0 + $1.count }
         }
@@ -201,10 +210,20 @@ package final class DirectoryFiles: StoredFiles {
         try syncDirectory("remove", last)
     }
 
+    /// When inodes run out, each of the last counts as 1 MiB, so that the disk is low before a file fails.
     package func room() throws(DiskError) -> (free: UInt64, total: UInt64) {
+        let room = try fileSystemRoom()
+        let byFiles = room.free_files < Self.fewFiles ? (max(room.free_files, 16) - 16) << 20 : .max
+        return (min(room.free_bytes, byFiles), room.total_bytes)
+    }
+
+    /// How many more files the file system takes.
+    package func freeFileCount() throws(DiskError) -> UInt64 { try fileSystemRoom().free_files }
+
+    private func fileSystemRoom() throws(DiskError) -> daybook_room {
         var room = daybook_room()
         _ = try check(unsafe daybook_room(directory.number, &room), "free space", path)
-        return (room.free_bytes, room.total_bytes)
+        return room
     }
 
     /// Lets go of all open descriptors.
@@ -215,8 +234,12 @@ package final class DirectoryFiles: StoredFiles {
     private func makeFile(_ name: String) throws(DiskError) -> FileDescriptor {
         precondition(!isReadOnly, "create \(name) in a directory that is only read")
         let flags = O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC
-        let number = unsafe openat(directory.number, checkedName(name), flags, 0o600 as mode_t)
-        return FileDescriptor(adopting: try checkErrno(number, "create", name))
+        var number: Int32
+        repeat {
+            number = unsafe openat(directory.number, checkedName(name), flags, 0o600 as mode_t)
+            if number < 0 { number = -errno }
+        } while -number == ENOSPC && waitForRoom?() == true
+        return FileDescriptor(adopting: try check(number, "create", name))
     }
 
     /// The open file behind `name`, opened again when another thread replaced or removed it.

@@ -38,6 +38,8 @@ package struct Thread: ~Copyable, Sendable {
     /// next tick, some 4 ms later.
     package static func rest() { usleep(1) }
 
+    package static func sleep(milliseconds: Int32) { usleep(useconds_t(milliseconds) * 1_000) }
+
     /// Lets the calling thread give way to others on busy cores (nice 10), for good.
     package static func giveWay() { daybook_lower_thread() }
 

@@ -3,12 +3,13 @@ import Crypto
 import Linux
 import Records
 import Replica
+import SegmentLog
 import Server
 import Transparency
 
 /// The key that the checkpoints of a cluster are signed with: a file that each voter has.
 enum LogKeyFile {
-    static let name = "tlog-key"
+    static let name = FileName.logKey
     private static let limit = 4_096
 
     /// Where it is made, for the nodes to be.

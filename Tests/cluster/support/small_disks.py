@@ -18,6 +18,18 @@ def succeeds(program: str, *arguments: str | Path) -> bool:
     return subprocess.run([require(program), *arguments], capture_output=True, check=False).returncode == 0
 
 
+def mount_small_disk(image: Path, path: Path, byte_count: int, *options: str) -> bool:
+    """Mounts a new ext4 at `path`. False if this user may not. `options` are those of mkfs.ext4."""
+    with image.open("wb") as file:
+        file.truncate(byte_count)
+    assert succeeds("mkfs.ext4", "-q", "-m", "0", *options, image)
+    return succeeds("mount", "-o", "loop", image, path)
+
+
+def unmount(path: Path) -> None:
+    assert succeeds("umount", path) or succeeds("umount", "-l", path)
+
+
 class SmallDiskCluster(Cluster):
     """Each of the nodes `small` has a file system of its own, with a ballast in it."""
 
@@ -39,10 +51,7 @@ class SmallDiskCluster(Cluster):
     def move_to_disk(self, node: int) -> None:
         path, image = self.data(node), self.directory / f"disk-{node}.img"
         copy = shutil.copytree(path, self.directory / f"copy-{node}")
-        with image.open("wb") as file:
-            file.truncate(self.disk_bytes)
-        assert succeeds("mkfs.ext4", "-q", "-m", "0", image)
-        if not succeeds("mount", "-o", "loop", image, path):
+        if not mount_small_disk(image, path, self.disk_bytes):
             pytest.skip("this user may not mount file systems")
         self.mounted.append(path)
         shutil.copytree(copy, path, dirs_exist_ok=True)
@@ -51,7 +60,7 @@ class SmallDiskCluster(Cluster):
     def close(self) -> None:
         super().close()
         for path in self.mounted:
-            assert succeeds("umount", path) or succeeds("umount", "-l", path)
+            unmount(path)
 
     def free_bytes(self, node: int) -> int:
         return shutil.disk_usage(self.data(node)).free
@@ -59,7 +68,7 @@ class SmallDiskCluster(Cluster):
     def leave_free(self, node: int, byte_count: int) -> None:
         """Grows the ballast."""
         with (self.data(node) / "ballast").open("ab") as ballast:
-            ballast.write(b"\1" * (self.free_bytes(node) - byte_count))
+            ballast.write(b"\1" * max(self.free_bytes(node) - byte_count, 0))
 
     def make_room(self, node: int) -> None:
         (self.data(node) / "ballast").unlink()

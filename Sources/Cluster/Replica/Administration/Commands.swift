@@ -129,6 +129,7 @@ extension ReplicatedLog {
             return RecordErasureEntry.isAllowed(order, request, ledger) ? nil : .refused
         case .compact(let order):
             if order.policy == .expire, ledger.rules.version < .v4 { return .refused }
+            if order.policy == .dropDamaged, ledger.rules.version < .v5 { return .refused }
             guard ledger.knowsApplications(of: order) else { return .objected(.unknownApplication) }
             return ledger.retention.run == nil ? nil : .running
         case .setRetention(let setting):

@@ -21,7 +21,11 @@ struct CompactionLead {
     private var waiting: (compaction: LogIndex, since: Instant)?
     /// After a step of erasures without a majority. A run that fails is over, and delays nothing.
     private var retryAt = Instant.zero
-    /// The same for the baseline, whose failure delays neither erasures nor runs.
+    /// The free bytes of the members then. With more, or after a run, the erasures are tried at once.
+    private var failure: (free: UInt64, lastRun: RunResult?) = (0, nil)
+    /// A round has ended since the run's last step, so it is the run's turn.
+    private var isRunsTurn: Bool = false
+    /// After a step of the baseline without a majority, whose failure delays neither erasures nor runs.
     private var baselineRetryAt: Instant = .zero
     private var burst = ErasureBurst()
     private var lostOutputs: LostOutputs = .init()
@@ -49,7 +53,9 @@ struct CompactionLead {
         if let newest = log.ledger.retention.newestErasure {
             burst.note(newest, pause: log.settings.erasurePauseNanoseconds, now: turn.now)
         }
-        if round != nil || log.ledger.retention.open != nil { burst.restart(now: turn.now) }
+        if round != nil || log.ledger.retention.open?.compaction.isStepOfRun == false {
+            burst.restart(now: turn.now)
+        }
         guard proposed <= log.ledger.applied else { return }
         if let kept = lostOutputs.compactionToKeep(reports, log, now: turn.now) {
             round = nil
@@ -57,14 +63,38 @@ struct CompactionLead {
         } else if let open = log.ledger.retention.open {
             judge(open, &log, &turn)
         } else if let newest = log.ledger.retention.newestErasure {
-            advanceRound(newest: newest, &log, &turn)
+            if !yieldsToRun(&log, &turn) { advanceRound(newest: newest, &log, &turn) }
         } else if let baseline = log.ledger.pendingBaseline, turn.now >= baselineRetryAt {
             beginStep(of: baseline, &log, &turn)
-        } else if let run = log.ledger.retention.run {
+        } else {
+            advanceRun(&log, &turn)
+        }
+    }
+
+    private mutating func advanceRun(_ log: inout ReplicatedLog, _ turn: inout Turn) {
+        if let run = log.ledger.retention.run {
             beginStep(of: run, &log, &turn)
         } else if let index = scheduled.beginRun(&log, &turn) {
             proposed = index
         }
+    }
+
+    /// Between rounds of erasures a run takes one step, and more while the next round has to wait.
+    private mutating func yieldsToRun(_ log: inout ReplicatedLog, _ turn: inout Turn) -> Bool {
+        guard round == nil, log.ledger.rules.version >= .v5 else { return false }
+        let floor = log.settings.budget.floor(total: log.disks.own.total)
+        if turn.now < retryAt,
+            log.commonFreeBytes(now: turn.now) > failure.free + floor / 4
+                || log.ledger.retention.lastResult != failure.lastRun
+        {
+            retryAt = .zero
+        }
+        let mustWait =
+            turn.now < retryAt
+            || burst.mayGoOn(pause: log.settings.erasurePauseNanoseconds, now: turn.now)
+        guard mustWait || isRunsTurn && log.ledger.retention.run != nil else { return false }
+        advanceRun(&log, &turn)
+        return true
     }
 
     // MARK: - Ending one
@@ -72,8 +102,10 @@ struct CompactionLead {
     private mutating func judge(
         _ open: OpenCompaction, _ log: inout ReplicatedLog, _ turn: inout Turn
     ) {
-        let voters = log.consensus.configuration.voters
-        let quorum = log.consensus.configuration.quorum
+        // Nothing is dropped of which any member has a good copy.
+        let needsAll = open.compaction.dropsDamaged && !open.isDone
+        let voters = needsAll ? log.memberRows.map(\.id) : log.consensus.configuration.voters
+        let quorum = needsAll ? voters.count : log.consensus.configuration.quorum
         let stages = voters.compactMap { voter in
             reports[voter].flatMap { $0.compaction == open.index ? $0.stage : nil }
         }.filter { $0.counts(under: log.ledger.rules.version) }
@@ -99,14 +131,25 @@ struct CompactionLead {
             waiting = (open.index, turn.now)
         }
         let waited = turn.now.nanoseconds(since: waiting?.since ?? turn.now)
-        guard stages.count == voters.count || waited >= log.settings.compactionNanoseconds else {
-            return
+        let lostCount =
+            open.compaction.dropsDamaged
+            ? 0 : log.lost.count { open.compaction.inputs.contains($0.digest) }
+        if lostCount > 0, let run = log.ledger.retention.run, open.compaction.isStepOfRun,
+            inputs(of: run, log, now: turn.now)?.segments.contains(where: log.lost.contains)
+                == false
+        {
+            return propose(.compactAbandoned(compaction: open.index, .superseded), &log, &turn)
         }
+        guard
+            stages.count == voters.count || lostCount > 0
+                || waited >= log.settings.compactionNanoseconds
+        else { return }
         let later: Instant = turn.now.advanced(byNanoseconds: log.settings.compactionNanoseconds)
         if open.compaction.isBaseline {
             baselineRetryAt = later
         } else if !open.compaction.isStepOfRun {
-            retryAt = later
+            (retryAt, round) = (later, nil)
+            failure = (log.commonFreeBytes(now: turn.now), log.ledger.retention.lastResult)
         }
         turn.notices.append(.compactionAbandoned(open.index))
         propose(.compactAbandoned(compaction: open.index, .noMajority), &log, &turn)
@@ -158,7 +201,7 @@ struct CompactionLead {
         case .wait: break
         case .seal: sealOnce(behind: target, &log, &turn)
         case .compact(let inputs, let bound, let isPartial):
-            if !isPartial { round = nil }
+            if !isPartial { (round, isRunsTurn) = (nil, log.ledger.retention.run != nil) }
             guard inputs.count <= Records.Compaction.inputLimit else {
                 retryAt = turn.now.advanced(byNanoseconds: log.settings.compactionNanoseconds)
                 let reason: String =
@@ -180,18 +223,25 @@ struct CompactionLead {
         if run.needsSeal, log.ledger.retention.lastSeal < run.index {
             return sealOnce(behind: run.index, &log, &turn)
         }
-        let mergedBytes: Int = log.settings.segmentBytes
-        guard log.hasCompacted,
-            let inputs = StepInputs(
-                of: run, limit: log.stepLimit(now: turn.now), mergedByteLimit: mergedBytes,
-                releasedHolds: log.ledger.retention.releasedHoldEntries, log.catalogue.archive)
+        let sparesErasures = log.ledger.rules.version >= .v5
+        guard log.hasCompacted, !sparesErasures || !log.mayVoidStep(sparingErasures: true),
+            let inputs = inputs(of: run, log, now: turn.now)
         else { return }
         let expiry = ExpiryStep(
             applications: run.applications, anchors: ExpiryAnchors.sizes(log),
-            mergedByteLimit: UInt32(clamping: mergedBytes))
+            mergedByteLimit: UInt32(clamping: log.settings.segmentBytes))
+        isRunsTurn = false
         begin(
             inputs.segments, run.policy.rawValue, cut: run.cut, timeBound: run.timeBound,
-            sealCount: inputs.sealCount, expiry: expiry, &log, &turn)
+            sparesErasures: sparesErasures, sealCount: inputs.sealCount, expiry: expiry, &log, &turn
+        )
+    }
+
+    private func inputs(of run: CompactionRun, _ log: ReplicatedLog, now: Instant) -> StepInputs? {
+        StepInputs(
+            of: run, limit: log.stepLimit(now: now), mergedByteLimit: log.settings.segmentBytes,
+            releasedHolds: log.ledger.retention.releasedHoldEntries,
+            lost: run.policy == .dropDamaged ? [] : log.lost, log.catalogue.archive)
     }
 
     private mutating func beginStep(
@@ -211,7 +261,8 @@ struct CompactionLead {
     private mutating func begin(
         _ inputs: [SegmentDescriptor], _ policy: UInt32, cut: Sequence,
         timeBound: Timestamp, erasureBound: LogIndex? = nil, isPartial: Bool = false,
-        sealCount: UInt64? = nil, expiry: ExpiryStep? = nil, _ log: inout ReplicatedLog,
+        sparesErasures: Bool = false, sealCount: UInt64? = nil, expiry: ExpiryStep? = nil,
+        _ log: inout ReplicatedLog,
         _ turn: inout Turn
     ) {
         let generation = inputs.reduce(0) { max($0, $1.generation) } + 1
@@ -221,7 +272,8 @@ struct CompactionLead {
                     inputs: inputs.map(\.digest), cut: cut, policy: policy,
                     policyVersion: log.ledger.retention.version, timeBound: timeBound,
                     generation: generation, erasureBound: erasureBound, isPartial: isPartial,
-                    sealCount: sealCount, expiry: expiry)), &log, &turn)
+                    sparesErasures: sparesErasures, sealCount: sealCount, expiry: expiry)), &log,
+            &turn)
     }
 
     /// Seals the open segment behind the entry, with an entry of no meaning in one that is empty.

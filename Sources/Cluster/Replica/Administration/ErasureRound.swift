@@ -93,7 +93,7 @@ struct ErasureRound {
     private let version: UInt32
     private var bound: LogIndex?
     private var userSearch: DeletedUserSearch?
-    /// The offsets of the inputs that no step has done yet. No segments merge while an erasure is pending.
+    /// The offsets of the inputs that no step has done yet. No segments merge during a round.
     private var remaining: ArraySlice<Int>?
     /// The COMPACT entry of the previous step, and its number of inputs.
     private var previous: (compaction: LogIndex, inputCount: Int)?

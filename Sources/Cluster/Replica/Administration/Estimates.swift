@@ -95,6 +95,7 @@ extension Administration {
                         firstIndex: segment.firstIndex, generation: segment.generation,
                         kept: UInt64(tally.kept), figures: CompactionFigures(tally)))
             }
+        case .skipped: estimate?.next += 1
         case .unplanned(let failure):
             end(.refused(.damaged, detail: "A segment cannot be read: \(failure)"), &turn)
         // There is more of the index to read before it looks at a segment.

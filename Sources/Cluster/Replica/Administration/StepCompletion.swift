@@ -29,7 +29,11 @@ struct StepCompletion {
     /// Proposes the entry and returns its index; nil while it has to wait for a command.
     func propose(_ log: inout ReplicatedLog, _ turn: inout Turn) -> LogIndex? {
         let canBeVoided: Bool = open.compaction.erasureBound == nil
-        if removals != nil, canBeVoided, Self.mayVoidStep(log.openCommand?.change) { return nil }
+        if removals != nil, canBeVoided,
+            log.mayVoidStep(sparingErasures: open.compaction.sparesErasures)
+        {
+            return nil
+        }
         reportPassedReaders(&log, &turn)
         let records: [RemovalRecord] = records(log.ledger)
         var body: [UInt8] = []
@@ -56,13 +60,6 @@ struct StepCompletion {
         log.propose(DirectoryChange.mail(.reports([report])), &turn)
     }
 
-    private static func mayVoidStep(_ proposed: DirectoryCommand.Change?) -> Bool {
-        switch proposed {
-        case nil, .createToken, .revokeToken, .look, .directory, .compact: false
-        default: true
-        }
-    }
-
     private func records(_ ledger: Ledger) -> [RemovalRecord] {
         let step: Records.Compaction = open.compaction
         let policy: CompactionPolicy? = CompactionPolicy(rawValue: step.policy)
@@ -73,7 +70,7 @@ struct StepCompletion {
             case nil: (ledger.pendingBaseline?.cause ?? .beforeUpgrade).slug
             }
         let ranges: [RemovalRange] = removals ?? []
-        let isComplete: Bool = ledger.hasRemovalBaseline(after: step)
+        let isComplete: Bool = ledger.hasRemovalBaseline(after: step) && !step.dropsDamaged
         // The end of a baseline is recorded even if its last segments have no stubs.
         let end: Int = max(ranges.count, step.isBaseline && isComplete ? 1 : 0)
         return stride(from: 0, to: end, by: RemovalRecord.rangeLimit).map { start in
@@ -84,6 +81,17 @@ struct StepCompletion {
                 ranges: Array(ranges[start...].prefix(RemovalRecord.rangeLimit)),
                 applicationBound: step.expiry?.applications.map(\.timeBound).max(),
                 applications: step.expiry?.applications ?? [])
+        }
+    }
+}
+
+extension ReplicatedLog {
+    /// Whether the command that is proposed and not applied may void a step of a run.
+    func mayVoidStep(sparingErasures: Bool) -> Bool {
+        switch openCommand?.change {
+        case nil, .createToken, .revokeToken, .look, .directory, .compact: false
+        case .erase, .eraseBatch, .eraseRecords: !sparingErasures
+        default: true
         }
     }
 }

@@ -23,14 +23,28 @@ struct StepInputs {
     }
 
     /// nil until the archive has a segment behind those of the run. An expiry also visits the
-    /// segments of `releasedHolds`, which are entries in log order.
+    /// segments of `releasedHolds`, which are entries in log order. The step passes over `lost` ones.
     init?(
         of run: CompactionRun, limit: Int, mergedByteLimit: Int, releasedHolds: [LogIndex],
-        _ archive: Manifest
+        lost: [SegmentDescriptor] = [], _ archive: Manifest
     ) {
         guard archive.sealCount > run.segmentCount else { return nil }
         self.init(after: run.doneCount, of: run.segmentCount, limit: limit, archive)
-        guard run.policy == .expire, let first = segments.first else { return }
+        if run.policy == .expire { limitToExpiry(run, mergedByteLimit, releasedHolds, archive) }
+        guard segments.contains(where: lost.contains) else { return }
+        let intact = segments.filter { !lost.contains($0) }
+        // A step needs an input. Any other of the run will do, at the nearest place before if there is one.
+        let others = archive.segments.prefix(archive.segmentCount(sealCount: run.segmentCount))
+            .filter { !lost.contains($0) }
+        let other = others.last { $0.firstIndex < segments[0].firstIndex } ?? others.first
+        segments = intact.isEmpty ? other.map { [$0] } ?? segments : intact
+    }
+
+    private mutating func limitToExpiry(
+        _ run: CompactionRun, _ mergedByteLimit: Int, _ releasedHolds: [LogIndex],
+        _ archive: Manifest
+    ) {
+        guard let first = segments.first else { return }
         // In segments that begin after every bound, only commands about holds lose something.
         let bound: Timestamp = run.applications.map(\.timeBound).reduce(run.timeBound, max)
         if let last = segments.firstIndex(where: { $0.seal.timestamp >= bound }) {

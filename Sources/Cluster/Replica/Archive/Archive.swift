@@ -42,8 +42,15 @@ struct Archive {
     var compression: CompressionSchedule = .init()
     var columns: ColumnSchedule = .init()
     var compacting = Compacting()
+    var needs: RoomNeeds = .init()
+    /// A purge can find no room although its table seemed to fit.
+    private var purgeRetryAt: Instant = .zero
+    /// Since when the transfer has no room for its next file.
+    var blockedSince: Instant?
+    /// `giveUp` tasks that are not done.
+    var pendingGiveUps: Int = 0
     /// The step of a merge or purge of index tables that the maintainer is at, or will be.
-    private var indexTask: MaintenanceTask?
+    private(set) var indexTask: MaintenanceTask?
 
     init(_ settings: ReplicaSettings, catalogue: Catalogue, seed: UInt64, now: Instant) {
         fetcher = Fetcher(
@@ -63,11 +70,11 @@ struct Archive {
     var isSwapping: Bool { transfer?.isSwapping ?? false }
 
     func deadline(_ log: ReplicatedLog) -> Instant {
-        let isFound = log.damaged.contains { repair(of: $0) == nil }
+        let isFound = log.damaged.contains { !log.replaced.contains($0) && repair(of: $0) == nil }
         if isFound { return .zero }
         var deadline = min(max(fetcher.deadline, noRoomUntil), compacting.deadline)
         for read in parkedReads { deadline = min(deadline, read.deadline) }
-        return isSettled
+        return isSettled && log.replaced.isEmpty
             ? min(deadline, scrub.deadline, compression.deadline, columns.deadline) : deadline
     }
 
@@ -78,12 +85,21 @@ struct Archive {
     ///
     /// None while an archive that was taken over replaces this one: it may end after them, and what
     /// is left of the tail is archived when everything was opened anew.
-    func takeSealed(_ log: inout ReplicatedLog, _ turn: inout Turn) {
+    mutating func takeSealed(_ log: inout ReplicatedLog, _ turn: inout Turn) {
         guard !isSwapping else { return }
+        var needed = RoomNeeds.bytes(toStore: log.catalogue.archive)
+        needs.archiving = 0
         while let segment = log.sealed.first,
             segment.state.seal <= log.consensus.durablePosition.index
                 || PlantedBug.archivedBeforeDurable.isPlanted
         {
+            let end = log.catalogue.header(at: segment.state.seal)?.nextSequence
+            let first = segment.header.firstSequence
+            needed += segment.state.bytes.count
+            needed += RoomNeeds.bytes(
+                besideEvents: Int((end ?? first).value - first.value),
+                entries: Int(segment.state.seal.value - segment.header.firstIndex.value))
+            guard log.hasFree(UInt64(needed)) else { return needs.archiving = UInt64(needed) }
             turn.maintenance.append(.archive(segment))
             log.sealed.removeFirst()
         }
@@ -96,8 +112,6 @@ struct Archive {
         switch report {
         case .archived(let manifest, let table):
             if let table { _ = log.index.adopt(table) }
-            // One that found no room is tried again.
-            if !log.index.tables.expired.isEmpty { compacting.purgeIsDue = true }
             log.ledger.releaseIndex(through: manifest.nextSequence)
             mergeIndex(log, &turn)
             log.adopt(manifest)
@@ -115,7 +129,12 @@ struct Archive {
                 unreadable.removeAll { $0 == segment }
             }
         case .installed: turn.wantsReopening = true
+        case .gaveUp(let segments): gaveUp(segments, &log, &turn)
         case .refusedFetched: endRefusedTransfer(log, &turn)
+        case .notPurged(let byteCount):
+            indexTask = nil
+            needs.purge = log.neededFree(for: .shrinking, writing: byteCount)
+            purgeRetryAt = turn.now.advanced(byNanoseconds: ArchiveTransfer.noRoomNanoseconds)
         case .merging:
             indexTask = nil
             mergeIndex(log, &turn)
@@ -129,19 +148,23 @@ struct Archive {
     }
 
     /// Has index tables merged when that is due, one step at a time, so that other tasks are not
-    /// kept waiting. Rows of erased events leave first; what a takeover replaces is left alone.
+    /// kept waiting. Hidden rows leave first; what a takeover replaces is left alone.
     mutating func mergeIndex(_ log: ReplicatedLog, _ turn: inout Turn) {
         if compacting.purgeIsDue { purgeIndex(log, &turn) }
         if log.index.isMergeDue { begin(.mergeIndex, &turn) }
     }
 
-    /// Has the rows of expired events taken out of the tables, one step at a time. That waits for the
-    /// end of a run or round, whose next step would make the same tables stale again.
+    /// Has hidden rows taken out of the tables, one step at a time. Expired ones wait for the end of a
+    /// run or round, whose next step would make the same tables stale again.
     mutating func purgeIndex(_ log: ReplicatedLog, _ turn: inout Turn) {
-        guard indexTask == nil, compacting.parts.isEmpty,
-            !compacting.isWithinRound || log.ledger.retention.newestErasure == nil,
-            log.ledger.retention.run?.policy != .expire
+        let retention = log.ledger.retention
+        let isBetweenSteps =
+            !compacting.parts.isEmpty || retention.run?.policy == .expire
+            || compacting.isWithinRound && retention.newestErasure != nil
+        guard indexTask == nil, log.hasFree(needs.purge), turn.now >= purgeRetryAt,
+            !isBetweenSteps || !log.index.tables.expired.erased.isEmpty
         else { return }
+        needs.purge = 0
         guard log.index.tables.nextPurge() != nil else {
             compacting.purgeIsDue = false
             turn.hasNews = true
@@ -151,19 +174,19 @@ struct Archive {
     }
 
     private mutating func begin(_ task: MaintenanceTask, _ turn: inout Turn) {
-        guard indexTask == nil, compacting.forgetting == nil, !isSwapping else { return }
+        guard indexTask == nil, !isSwapping else { return }
         indexTask = task
         turn.maintenance.append(task)
     }
 
-    /// A merge or purge is finished; without a table, there was no room for it.
+    /// A merge or purge is finished; without a table, it cannot be done now.
     private mutating func merged(_ table: IndexTable?, _ log: ReplicatedLog, _ turn: inout Turn) {
-        if indexTask.take() == .purgeIndex {
-            if table == nil { compacting.purgeIsDue = false }
-            // The node is settled only after a sweep, which follows the removal of the old tables.
+        if indexTask.take() == .purgeIndex, table == nil { compacting.purgeIsDue = false }
+        guard let table else { return }
+        // The node is settled only after a sweep, which follows the removal of the old tables.
+        if !log.index.tables.expired.isEmpty || compacting.purgeIsDue {
             compacting.sweepIsDue = true
         }
-        guard let table else { return }
         turn.maintenance.append(.removeTables(log.index.adopt(table).map(\.file)))
         mergeIndex(log, &turn)
     }

@@ -1,3 +1,4 @@
+import Consensus
 import Maintenance
 import PeerWire
 import Reading
@@ -52,10 +53,10 @@ extension Archive {
     /// Begins the repairs and the scrubbing that are due.
     mutating func repair(_ log: inout ReplicatedLog, _ turn: inout Turn) {
         reviewUnreadable(&log)
-        for first in log.damaged where repair(of: first) == nil {
+        for first in log.damaged where !log.replaced.contains(first) && repair(of: first) == nil {
             guard let place = log.catalogue.archive.place(holding: first),
                 log.catalogue.archive.segments[place].firstIndex == first,
-                repair(log.catalogue.archive.segments[place], &log, &turn)
+                repair(unreadable: log.catalogue.archive.segments[place], &log, &turn)
             else {
                 log.note(mended: first)
                 continue
@@ -63,9 +64,21 @@ extension Archive {
         }
         forgetReplaced(&log, &turn)
         endParkedReads(&turn)
-        if isSettled, let step = scrub.step(log.catalogue.archive, now: turn.now) {
+        log.lost = lost(log, now: turn.now)
+        if isSettled, log.replaced.isEmpty,
+            let step = scrub.step(log.catalogue.archive, now: turn.now)
+        {
             turn.maintenance.append(step)
         }
+    }
+
+    /// The segments that neither this node nor a peer can give. All peers have to respond for that.
+    private func lost(_ log: ReplicatedLog, now: Instant) -> [SegmentDescriptor] {
+        guard isRepairOverdue(now: now),
+            log.peers.allSatisfy({ log.consensus.isReachable($0, now: now) })
+        else { return unreadable }
+        let missing = fetcher.missingSegments
+        return fetches.filter { $0.cause != .transfer && missing.contains($0.name) }.map(\.segment)
     }
 
     /// Forgets replaced segments, and has the others repaired once the node has peers.
@@ -94,7 +107,8 @@ extension Archive {
     mutating func repair(
         _ segment: SegmentDescriptor, _ log: inout ReplicatedLog, _ turn: inout Turn
     ) -> Bool {
-        guard repair(of: segment.firstIndex) == nil else { return true }
+        guard repair(of: segment.firstIndex) == nil, !log.replaced.contains(segment.firstIndex)
+        else { return true }
         let peers = log.peers
         // Ahead of the repair, which leaves no trace of an edit.
         if !peers.isEmpty || turn.now >= editSearchDue[segment.firstIndex] ?? .zero {
@@ -153,7 +167,7 @@ extension Archive {
         }
     }
 
-    private mutating func endRepair(
+    mutating func endRepair(
         of first: LogIndex, _ log: inout ReplicatedLog, _ turn: inout Turn
     ) {
         log.note(mended: first)

@@ -33,7 +33,7 @@ struct ArchiveTransfer {
 
     /// The pause after fetched files were refused.
     static let refusalNanoseconds: UInt64 = 60_000_000_000
-    /// The pause after a fetched chunk found no room.
+    /// The pause after a fetched chunk found no room, and before a round without room is begun again.
     static let noRoomNanoseconds: UInt64 = 3_000_000_000
 
     var isSwapping: Bool { if case .swapping = phase { true } else { false } }
@@ -46,7 +46,7 @@ extension Archive {
         let isHeld = log.catalogue.term(at: hint.base.index) == hint.base.term
         guard !isHeld || PlantedBug.installGoesBack.isPlanted else { return false }
         // A whole archive is more than its outputs, which a node that is behind asks for in vain.
-        if case .manifest = outputs?.phase, compacting.forgetting == nil {
+        if case .manifest = outputs?.phase {
             endTransfer(log)
             fetcher.forgetManifests()
         }
@@ -62,7 +62,8 @@ extension Archive {
         return true
     }
 
-    private mutating func beginRound(from leader: NodeID, _ log: ReplicatedLog) {
+    mutating func beginRound(from leader: NodeID, _ log: ReplicatedLog) {
+        compacting.fetchedLeft = log.catalogue.lastIndex
         transfer = ArchiveTransfer(leader: leader)
         fetcher.forgetManifests()
         fetcher.want(.manifest, from: log.peers(askedFirst: leader))
@@ -73,21 +74,18 @@ extension Archive {
         transfer = nil
         outputs = nil
         plan.endRound()
-        compacting.fetchedLeft = log.catalogue.lastIndex
+        blockedSince = nil
         for fetch in fetches where fetch.cause == .transfer { fetcher.forget(fetch.name) }
         fetches.removeAll { $0.cause == .transfer }
         fetcher.forgetStateTables()
     }
 
-    /// The fetched files contradicted the tree and are gone. Resumes what rested for the swap.
+    /// Fetched files contradicted the tree. Resumes what rested for the swap.
     mutating func endRefusedTransfer(_ log: ReplicatedLog, _ turn: inout Turn) {
-        let wasSwapping: Bool = isSwapping
+        pendingGiveUps = max(pendingGiveUps - 1, 0)
         endTransfer(log)
         plan.forgetFiles()
         refusedUntil = turn.now.advanced(byNanoseconds: ArchiveTransfer.refusalNanoseconds)
-        if wasSwapping, let work = compacting.forgetting {
-            continueForgetting(work.compaction, &turn)
-        }
         mergeIndex(log, &turn)
     }
 
@@ -196,7 +194,7 @@ extension Archive {
         turn.maintenance.append(.resumeFetching(segments))
         pendingResumes += 1
         plan.beginRound(segments, from: log.peers(askedFirst: first))
-        plan.beginSegments(&fetches, &fetcher)
+        beginSegments(log)
     }
 
     private mutating func takePiece(
@@ -225,11 +223,19 @@ extension Archive {
         if case .surveyed(_, let bad) = report {
             fetches[index].surveyed(bad: bad, &fetcher)
         } else if case .notStored = report {
-            fetches[index].notStored(&fetcher)
             noRoomUntil = turn.now.advanced(byNanoseconds: ArchiveTransfer.noRoomNanoseconds)
-            if isTransfer, outputs != nil, canMakeOutputs { return dropOutputs(log, &turn) }
+            if isTransfer {
+                let byteCount = fetches[index].segment.byteCount
+                let least = log.neededFree(for: .fetching, writing: byteCount)
+                return restartRound(needing: max(roomToCatchUp(log), least), log)
+            }
+            fetches[index].notStored(&fetcher)
         } else {
-            if isTransfer { plan.hasAdvanced = true } else { noteRepairedChunk(at: index, &turn) }
+            if isTransfer {
+                (plan.hasAdvanced, needs.catchUp) = (true, 0)
+            } else {
+                noteRepairedChunk(at: index, &turn)
+            }
             fetches[index].stored(&fetcher, &turn.maintenance)
         }
         if isTransfer { plan.count(gainedBytes: lackingBytes - fetches[index].lackingBytes) }
@@ -243,6 +249,7 @@ extension Archive {
         let fetch = fetches.remove(at: place)
         guard fetch.cause == .transfer else { return finishRepair(fetch, &log, &turn) }
         plan.finish(fetch.segment)
+        giveUpReplaced(log, &turn)
         if compresses(fetched: fetch.segment, log) {
             turn.maintenance.append(.compression(.compressFetched(fetch.segment)))
         }
@@ -269,8 +276,10 @@ extension Archive {
     /// stored before: a node that peers do not speak to any more may not know of it.
     mutating func advanceTransfer(_ log: ReplicatedLog, _ turn: inout Turn) {
         guard !isSettled else { return }
-        plan.beginSegments(&fetches, &fetcher)
-        guard !isFetching else { return }
+        giveUpReplaced(log, &turn)
+        beginSegments(log)
+        guard !isFetching, pendingGiveUps == 0 else { return }
+        guard plan.lacking.isEmpty else { return block(needing: roomToCatchUp(log), log, turn) }
         if plan.isIncomplete { return endIncompleteRound(log) }
         if outputs != nil { return advanceOutputs(log, &turn) }
         guard let transfer, case .segments(let manifest, let state) = transfer.phase,
@@ -285,6 +294,8 @@ extension Archive {
             // Entries have come meanwhile: this log holds all that was fetched, and more.
             return endTransfer(log)
         }
+        let needed = roomToInstall(manifest, state, erasedCount: transfer.erased.count, log)
+        guard log.hasFree(needed) else { return block(needing: needed, log, turn) }
         turn.maintenance.append(.install(manifest, state, erased: transfer.erased))
         self.transfer?.phase = .swapping
     }

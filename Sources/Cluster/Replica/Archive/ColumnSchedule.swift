@@ -10,11 +10,14 @@ import SegmentLog
 // - no file is written before the applied log has rules 4: older releases would not erase it
 // - one task is with the maintainer at a time
 // - no file is written if that could take the disk below twice its watermark
+// - the files go, oldest first, before the disk is low, and while other work waits for room
 
 /// Decides when which column file is checked or written, the newest segment first.
 struct ColumnSchedule {
     /// Files that one task checks.
     private static let batchCount: Int = 256
+    /// Files that one task removes.
+    private static let removalCount: Int = 32
     /// If events came during a task, the pause after it is this many times its duration, up to the limit.
     private static let pauseFactor: UInt64 = 19
     /// Also the pause while the disk has no room.
@@ -70,22 +73,38 @@ struct ColumnSchedule {
         }
     }
 
-    /// Hands the next task to the maintainer, if one is due.
-    mutating func advance(_ log: ReplicatedLog, _ turn: inout Turn) {
+    /// Hands the next task to the maintainer, if one is due. `isShort`: other work waits for room.
+    mutating func advance(_ log: ReplicatedLog, isShort: Bool, mayBuild: Bool, _ turn: inout Turn) {
         guard let settings = log.settings.columns, log.ledger.rules.version >= .v4 else { return }
         if manifestVersion != log.catalogue.archive.version { refresh(log.catalogue.archive) }
-        guard turn.now >= deadline else { return }
+        if running == nil, validCount > 0, isShort || !log.hasFree(log.disks.own.watermark * 3 / 2)
+        {
+            let valid = log.catalogue.archive.segments.lazy.filter { [states] in
+                if case .valid = states[$0.digest] { true } else { false }
+            }
+            let oldest = Array(valid.prefix(Self.removalCount))
+            writtenCount += 1
+            return begin(.remove(oldest), oldest, log, &turn)
+        }
+        guard turn.now >= deadline, !unchecked.isEmpty || mayBuild else { return }
         var segments: [SegmentDescriptor] = unchecked.suffix(Self.batchCount)
         var task: ColumnTask = .check(segments)
         if unchecked.isEmpty, let segment = missing.last {
             let disk: DiskSpace = log.disks.own
-            guard disk.total == 0 || disk.free / 2 >= disk.watermark + UInt64(segment.byteCount)
+            guard !isShort, log.hasFree(2 * (disk.watermark + UInt64(segment.byteCount)))
             else {
                 pausedUntil = turn.now.advanced(byNanoseconds: Self.pauseLimitNanoseconds)
                 return
             }
             (segments, task) = ([segment], .build(segment, blockRows: settings.blockRows))
         }
+        begin(task, segments, log, &turn)
+    }
+
+    private mutating func begin(
+        _ task: ColumnTask, _ segments: [SegmentDescriptor], _ log: ReplicatedLog,
+        _ turn: inout Turn
+    ) {
         running = Running(
             segments: segments, startedAt: turn.now, nextSequence: log.catalogue.nextSequence)
         turn.maintenance.append(.columns(task))

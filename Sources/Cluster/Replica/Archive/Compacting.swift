@@ -60,6 +60,8 @@ struct Compacting {
             if let range = output.removals, needsRecord { removals.append(range) }
         }
 
+        var work: RoomShortage.Work { run == nil ? .erasure : .compaction }
+
         mutating func forgetOutputs() { (outputs, tally, removals) = ([], SegmentTally(), []) }
 
         /// What to tell the leader; nil while there is nothing to tell.
@@ -79,13 +81,13 @@ struct Compacting {
     var parts: [Part] = []
     /// Files may be there that no manifest names.
     var sweepIsDue = true
-    /// Index tables may have rows of expired events, and there may be room to rewrite them.
+    /// Index tables may have hidden rows.
     var purgeIsDue: Bool = true
     /// The newest compaction was a step of erasures that another one follows.
     var isWithinRound: Bool = false
     /// The maintainer removes files.
     var isSweeping = false
-    /// Where the log ended at the start, or when the last takeover ended: files that were fetched
+    /// Where the log ended at the start, or when the last takeover began: files that were fetched
     /// may be there. A follower that has taken an entry since needs none of them.
     var fetchedLeft: LogIndex?
     /// What was told last, and to whom.
@@ -102,10 +104,6 @@ struct Compacting {
     /// log's time.
     var withheld: (run: LogIndex, difference: Int64)?
 
-    /// The compaction whose erased events leave the index, and these.
-    var forgetting: (compaction: LogIndex, sequences: [Sequence])?
-    /// There was no room for that: it goes on when the disk is measured again.
-    var forgettingLacksRoom = false
     /// When a peer's archive is asked for again.
     var takeOverAt = Instant.zero
     /// How often one was asked.
@@ -155,16 +153,27 @@ extension CompactionRules {
     /// The rules of a step, or of its preview; nil for a policy that this version does not know.
     init?(_ step: OpenCompaction, _ retention: Retention) {
         let earlier: ArraySlice<Erased> = retention.erasures.rows(before: step.erasureBound)
+        if step.compaction.dropsDamaged {
+            self.init(
+                compaction: step.index, generation: step.compaction.generation,
+                policy: .dropDamaged, cut: step.compaction.cut,
+                timeBound: step.compaction.timeBound)
+            return
+        }
+        let pending = step.compaction.sparesErasures ? retention.erased(by: step) : []
+        let pendingMarks = Set(pending.map(\.mark))
+        let removed = earlier.filter { !pendingMarks.contains($0.mark) }
         // What earlier rounds removed are stubs already, so a round costs only its own erasures.
         let erased: [Erased] =
-            step.compaction.erasureBound == nil ? Array(earlier) : retention.erased(by: step)
+            step.compaction.erasureBound == nil ? removed : retention.erased(by: step)
         self.init(
             step.compaction, at: step.index, held: HeldIDs(step.held),
             erased: ErasedEvents(erased.map { .init(mark: $0.mark, sequences: $0.sequences) }),
             knownUsers: step.users.map { Set($0) }, keepsWriters: step.keepsWriters,
             settled: step.settled)
         cases = step.cases
-        quotesErasedBefore = earlier.last { RecordErasure.isMark($0.mark) }?.index ?? .zero
+        spared = Set(pending.flatMap(\.sequences))
+        quotesErasedBefore = removed.last { RecordErasure.isMark($0.mark) }?.index ?? .zero
     }
 }
 
@@ -207,7 +216,8 @@ extension Archive {
             return
         }
         let fetched =
-            isSettled && compacting.fetchedLeft.map { $0 < log.catalogue.lastIndex } ?? false
+            isSettled && log.replaced.isEmpty
+            && compacting.fetchedLeft.map { $0 < log.catalogue.lastIndex } ?? false
         guard compacting.sweepIsDue || fetched else { return }
         if !fetched, !log.disks.own.isLow, let run = log.ledger.retention.run, run.doneCount > 0 {
             return
@@ -230,7 +240,7 @@ extension Archive {
             compacting.parts[0].phase = .swapped
             return
         }
-        guard turn.now >= part.retryAt else { return }
+        guard turn.now >= part.retryAt, log.replaced.isEmpty, pendingGiveUps == 0 else { return }
         // Outputs that are being fetched meanwhile have the names of those that it would make.
         guard part.damagedInputs.isEmpty || isSettled,
             !part.damagedInputs.contains(where: log.damaged.contains)
@@ -306,41 +316,19 @@ extension Archive {
                 .compactionFailed(part.open.index, "a majority made other files"))
             return
         }
-        compacting.parts[0].phase = .swapping
-        // The index is rewritten once for a round, in its last step.
-        guard part.open.compaction.finishesErasures else { return replaceInputs(&turn) }
-        // Those of earlier erasures are out of the index already.
-        let erased: [Erased] = log.ledger.retention.erased(by: part.open)
-        // Where users were deleted alone, no event goes.
-        if erased.isEmpty { return replaceInputs(&turn) }
-        forget(erased, for: part.open.index, &turn)
-    }
-
-    /// Has the rows of erased events taken out of the index, ahead of the files.
-    mutating func forget(_ erased: [Erased], for compaction: LogIndex, _ turn: inout Turn) {
-        compacting.forgetting = (compaction, erased.flatMap(\.sequences).sorted())
-        continueForgetting(compaction, &turn)
-    }
-
-    /// Goes on where there was no room for a table.
-    mutating func continueForgetting(_ turn: inout Turn) {
-        guard compacting.forgettingLacksRoom, let work = compacting.forgetting else { return }
-        continueForgetting(work.compaction, &turn)
-    }
-
-    mutating func continueForgetting(_ compaction: LogIndex, _ turn: inout Turn) {
-        guard let work = compacting.forgetting, work.compaction == compaction,
-            !isSwapping
+        // The index is rewritten once for a round, after its last step.
+        let erased =
+            part.open.compaction.finishesErasures
+            ? log.ledger.retention.erased(by: part.open).flatMap(\.sequences) : []
+        // More erased rows would make a running purge begin again.
+        guard erased.isEmpty || indexTask != .purgeIndex || log.index.tables.expired.erased.isEmpty
         else { return }
-        compacting.forgettingLacksRoom = false
+        let needed = RoomNeeds.bytes(toStore: log.catalogue.archive, erasedCount: erased.count)
+        needs.step = (part.work, UInt64(needed))
+        guard log.hasFree(UInt64(needed)) else { return }
+        compacting.parts[0].phase = .swapping
         turn.maintenance.append(
-            .compaction(.forget(compaction: compaction, sequences: work.sequences)))
-    }
-
-    private mutating func replaceInputs(_ turn: inout Turn) {
-        let part = compacting.parts[0]
-        turn.maintenance.append(
-            .compaction(.swap(compaction: part.open.index, outputs: part.outputs)))
+            .compaction(.swap(compaction: part.open.index, outputs: part.outputs, erased: erased)))
     }
 
     /// The maintainer has done a task of a compaction.
@@ -357,7 +345,9 @@ extension Archive {
             guard let part = compacting.parts.first, part.open.index == index,
                 part.phase == .making
             else { return }
+            needs.step.free = 0
             for output in made { compacting.parts[0].add(output) }
+            if part.open.compaction.dropsDamaged { repairSalvaged(made, &log, &turn) }
             if compacting.parts[0].outputs.count < part.open.compaction.inputs.count {
                 makeOutputs(log, &turn)
             } else {
@@ -367,7 +357,10 @@ extension Archive {
         case .failed(let index, let failure):
             guard compacting.parts.first?.open.index == index else { return }
             compacting.parts[0].forgetOutputs()
-            if failure.isNoSpace, retryLater(log, now: turn.now) { return }
+            if failure.isNoSpace {
+                needs.step = (compacting.parts[0].work, roomForOutputs(log))
+                if retryLater(log, now: turn.now) { return }
+            }
             compacting.parts[0].phase = .failed
             compacting.parts[0].lackedRoom = failure.isNoSpace
             turn.notices.append(.compactionFailed(index, "\(failure)"))
@@ -375,7 +368,10 @@ extension Archive {
         case .swapped(let index, let manifest, let expired):
             log.index.adopt(expired)
             compacting.purgeIsDue = true
+            (needs.step.free, needs.purge, needs.catchUp) = (0, 0, 0)
+            let earlier = log.catalogue.archive
             log.adopt(manifest)
+            endReplacing(in: earlier, &log, &turn)
             for place in compacting.parts.indices
             where compacting.parts[place].open.index <= index {
                 compacting.parts[place].phase = .swapped
@@ -383,29 +379,34 @@ extension Archive {
             }
             if outputs != nil { endTransfer(log) }
             compacting.sweepIsDue = true
-        case .forgetting(let index), .forgot(let index, _):
-            if case .forgot(_, let table) = report {
-                turn.maintenance.append(.removeTables(log.index.adopt(table).map(\.file)))
-            }
-            continueForgetting(index, &turn)
-        case .forgotten(let index):
-            guard compacting.forgetting?.compaction == index else { return }
-            compacting.forgetting = nil
-            if !swapOutputs(forgotten: index, log, &turn), let part = compacting.parts.first,
-                part.open.index == index, part.phase == .swapping
-            {
-                replaceInputs(&turn)
-            }
-            mergeIndex(log, &turn)
-        case .lacksRoom(let index):
-            if compacting.forgetting?.compaction == index { compacting.forgettingLacksRoom = true }
         case .pruningTree: turn.maintenance.append(.compaction(.pruneTree))
         case .swept:
             compacting.isSweeping = false
             turn.hasNews = true
-        case .lookedForUsers, .planning, .planned, .unplanned, .searched, .listedRuns,
+        case .lookedForUsers, .planning, .planned, .skipped, .unplanned, .searched, .listedRuns,
             .countedCovered:
             preconditionFailure("\(report) is for the leader's questions")
+        }
+    }
+
+    /// Free bytes with which the first part's outputs fit even if they do not shrink.
+    private func roomForOutputs(_ log: ReplicatedLog) -> UInt64 {
+        let archive = log.catalogue.archive
+        let byteCount = (inputs(of: compacting.parts[0], log) ?? []).reduce(0) {
+            $0 + log.storedSizes.byteCount(of: archive.segments[$1])
+        }
+        return log.neededFree(
+            for: .shrinking, writing: byteCount + byteCount / 8 + RoomNeeds.bytes(toStore: archive))
+    }
+
+    /// Asks the peers for inputs that this node found damaged: one of them may have a good copy.
+    private mutating func repairSalvaged(
+        _ made: [MadeSegment], _ log: inout ReplicatedLog, _ turn: inout Turn
+    ) {
+        let archive = log.catalogue.archive
+        for output in made where output.tally.changes {
+            guard let place = archive.place(holding: output.descriptor.firstIndex) else { continue }
+            _ = repair(unreadable: archive.segments[place], &log, &turn)
         }
     }
 

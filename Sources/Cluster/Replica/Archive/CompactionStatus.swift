@@ -55,7 +55,9 @@ extension Archive {
         }
         status.doneThrough = retention.compactedThrough
         status.swappedThrough = log.catalogue.archive.compactedThrough
-        status.isSettled = compacting.isSettled && retention.open == nil
+        // Fetched files may hold events that were erased since.
+        status.isSettled =
+            compacting.isSettled && retention.open == nil && isSettled && !plan.hasFiles
         status.pendingErasures = UInt32(
             clamping: retention.erasures.pendingCount + retention.deletions.count)
         status.holds = UInt32(retention.holds.count)

@@ -79,6 +79,11 @@ extension Archive {
         guard log.ledger.rules.version >= .v4, lacksCompaction(log), !hasKeptArchive(log) else {
             return nil
         }
+        // An archive that lacks segments is none to keep.
+        guard log.replaced.isEmpty else {
+            return CompactionReport(
+                compaction: log.ledger.retention.compactedThrough, stage: .lacking(has: .zero))
+        }
         let own: LogIndex = log.catalogue.archive.compactedThrough
         // It waits only for its inputs to be archived.
         if let part = compacting.parts.first, part.phase == .waiting, part.open.follows <= own,
@@ -94,7 +99,7 @@ extension Archive {
     /// transfer of outputs in which nothing has to be fetched.
     mutating func keepArchive(_ log: ReplicatedLog, _ turn: inout Turn) {
         guard hasKeptArchive(log), lacksCompaction(log), transfer == nil,
-            compacting.forgetting == nil
+            log.replaced.isEmpty, pendingGiveUps == 0
         else { return }
         if case .swapping = outputs?.phase { return }
         endTransfer(log)
@@ -102,7 +107,7 @@ extension Archive {
         outputs = OutputTransfer(
             first: log.identity.nodeID,
             phase: .segments([], through: log.ledger.retention.compactedThrough))
-        advanceOutputs(log, &turn)
+        advanceTransfer(log, &turn)
     }
 
     private func hasKeptArchive(_ log: ReplicatedLog) -> Bool {

@@ -36,27 +36,16 @@ extension Archive {
         }
     }
 
-    /// Whether this node's own part failed only for lack of room.
-    var canMakeOutputs: Bool {
-        compacting.parts.first.map { $0.phase == .failed && $0.lackedRoom } ?? false
-    }
-
-    /// Gives up a transfer that found no room, with its files. Segments arrive uncompressed, so making
-    /// the outputs may fit where fetching them does not.
-    mutating func dropOutputs(_ log: ReplicatedLog, _ turn: inout Turn) {
-        endTransfer(log)
-        plan.forgetFiles()
-        compacting.isSweeping = true
-        turn.maintenance.append(.compaction(.sweep(fetched: true)))
-    }
-
     /// Asks a peer for what is lacking, or makes it again where only room was.
     mutating func takeOverOutputs(_ log: ReplicatedLog, now: Instant) {
         guard lacksCompaction(log), isSettled, now >= max(compacting.takeOverAt, refusedUntil),
             log.consensus.leader != nil
         else { return }
         let peers = log.peers
-        let lackedRoom = canMakeOutputs
+        // Segments arrive uncompressed, so making the outputs may fit where fetching them does not.
+        let lackedRoom =
+            log.replaced.isEmpty
+            && compacting.parts.first.map { $0.phase == .failed && $0.lackedRoom } ?? false
         guard lackedRoom || !peers.isEmpty else { return }
         compacting.takeOverAt = now.advanced(
             byNanoseconds: log.settings.compactionReportNanoseconds)
@@ -66,6 +55,7 @@ extension Archive {
         guard place < peers.count else { return compacting.parts[0].phase = .waiting }
         let first = peers[place]
         outputs = OutputTransfer(first: first)
+        compacting.fetchedLeft = .zero
         fetcher.want(.manifest, from: log.peers(askedFirst: first))
     }
 
@@ -119,31 +109,31 @@ extension Archive {
         return wanted
     }
 
-    /// Once the outputs are here, rows of erased events leave the index, and the outputs take their places.
+    /// Once the outputs are here, they take their places.
     mutating func advanceOutputs(_ log: ReplicatedLog, _ turn: inout Turn) {
-        guard case .segments(_, let compaction) = outputs?.phase, compacting.forgetting == nil
-        else { return }
-        forget(log.ledger.retention.erased(through: compaction), for: compaction, &turn)
-    }
-
-    /// The rows have left that go with `compaction`. False when that is not what the outputs wait for: this
-    /// node's own part of an earlier one may go on while they come.
-    mutating func swapOutputs(
-        forgotten compaction: LogIndex, _ log: ReplicatedLog, _ turn: inout Turn
-    ) -> Bool {
-        guard !isFetching, case .segments(let segments, compaction) = outputs?.phase else {
-            return false
-        }
+        guard case .segments(let segments, let compaction) = outputs?.phase else { return }
+        let erased = log.ledger.retention.erased(through: compaction).filter {
+            $0.removedBy ?? compaction > log.catalogue.archive.compactedThrough
+        }.flatMap(\.sequences)
+        let needed = RoomNeeds.bytes(toStore: log.catalogue.archive, erasedCount: erased.count)
+        guard log.hasFree(UInt64(needed)) else { return block(needing: UInt64(needed), log, turn) }
         outputs?.phase = .swapping
         // The maintainer uses up or removes every fetched file.
         plan.forgetFiles()
         let archive: Manifest = log.catalogue.archive
         let replaced: Set<Int> = Set(
             segments.flatMap { archive.places(overlapping: $0.firstIndex...$0.lastIndex) })
-        for index in replaced.sorted() {
+        for index in replaced.sorted()
+        where !log.replaced.contains(archive.segments[index].firstIndex) {
             turn.maintenance.append(.findEdit(archive.segments[index]))
         }
-        turn.maintenance.append(.compaction(.takeOver(segments, through: compaction)))
-        return true
+        turn.maintenance.append(
+            .compaction(.takeOver(segments, through: compaction, erased: erased)))
+        var next = archive
+        next.replace(with: segments, through: compaction)
+        for segment in segments {
+            let before = next.place(holding: segment.firstIndex.previous).map { next.segments[$0] }
+            turn.maintenance.append(.describe(segment, after: before))
+        }
     }
 }

@@ -23,6 +23,10 @@ struct TransferPlan {
     var isIncomplete = false
     /// A chunk was stored in this round.
     var hasAdvanced = false
+    /// Fetched files may be on the disk.
+    private(set) var hasFiles: Bool = false
+    /// Complete segments of this round for which none of the node's own was given up yet.
+    var spendable: [SegmentDescriptor] = []
     /// All segments of this round.
     private var segments: [SegmentDescriptor] = []
     /// Those that were not begun, the last one first.
@@ -37,6 +41,8 @@ struct TransferPlan {
         endRound()
         self.segments = segments
         self.peers = peers
+        hasFiles = true
+        spendable = segments.filter(isComplete)
         for segment in segments.reversed() where !isComplete(segment) {
             complete[segment.firstIndex] = nil
             waiting.append(segment)
@@ -46,6 +52,7 @@ struct TransferPlan {
     mutating func endRound() {
         segments = []
         waiting = []
+        spendable = []
         sizes = [:]
         isIncomplete = false
         hasAdvanced = false
@@ -59,9 +66,11 @@ struct TransferPlan {
     }
 
     /// Begins segments until their requests can fill the line, and adds them to `fetches`.
-    /// `file` names where a segment is written.
+    /// `file` names where a segment is written. `fits`: whether there is room for the segment's job to
+    /// write so many bytes.
     mutating func beginSegments(
         _ fetches: inout [SegmentFetch], _ fetcher: inout Fetcher,
+        fits: (SegmentDescriptor, Int) -> Bool = { _, _ in true },
         file: (SegmentDescriptor) -> String = FetchedFiles.name
     ) {
         guard !waiting.isEmpty else { return }
@@ -72,8 +81,11 @@ struct TransferPlan {
             lackingBytes += fetch.isSurveyed ? fetch.lackingBytes : fetch.segment.byteCount
         }
         while count < Self.activeLimit, lackingBytes < Self.lookaheadBytes,
-            let segment = waiting.popLast()
+            let segment = waiting.last,
+            // One that is not alone also leaves room to compress the others.
+            fits(segment, 2 * lackingBytes + estimatedLack(of: segment))
         {
+            waiting.removeLast()
             var fetch = SegmentFetch(segment, for: .transfer, file: file(segment), peers: peers)
             fetch.lackingBytes = estimatedLack(of: segment)
             fetch.begin(&fetcher)
@@ -81,6 +93,11 @@ struct TransferPlan {
             count += 1
             lackingBytes += segment.byteCount
         }
+    }
+
+    /// The segments that were not begun, in log order, with the bytes that each lacks.
+    var lacking: some Collection<(segment: SegmentDescriptor, byteCount: Int)> {
+        waiting.reversed().lazy.map { ($0, estimatedLack(of: $0)) }
     }
 
     private func estimatedLack(of segment: SegmentDescriptor) -> Int {
@@ -113,5 +130,6 @@ struct TransferPlan {
 
     mutating func finish(_ segment: SegmentDescriptor) {
         complete[segment.firstIndex] = segment.digest
+        spendable.append(segment)
     }
 }

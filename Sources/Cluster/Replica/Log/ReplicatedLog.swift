@@ -58,6 +58,10 @@ struct ReplicatedLog {
     var sealed: [SealedSegment] = []
     /// First entries of the archived segments that cannot be read until peers have mended them.
     private(set) var damaged: [LogIndex] = []
+    /// Those of them that were given up for fetched segments, and need no repair.
+    var replaced: Set<LogIndex> = []
+    /// Archived segments of which no member has an intact copy.
+    var lost: [SegmentDescriptor] = []
     private(set) var signals: [LogSignal] = []
 
     // Leading.
@@ -96,6 +100,7 @@ struct ReplicatedLog {
         self.index = index
         salts = KeyStream(key: key)
         damaged = recovered.missing.map(\.firstIndex)
+        replaced = Set(recovered.replaced.map(\.firstIndex))
     }
 
     private static func core(
@@ -194,19 +199,18 @@ struct ReplicatedLog {
         return damaged.contains(catalogue.archive.segments[place].firstIndex)
     }
 
-    /// Whether entries of this many bytes may not fit any more. What was written since the disk was
-    /// measured counts as if nothing of it had been room that was set aside.
+    /// Whether entries of this many bytes may not fit any more.
     func isFull(for byteCount: Int) -> Bool {
         guard disks.own.total > 0, byteCount > 0 else { return false }
-        let written = max(0, catalogue.byteCount - disks.measuredByteCount)
-        let needed = UInt64(written + byteCount) + settings.budget.floor(total: disks.own.total)
+        let floor = settings.budget.floor(total: disks.own.total)
+        let needed = UInt64(byteCount) + unmeasuredBytes + bytesToArchive + floor
         return disks.own.free < needed
     }
 
     /// Whether this leader takes no events for want of room: its own, or of so many that no majority
     /// has any.
     func lacksRoom(now: Instant) -> Bool {
-        guard !disks.own.isLow else { return true }
+        guard hasFree(disks.own.watermark + unmeasuredBytes) else { return true }
         let voters = voters
         let low = voters.count { $0 != identity.nodeID && disks.isLow($0, now: now) }
         return voters.count - low < voters.count / 2 + 1

@@ -202,12 +202,13 @@ extension ReplicatedLog {
     private mutating func noteUnreadable(
         _ index: LogIndex, _ failure: ReplicaFailure, _ turn: inout Turn
     ) {
-        guard !peers.isEmpty else {
-            turn.failure = failure
-            return
-        }
-        if let place = catalogue.archive.place(holding: index) {
+        // Without peers, only what was applied can be done without.
+        if let place = catalogue.archive.place(holding: index),
+            !peers.isEmpty || index <= ledger.applied
+        {
             note(damaged: catalogue.archive.segments[place].firstIndex)
+        } else if peers.isEmpty {
+            turn.failure = failure
         } else {
             turn.wantsReopening = true
         }

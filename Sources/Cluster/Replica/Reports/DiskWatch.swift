@@ -39,12 +39,43 @@ struct DiskWatch {
 }
 
 extension ReplicatedLog {
+    /// What the sealed segments will take more once they are archived. A burst of events can be far ahead
+    /// of that.
+    var bytesToArchive: UInt64 {
+        catalogue.tail.lazy.filter(\.isSealed).reduce(0) { sum, segment in
+            let events = Int(segment.nextSequence.value - segment.header.firstSequence.value)
+            return sum + UInt64(RoomNeeds.bytes(besideEvents: events, entries: segment.count))
+        }
+    }
+
+    /// What the log has grown since the disk was measured. None of it counts as preallocated.
+    var unmeasuredBytes: UInt64 { UInt64(max(0, catalogue.byteCount - disks.measuredByteCount)) }
+
+    private func knownDisks(now: Instant) -> [DiskSpace] {
+        ([disks.own] + peers.compactMap { disks.recent($0, now: now) }).filter { $0.total > 0 }
+    }
+
     /// The inputs of the next step of a compaction, whose outputs have to fit on every member's disk.
     func stepLimit(now: Instant) -> Int {
-        let known = [disks.own] + peers.compactMap { disks.recent($0, now: now) }
-        return known.filter { $0.total > 0 }.reduce(settings.compactionSegments) {
+        knownDisks(now: now).reduce(settings.compactionSegments) {
             min($0, settings.budget.outputCount(on: ($1.free, $1.total)))
         }
+    }
+
+    /// The free bytes that a majority of the known disks has; 0 if none is known.
+    func commonFreeBytes(now: Instant) -> UInt64 {
+        let free = knownDisks(now: now).map(\.free).sorted()
+        return free.isEmpty ? 0 : free[(free.count - 1) / 2]
+    }
+
+    /// Free bytes with which the job can write `byteCount` bytes on this node.
+    func neededFree(for job: RoomBudget.Job, writing byteCount: Int) -> UInt64 {
+        settings.budget.neededFree(for: job, writing: byteCount, total: disks.own.total)
+    }
+
+    /// True also while the disk is not measured.
+    func hasFree(_ byteCount: UInt64) -> Bool {
+        disks.own.total == 0 || disks.own.free >= byteCount
     }
 }
 
@@ -53,7 +84,8 @@ extension Replica {
     package mutating func measured(free: UInt64, total: UInt64, _ turn: inout Turn) {
         let wasLow = log.disks.own.isLow
         log.disks.own = DiskSpace(
-            free: free, total: total, watermark: log.settings.budget.watermark(total: total))
+            free: free, total: total,
+            watermark: log.settings.budget.watermark(total: total) + log.bytesToArchive)
         // What the log writer has still to write is not gone from the free bytes yet.
         log.disks.measuredByteCount =
             log.catalogue.byteCount
@@ -69,9 +101,9 @@ extension Replica {
         if let ahead = logAhead(now: turn.now), clocks.tells(ahead: ahead, now: turn.now) {
             turn.notices.append(.logAhead(microseconds: ahead))
         }
+        archive.advanceTransfer(log, &turn)
         guard turn.now >= log.disks.healthDeadline else { return }
         log.disks.healthDeadline = turn.now.advanced(byNanoseconds: DiskWatch.periodNanoseconds)
-        archive.continueForgetting(&turn)
         var health = NodeHealth(
             disk: log.disks.own, clock: turn.wall, tree: tree.report?.root,
             agreed: tree.vouched(log))
@@ -86,7 +118,7 @@ extension Replica {
                 }
             }
         }
-        if log.disks.own.isLow { yieldLeadership(&turn) }
+        if log.disks.own.isLow || !log.replaced.isEmpty { yieldLeadership(&turn) }
         heed(&turn)
     }
 

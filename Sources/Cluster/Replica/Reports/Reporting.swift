@@ -92,11 +92,14 @@ extension Replica {
         status.lastIndex = log.consensus.lastPosition.index
         status.nextSequence = log.ledger.nextSequence
         status.heardMilliseconds = heardMilliseconds(now: now)
-        status.staleMilliseconds = staleMilliseconds(now: now)
+        // Gateways read from other followers while this one has given up segments.
+        status.staleMilliseconds =
+            log.replaced.isEmpty || log.serves ? staleMilliseconds(now: now) : .max
         status.logBytes = UInt64(clamping: log.catalogue.byteCount - log.storedSizes.savedByteCount)
         status.storage.disk = log.disks.own
         status.storage.bytesPerDay = log.disks.space?.bytesPerDay ?? 0
         status.columns = archive.columns.status(log)
+        status.shortage = archive.shortage(log)
         status.space = log.disks.space?.usage
         status.storage.segments = UInt32(log.catalogue.segmentCount)
         status.storage.archivedThrough = log.catalogue.archive.lastIndex
@@ -123,7 +126,7 @@ extension Replica {
         status.logAhead = logAhead(now: now)
         status.differedFrom =
             log.settings.differedFrom
-            ?? integrity.recorder.repairs.map(\.first).first(where: { $0.kind != .tree })?.sequence
+            ?? integrity.recorder.repairs.map(\.first).first(where: \.kind.isOfEvents)?.sequence
         status.alteration = integrity.alteration
         status.treeSize = tree.report?.root.size ?? 0
         status.checkpointSize = log.ledger.checkpoint?.size ?? 0

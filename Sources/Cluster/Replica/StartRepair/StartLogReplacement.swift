@@ -212,9 +212,8 @@ package struct StartLogReplacement<D: Disk>: StartRepair {
     /// Begins more segments. After a round that skipped some, the next manifest is asked for.
     private mutating func continueRound() {
         let own = recovered.catalogue.archive
-        plan.beginSegments(&fetches, &fetcher) {
-            own.names($0) ? $0.file : FetchedFiles.name(of: $0)
-        }
+        plan.beginSegments(
+            &fetches, &fetcher, file: { own.names($0) ? $0.file : FetchedFiles.name(of: $0) })
         if fetches.isEmpty, plan.isIncomplete { askForManifest() }
     }
 

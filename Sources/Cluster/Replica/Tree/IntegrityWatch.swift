@@ -122,16 +122,20 @@ struct IntegrityWatch {
         // Segments may have been merged since they were audited.
         let entries: ClosedRange<LogIndex> = first...audit.segment.lastIndex
         let isKnown: (SegmentAudit) -> Bool = { entries.contains($0.segment.firstIndex) }
-        let known: [Alterations] = findings.filter(isKnown).map(\.alterations)
         guard let alteration = audit.alterations.listed.first else {
             passed[first] = Passed(
                 digest: audit.segment.digest, lastIndex: audit.segment.lastIndex,
                 stubCount: audit.stubCount, stubs: audit.stubs)
             log.removals.insert(audit.removals)
+            // Damage that a compaction has dropped is not repaired.
+            let repaired = findings.filter(isKnown).filter {
+                $0.segment == audit.segment || $0.alterations.listed.first?.kind != .damaged
+            }
             findings.removeAll(where: isKnown)
-            for alterations in known { noteRepair(of: alterations, &log, &turn) }
+            for finding in repaired { noteRepair(of: finding.alterations, &log, &turn) }
             return
         }
+        let known: [Alterations] = findings.filter(isKnown).map(\.alterations)
         passed[first] = nil
         if !audit.matchesManifest, !log.peers.isEmpty {
             log.note(damaged: first)
@@ -149,7 +153,7 @@ struct IntegrityWatch {
     mutating func noteRepair(
         of alterations: Alterations, _ log: inout ReplicatedLog, _ turn: inout Turn
     ) {
-        if let first = alterations.listed.first, first.kind != .damaged, first.kind != .tree {
+        if let first = alterations.listed.first, first.kind.isOfEvents {
             log.settings.differedFrom = first.sequence
         }
         turn.notices.append(.integrity(.repaired(alterations)))

@@ -58,6 +58,11 @@ struct TreeWatch {
     private var isCheckpointPruned: Bool = false
     /// The entry of the anchor that this leader proposed last.
     private var proposedAnchor: LogIndex = .zero
+    private var proposedAt: Instant = .zero
+    /// The newest ERASE entry that a checkpoint of this node's covers.
+    private var signedErasure: LogIndex = .zero
+    /// The shortest time between checkpoints.
+    private static let hastenedNanoseconds: UInt64 = 1_000_000_000
     private var checkpointDue = Instant.zero
     /// Leaves of the one that this leader proposed last, which may not be applied yet.
     private var proposed: UInt64 = 0
@@ -282,8 +287,18 @@ struct TreeWatch {
     mutating func proposeCheckpoint(_ log: inout ReplicatedLog, _ turn: inout Turn) {
         // Whoever serves again has applied what it proposed before, or that is gone.
         guard log.serves else { return (proposed, proposedAnchor) = (0, .zero) }
-        guard turn.now >= checkpointDue, isCheckpointWanted(log), let agreed else { return }
-        proposed = agreed.size
+        // A complete export waits for the records of erasures to be signed, so these hasten it.
+        let erasure = log.ledger.retention.erased.last?.index ?? .zero
+        let isHastened =
+            erasure > signedErasure
+            && turn.now.nanoseconds(since: proposedAt) >= Self.hastenedNanoseconds
+        guard turn.now >= checkpointDue || isHastened, isCheckpointWanted(log), let agreed else {
+            return
+        }
+        if log.catalogue.header(at: erasure)?.nextSequence.value ?? 0 <= agreed.size {
+            signedErasure = erasure
+        }
+        (proposed, proposedAt) = (agreed.size, turn.now)
         checkpointDue = turn.now.advanced(byNanoseconds: log.settings.checkpointNanoseconds)
         log.propose(.checkpoint(size: agreed.size, root: agreed.hash), &turn)
     }

@@ -104,6 +104,8 @@ int daybook_file_status_of(int descriptor, struct daybook_file_status *status);
 struct daybook_room {
     uint64_t free_bytes;
     uint64_t total_bytes;
+    /// Inodes; UINT64_MAX where the file system has no limit.
+    uint64_t free_files;
 };
 int daybook_room(int descriptor, struct daybook_room *room);
 /// The magic number of the file system that holds `path` (statfs(2)).

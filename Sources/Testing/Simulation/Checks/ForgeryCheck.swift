@@ -34,6 +34,7 @@ struct ForgeryCheck {
         simulation.note("node \(node.id): event \(forgery.sequence) is forged, \(forgery.kind)")
         simulation.statistics.cover(forgery.kind == .stub ? .eventHidden : .eventForged)
         simulation.forgedNode = node.id
+        if forgery.kind == .metadata { try hearOnly(node) }
         for _ in 0..<simulation.random.below(4) { try interrupt(node) }
         let isRecorded: Bool = try simulation.run(until: simulation.later(timeout)) {
             simulation.statistics.eventCount % 16 == 0 && simulation.hasConverged
@@ -49,6 +50,19 @@ struct ForgeryCheck {
         try simulation.demandRetention()
         try checkRecord(of: forgery, on: node)
         return true
+    }
+
+    /// For a moment an honest follower hears only the forged node, so that it may see a tie.
+    private func hearOnly(_ forged: SimulatedNode) throws {
+        let others = simulation.nodes.filter { $0 !== forged && simulation.isExpected($0) }
+        guard let honest = others.first(where: { $0.replica?.serves == false }) else { return }
+        for other in others where other !== honest {
+            simulation.network.block(from: other.place, to: honest.place)
+        }
+        // It forgets what the others have said.
+        simulation.crash(honest, losingPower: false, after: 0)
+        try simulation.run(until: simulation.later(3_000_000_000))
+        simulation.network.heal()
     }
 
     private func forge(_ node: SimulatedNode) throws -> Forgery? {

@@ -77,6 +77,8 @@ struct ReadCheck {
         let hasExpired: Bool = log.retention.expiry.touched.contains(uniqueID)
         let least = hasExpired ? 0 : acknowledged.revisions[uniqueID] ?? 0
         switch head.outcome {
+        // The event expired after the index was asked. Gateways respond that there is none.
+        case .found where rows.isEmpty && hasExpired: break
         case .found:
             guard rows.count == 1, rows[0].kind == .erased || rows[0].revision.value >= least,
                 log.rows[Int(rows[0].sequence.value)].uniqueID == uniqueID

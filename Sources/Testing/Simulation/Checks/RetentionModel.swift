@@ -64,6 +64,8 @@ package struct RetentionModel {
     private var open: Open?
     /// The compaction that took each of `compacted` first.
     private var takenBy: [Int: LogIndex] = [:]
+    /// The partial step that made each of these an erased stub. A run may follow before its round ends.
+    private var erasedBy: [Int: LogIndex] = [:]
     private var marks: ClosedMark?
     private var rules = LogRules.v1
     /// Entries that deleted users whom segments may describe yet.
@@ -92,8 +94,9 @@ package struct RetentionModel {
     /// What is left of it in the outputs of the open compaction, which spares later erasures.
     func remainsInOutputs(of row: LogAudit.Row, at sequence: Int) -> LogAudit.Remains {
         guard expiry.expired[sequence] == nil, !row.isAdministration,
-            let bound = open?.compaction.erasureBound,
-            let erased = erased[row.uniqueID], erased.index > bound
+            let open, let erased = erased[row.uniqueID],
+            open.compaction.erasureBound.map({ erased.index > $0 })
+                ?? (erased.removedBy == nil && erasedBy[sequence] == nil)
         else { return remains(of: row, at: sequence) }
         return compacted.contains(sequence) ? .compacted : .whole
     }
@@ -164,7 +167,7 @@ package struct RetentionModel {
         case .erase(let uniqueID, _):
             guard erased[uniqueID] == nil, let marks else { return }
             erased[uniqueID] = Erased(index: header.index, mark: marks.mark(of: uniqueID))
-            change()
+            if open?.compaction.sparesErasures == true { version += 1 } else { change() }
         }
     }
 
@@ -254,14 +257,17 @@ package struct RetentionModel {
     private mutating func begin(
         _ compaction: Records.Compaction, at header: EntryHeader, rows: [LogAudit.Row]
     ) {
-        guard open == nil, compaction.erasureBound != nil || compaction.policyVersion == version
+        guard open == nil,
+            compaction.erasureBound != nil || compaction.sparesErasures
+                || compaction.policyVersion == version
         else { return }
         let covered: Set<[UInt8]> = cases.heldIDs(in: rows, cut: compaction.cut, self)
         let next = Open(
             index: header.index, compaction: compaction, held: held.union(covered),
             term: header.term,
             keepsWriters: rules >= .v3)
-        guard next.isErasure == isErasing else { return }
+        guard next.isErasure == isErasing || compaction.sparesErasures else { return }
+        if compaction.sparesErasures, isErasing { reached.append(.runPassedErasure) }
         if compaction.isStepOfRun {
             guard let run, run.policy.rawValue == compaction.policy, run.cut == compaction.cut,
                 run.timeBound == compaction.timeBound,
@@ -274,6 +280,16 @@ package struct RetentionModel {
     /// Takes what the policy says out of the segments that the step goes over.
     private mutating func take(_ open: Open, _ rows: [LogAudit.Row], _ ranges: [RemovalRange]) {
         if open.compaction.isBaseline { reached.append(.earlierRemovalsRecorded) }
+        if open.compaction.isPartial, let bound = open.compaction.erasureBound {
+            for range in ranges {
+                for sequence in Int(range.first.value)..<Int(range.sequences.upperBound.value)
+                where erased[rows[sequence].uniqueID]?.index ?? bound < bound
+                    && erasedBy[sequence] == nil
+                {
+                    erasedBy[sequence] = open.index
+                }
+            }
+        }
         guard open.compaction.isStepOfRun, let run else { return }
         let compaction = open.compaction
         let begin = run.doneCount == 0 ? 0 : Int(ends[run.doneCount - 1].value)
@@ -290,7 +306,7 @@ package struct RetentionModel {
         for sequence in begin..<min(end, cut) {
             let row = rows[sequence]
             let stays = (row.isForeign ? newest : newestOfOwner)[row.uniqueID]
-            guard !row.isAdministration, erased[row.uniqueID] == nil,
+            guard !row.isAdministration, erased[row.uniqueID]?.index ?? open.index >= open.index,
                 expiry.expired[sequence] == nil, row.recordedAt < compaction.timeBound,
                 run.policy == .newerThan || stays != sequence
             else { continue }
@@ -311,7 +327,8 @@ package struct RetentionModel {
         let erased: [[UInt8]: Erased] = erased
         let step = ExpiryModel.Step(
             compaction: open.compaction, sequences: first..<sequences.upperBound, ranges: ranges,
-            isErased: { erased[$0] != nil }, isHeld: { open.held.contains(rows[$0].uniqueID) })
+            isErased: { erased[$0]?.index ?? open.index < open.index },
+            isHeld: { open.held.contains(rows[$0].uniqueID) })
         let count: Int = expiry.expired.count
         for sequence in expiry.take(step, at: open.index, rows: rows) {
             if compacted.insert(sequence).inserted { takenBy[sequence] = open.index }
@@ -326,6 +343,7 @@ package struct RetentionModel {
         if run != nil { highestBound = boundWithoutRun }
         (open, run) = (nil, nil)
         expiry.undo(after: kept)
+        erasedBy = erasedBy.filter { $0.value <= kept }
         for (sequence, index) in takenBy where index > kept {
             compacted.remove(sequence)
             anonymous.remove(sequence)

@@ -22,7 +22,7 @@ package enum CoverageCase: String, CaseIterable, Sendable {
 
     // Takeovers.
     case installBegun, installSwapped, installCutInRenames, outputsTakenOver
-    case compactionDoneSeenByInstall
+    case compactionDoneSeenByInstall, segmentsGivenUp
 
     // Compactions, holds and erasures.
     case compactionDone, compactionAbandoned, compactionWithheld, compactionFailed
@@ -31,6 +31,7 @@ package enum CoverageCase: String, CaseIterable, Sendable {
     case compactedRowRead, erasedRowRead, holdKeptEvent, eraseRefusedByHold, userForgotten
     case compactionsUndone, earlierRemovalsRecorded, batchErased, erasureLeftForNextRound
     case erasureTookSteps, eventExpired, expiryLeftStub, segmentsMerged, expiredPostedAgain
+    case runPassedErasure, workWaitsForRoom
 
     // Members.
     case memberAdded, learnerPromoted, learnerRemoved, voterRemoved, formerLeaderRemoved
@@ -69,7 +70,7 @@ package enum CoverageCase: String, CaseIterable, Sendable {
     private static let rare: [CoverageCase] = [
         .operatorRestoresSegment, .startRepaired, .fetchedWrong, .compactionDoneSeenByInstall,
         .readAnsweredDamaged, .changeRefusedForQuorum, .otherDiskRefused, .wipedDiskJoins,
-        .wipedDiskVotes, .compactionsUndone, .earlierRemovalsRecorded,
+        .wipedDiskVotes, .compactionsUndone, .earlierRemovalsRecorded, .segmentsGivenUp,
     ]
 
     package var index: Int { Self.allCases.firstIndex(of: self) ?? 0 }

@@ -54,6 +54,7 @@ extension Simulation {
             }
         case .scrubbed(_, through: _, byteCount: _, isGood: false, _):
             statistics.cover(.damageFoundByScrub)
+        case .gaveUp: statistics.cover(.segmentsGivenUp)
         case .compaction(.swapped):
             if case .compaction(.takeOver) = task { statistics.cover(.outputsTakenOver) }
         default: break

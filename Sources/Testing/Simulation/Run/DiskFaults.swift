@@ -1,5 +1,7 @@
 import Bytes
 import Crypto
+import Maintenance
+import PeerWire
 import Records
 import Replica
 import SegmentLog
@@ -205,5 +207,21 @@ extension Simulation {
         node.measuredAt = now
         let room = node.disk.files.room()
         process.replica.measured(free: room.free, total: room.total, &process.turn)
+        guard node.disk.capacity != nil, process.look({ $0.status(now: now).shortage }) != nil
+        else { return }
+        statistics.cover(.workWaitsForRoom)
+    }
+
+    /// No task takes of its job's reserve. `before` is the room when it began.
+    func checkReserve(
+        of task: MaintenanceTask, in archive: Manifest, before: (free: UInt64, total: UInt64),
+        on node: SimulatedNode
+    ) throws(Violation) {
+        // A purge keeps the reserve that it began with, and a merge may continue it.
+        guard let job = task.job(in: archive), task != .mergeIndex, task != .purgeIndex,
+            case let free = node.disk.files.room().free,
+            free < min(before.free, replicaSettings.budget.reserve(for: job, on: before))
+        else { return }
+        throw Violation("node \(node.id) has only \(free) bytes left after work of the kind \(job)")
     }
 }

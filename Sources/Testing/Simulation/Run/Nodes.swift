@@ -183,6 +183,7 @@ extension Simulation {
         guard node.life == life, let process = node.process else { return }
         let task = process.maintenance.removeFirst()
         let report: MaintenanceReport
+        let (room, archive) = (node.disk.files.room(), process.maintainer.manifest)
         do {
             report = try process.maintainer.perform(task, within: replicaSettings.budget)
         } catch {
@@ -198,6 +199,7 @@ extension Simulation {
             statistics.diskFaultCount += 1
             return crash(node, losingPower: random.chance(30))
         }
+        try checkReserve(of: task, in: archive, before: room, on: node)
         cover(report, of: task, by: node)
         try give(node) { process in
             process.replica.maintained(report, &process.turn)

@@ -22,6 +22,7 @@ enum NodeStatusJSON {
         .optional("has_log_key", .flag), .optional("log_key_id", .hexadecimal(8)),
         .optional("unsigned_seconds", .integer()), .optional("signing_stalled", .flag),
         .optional("space", SpaceEncoder.schema), .optional("columns", SpaceEncoder.columnsSchema),
+        .optional("needs_room", SpaceEncoder.shortageSchema),
     ]
 
     /// `address` is nil for a reader who may not see addresses.
@@ -84,11 +85,11 @@ enum NodeStatusJSON {
             to: &output)
         if let status { SpaceEncoder.append(status, &object, to: &output) }
         if let columns = status?.columns { SpaceEncoder.append(columns, &object, to: &output) }
+        if let shortage = status?.shortage { SpaceEncoder.append(shortage, &object, to: &output) }
         TopologyEncoder.append(node, in: topology, &object, to: &output)
         if let leader = topology.leader, let member {
             MemberJSON.append(member, &object, to: &output)
-            let durable = member.durable
-            let lag = leader.lastIndex.value - min(durable.value, leader.lastIndex.value)
+            let lag = leader.lastIndex.value - min(member.durable.value, leader.lastIndex.value)
             object.member("lag_entries", lag, to: &output)
         } else if let member {
             object.member("member", MemberJSON.slug(of: member.role), to: &output)

@@ -1,7 +1,7 @@
 import JSON
 import PeerWire
 
-/// The members `space` and `columns` of a node in `GET /v1/cluster`.
+/// The members `space`, `columns` and `needs_room` of a node in `GET /v1/cluster`.
 enum SpaceEncoder {
     static let schema: Schema = .object(
         [
@@ -14,6 +14,19 @@ enum SpaceEncoder {
 
     static let columnsSchema: Schema = .object(
         [.required("bytes", .integer()), .required("missing_segments", .integer())], isOpen: true)
+
+    static let shortageSchema: Schema = .object(
+        [.required("for", .text()), .required("bytes", .integer())], isOpen: true)
+
+    static func append(
+        _ shortage: RoomShortage, _ node: inout JSONObjectWriter, to output: inout [UInt8]
+    ) {
+        node.name("needs_room", to: &output)
+        var object = JSONObjectWriter(to: &output)
+        object.member("for", shortage.work.slug, to: &output)
+        object.member("bytes", shortage.byteCount, to: &output)
+        object.close(to: &output)
+    }
 
     static func append(
         _ columns: ColumnStatus, _ node: inout JSONObjectWriter, to output: inout [UInt8]

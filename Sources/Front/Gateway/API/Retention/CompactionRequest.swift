@@ -14,9 +14,13 @@ struct CompactionRequest {
         _ parameters: inout ParameterReader, _ bytes: Span<UInt8>, rules: LogRules
     ) throws(Refusal) {
         policy = Self.policy(&parameters)
-        let order: CompactionOrder? = Self.order(policy, &parameters)
+        let order = CompactionOrder(byHand: policy) ?? Self.order(policy, &parameters)
         if order?.policy == .expire, rules < .v4 {
             parameters.fault(.policy, .notAllowed, "expire only after `daybook upgrade finish`")
+        }
+        if order?.policy == .dropDamaged, rules < .v5 {
+            parameters.fault(
+                .policy, .notAllowed, "drop-damaged only after `daybook upgrade finish`")
         }
         isDryRun = parameters.flag(.dryRun) ?? false
         from = Self.from(&parameters, bytes)

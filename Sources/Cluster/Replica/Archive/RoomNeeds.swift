@@ -1,0 +1,48 @@
+import Ledger
+import PeerWire
+import Records
+import RevisionTables
+import SegmentLog
+
+/// The free bytes that each piece of waiting work needs; 0 where none waits.
+struct RoomNeeds {
+    /// For the files beside a new segment, and for a new manifest: blocks that are only partly used.
+    private static let roundingBytes: Int = 32 * 1_024
+
+    var archiving: UInt64 = 0
+    /// For the outputs of the last step, which failed, or for its manifest.
+    var step: (work: RoomShortage.Work, free: UInt64) = (.compaction, 0)
+    var purge: UInt64 = 0
+    var catchUp: UInt64 = 0
+
+    /// Bytes of both copies of the manifest, which are written beside the old ones, with the list of
+    /// `erasedCount` events.
+    static func bytes(toStore manifest: Manifest, erasedCount: Int = 0) -> Int {
+        roundingBytes + 2 * 200 * manifest.segments.count + 8 * erasedCount
+    }
+
+    /// At most the bytes of index rows, hashes and places of a segment.
+    static func bytes(besideEvents events: Int, entries: Int = 0) -> Int {
+        12 * 1_024 + 96 * events + 21 * entries
+    }
+}
+
+extension Archive {
+    /// The work that lacks most room; nil if none waits for any.
+    func shortage(_ log: ReplicatedLog) -> RoomShortage? {
+        let retention = log.ledger.retention
+        let hasErasedRows = !log.index.tables.expired.erased.isEmpty
+        let isStepWanted =
+            !compacting.parts.isEmpty || retention.newestErasure != nil
+            || retention.lastResult?.outcome == .noMajority
+        let all: [(work: RoomShortage.Work, free: UInt64)] = [
+            (.archiving, needs.archiving), (needs.step.work, isStepWanted ? needs.step.free : 0),
+            (hasErasedRows ? .erasure : .compaction, needs.purge),
+            (.catchUp, !isSettled || lacksCompaction(log) ? needs.catchUp : 0),
+        ]
+        guard let most = all.max(by: { $0.free < $1.free }), !log.hasFree(most.free) else {
+            return nil
+        }
+        return RoomShortage(work: most.work, byteCount: most.free - log.disks.own.free)
+    }
+}

@@ -1,0 +1,137 @@
+"""A damaged segment without a good copy: runs pass over it, and `drop-damaged` gives up what is lost."""
+
+import json
+from pathlib import Path
+
+import pytest
+from support.cluster import TIMEOUT
+from support.files import segments
+from support.harness import until
+from support.stored_files import flip_stored
+from support.wire import event
+
+FLAGS = ("--segment-bytes", "131072", "--checkpoint-every-s", "1")
+COUNT = 3_000
+
+
+def fill(cluster):
+    for first in range(0, COUNT, 20):
+        cluster.append(event(f"e{number}", application="planox2") for number in range(first, first + 20))
+    cluster.seal()
+
+
+def damage(cluster, place, harm, nodes=(1,)):
+    cluster.stop_all()
+    for node in nodes:
+        path = Path(segments(cluster.files(node))[place])
+        if harm == "missing":
+            path.unlink()
+        else:
+            flip_stored(path, path.stat().st_size // 2 if harm == "middle" else path.stat().st_size - 20)
+    cluster.start_all()
+    return path.name
+
+
+def until_signed(cluster, count=0):
+    def is_signed():
+        status = cluster.status()
+        is_recorded = not status["retention"].get("segments_to_record")
+        return is_recorded and all(
+            row["signed_events"] == row["next_sequence"] >= count for row in status["nodes"]
+        )
+
+    until(is_signed, TIMEOUT, "the removals are recorded and signed")
+
+
+@pytest.mark.cluster(serve=True, flags=FLAGS, fake_clock=True)
+def test_an_expiry_passes_over_it_and_says_so(cluster):
+    fill(cluster)
+    name = damage(cluster, 1, "middle")
+    cluster.advance(40)
+    assert "damaged segments are left" in cluster.run("compact", "--policy", "expire:30", "--dry-run").output
+    done = json.loads(cluster.run("compact", "--policy", "expire:30", "--wait", "--json", code=1).stdout)
+    assert done["state"] == "completed" and "damaged" in done["because"]
+    assert COUNT * 0.7 < done["events_expired"] < COUNT
+    assert name in cluster.run("backup", cluster.directory / "backup", code=1).output
+    findings = cluster.run("doctor", code=1).output
+    assert "drop-damaged" in findings and "altered" not in findings
+    assert "damaged segments are left" in cluster.run("status", code=None).output
+    cluster.run("compact", "--policy", "drop-damaged", "--wait")
+    until(lambda: "alteration" not in cluster.view()[1], TIMEOUT, "the damage is gone")
+    assert "differed_from" not in cluster.view()[1]
+    cluster.run("compact", "--policy", "expire:30", "--wait")
+    assert cluster.replay() == []
+
+
+@pytest.mark.cluster(serve=True, flags=FLAGS)
+@pytest.mark.parametrize("is_compressed", [False, True], ids=["plain", "compressed"])
+@pytest.mark.parametrize(("place", "harm"), [(1, "middle"), (0, "missing"), (2, "end")])
+def test_only_unreadable_entries_go_and_the_store_is_whole_again(cluster, place, harm, is_compressed):
+    if not is_compressed:
+        cluster.flags += ["--uncompressed-segments", "all"]
+        cluster.restart(1)
+    fill(cluster)
+    before = {row["unique_id"]: row for row in cluster.replay()}
+    damage(cluster, place, harm)
+    preview = json.loads(cluster.run("compact", "--policy", "drop-damaged", "--dry-run", "--json").stdout)
+    done = json.loads(cluster.run("compact", "--policy", "drop-damaged", "--wait", "--json").stdout)
+    after = cluster.replay()
+    assert all(row == before[row["unique_id"]] for row in after)
+    assert preview["events_gone"] == done["events_expired"] >= COUNT - len(after)
+    assert COUNT - len(after) <= (20 if harm != "missing" and not is_compressed else 1_000)
+    until_signed(cluster)
+    records = [row for row in cluster.replay("resource=administration") if "details" in row]
+    assert any(row["details"].get("cause") == "drop-damaged" for row in records)
+    cluster.restart(1)
+    receipts = cluster.append(event(name, application="planox2") for name in list(before)[::50])
+    until_signed(cluster, max(receipt["sequence"] for receipt in receipts) + 1)
+    backup, key = cluster.directory / "backup", cluster.ask("GET", "/tlog/vkey").body.decode().strip()
+    cluster.run("backup", backup)
+    verdict = cluster.offline("verify", backup, "--key", key, "--strict").output
+    assert f"{done['events_expired']} drop-damaged" in verdict or not done["events_expired"]
+    cluster.run("export", "--complete", "-o", cluster.directory / "all.tar")
+    cluster.offline("verify", cluster.directory / "all.tar", "--key", key, "--strict")
+    cluster.offline("restore", backup, "--data", cluster.directory / "restored")
+    assert "damaged" not in cluster.run("doctor", code=None).output
+
+
+@pytest.mark.cluster(flags=(*FLAGS, "--uncompressed-segments", "all"))
+def test_nothing_goes_while_one_node_has_a_good_copy(cluster):
+    fill(cluster)
+    damage(cluster, 1, "middle", nodes=(1, 2))
+    assert "no-majority" in cluster.run("compact", "--policy", "drop-damaged", "--wait", code=1).output
+    until(lambda: all(row["damaged_entries"] == "" for row in cluster.running_rows()), TIMEOUT, "repairs end")
+    assert "0 events dropped" in cluster.run("compact", "--policy", "drop-damaged", "--wait").output
+    assert len(cluster.replay()) == COUNT
+    damage(cluster, 1, "middle", nodes=(1, 2, 3))
+    assert "damaged segments are left" in cluster.run("compact", "--wait", code=1).output
+    cluster.stop(3)
+    until(lambda: not cluster.view()[3]["reachable"], TIMEOUT, "node 3 is down")
+    assert "good copy" in cluster.run("compact", "--policy", "drop-damaged", code=3).output
+    cluster.restart(3)
+    until(lambda: cluster.view()[3]["reachable"], TIMEOUT, "node 3 is back")
+    assert "20 events dropped" in cluster.run("compact", "--policy", "drop-damaged", "--wait").output
+    assert len(cluster.replay()) == COUNT - 20
+
+
+@pytest.mark.cluster(serve=True, flags=FLAGS)
+def test_erasing_an_unreadable_event_does_not_end_the_server(cluster):
+    fill(cluster)
+    damage(cluster, 1, "missing")
+    with cluster.spawn("erase", "e600", "--reason", "r"):
+        until(lambda: cluster.view()[1]["damaged_entries"], TIMEOUT, "the damage is reported")
+        cluster.append([event("unrelated", application="planox2")])
+    cluster.assert_running()
+
+
+@pytest.mark.cluster(serve=True)
+def test_no_schedule_drops_anything(cluster):
+    cluster.run("retention", "set", "--policy", "drop-damaged", "--confirm", code=2)
+
+
+@pytest.mark.cluster(nodes=1)
+def test_verify_and_doctor_name_a_damaged_signing_key(cluster):
+    cluster.stop_all()
+    (cluster.files() / "tlog-key").write_text("PRIVATE+KEY+cut")
+    for command in ("verify", "doctor"):
+        assert "tlog-key" in cluster.offline(command, cluster.data(), code=1).output
