@@ -36,7 +36,9 @@ def lose_node(world):
         world.note(f"start {cluster.stopped()[0]}")
         world.start_processes()
     else:
-        stop(world, world.random.choice((leader(world), *cluster.nodes)))
+        name = world.random.choice((leader(world), *cluster.nodes))
+        stop(world, name)
+        cluster.were_away.add(name)
     return True
 
 

@@ -11,6 +11,7 @@ import traceback
 import backups
 import cases
 import deliveries
+import disks
 import erasure
 import expiry
 import exports
@@ -24,6 +25,7 @@ import reads
 import removals
 import replays
 import retention
+import room
 import searches
 import sinks
 import sources
@@ -109,7 +111,16 @@ OPERATIONS = {
     monitors.erase_failed_run: 1,
     monitors.dismiss_or_undismiss: 2,
 }
+# With `--disks`, one of these follows a step now and then. Other runs draw the same steps as without them.
+ON_SMALL_DISKS = (
+    room.post_bulky,
+    room.post_bulky,
+    room.erase_everywhere,
+    room.fill_a_disk,
+    room.check_used_space,
+)
 AFTER_EACH_STEP = (
+    room.check_room,
     retention.compare_log,
     expiry.await_files,
     proofs.check_checkpoint,
@@ -129,6 +140,7 @@ AT_THE_END = (
     removals.check_whole_log,
     incidents.await_last_evaluation,
     incidents.check_reach,
+    room.check_used_space,
 )
 SEEDS_FOR_ALL = 8
 SEEDS = st.binary(min_size=8, max_size=8)
@@ -137,11 +149,16 @@ SEEDS = st.binary(min_size=8, max_size=8)
 def set_up(world, topology):
     draw = world.random.choice
     schedule = draw((None, None, None, *retention.POLICIES))
-    world.launch(Settings(topology, draw((None, 65_536, 65_536, 262_144)), schedule))
+    settings = Settings(topology, draw((None, 65_536, 65_536, 262_144)), schedule)
+    if world.record.options.disks:
+        fullness = draw((world.random.uniform(0.3, 0.95), 0.95))
+        settings = settings._replace(segment_bytes=disks.SEGMENT_BYTES, fullness=fullness)
+    world.launch(settings)
     world.routes = parameters.read_routes(world.request(None, "GET", "/openapi.json").json)
     world.create_credentials()
     writes.post(world)
     writes.bulk_post(world)
+    room.post_bulky(world)
     monitors.create_monitor(world)
     if world.record.seed % 4 >= 2:
         # Every later operation meets expired events, in both topologies.
@@ -197,6 +214,9 @@ class Machine(RuleBasedStateMachine):
         self.world.random = random.Random(seed)
         self.record.steps.append(operation.__name__)
         self.record.operations[operation.__name__] += self.attempt(operation)
+        if self.options.disks and operation not in ON_SMALL_DISKS and self.world.random.random() < 0.25:
+            self.attempt(room.check_room)
+            self.step(self.world.random.choice(ON_SMALL_DISKS), self.world.random.randbytes(8))
 
     @invariant()
     def agrees_with_the_model(self):

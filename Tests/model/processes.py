@@ -8,6 +8,7 @@ import threading
 import time
 from typing import NamedTuple
 
+from disks import Disk
 from support.fake_clock import remove_shared_memory
 from support.harness import BINARY, processor_seconds
 from violations import Violation, brief
@@ -23,6 +24,8 @@ class Settings(NamedTuple):
     segment_bytes: int | None
     # The policy of daily compactions, or None.
     schedule: str | None
+    # The share of each node's own small disk that is in use; None for no such disks.
+    fullness: float | None = None
 
 
 class Cluster:
@@ -46,7 +49,15 @@ class Cluster:
         self.nodes = ["serve"] if is_single else list(NODES)
         self.gateway = "serve" if is_single else "gateway"
         self.names = self.nodes if is_single else [*self.nodes, self.gateway]
-        self.token_file = directory / ("serve/admin-token" if is_single else "admin-token")
+        self.disks: dict[str, Disk] = {}
+        for name in self.nodes if settings.fullness else ():
+            self.disks[name] = Disk(directory / f"disk-of-{name}", settings.fullness)
+        # The node whose disk has no room at all, the nodes that missed entries, and how often each
+        # has said that its disk is low.
+        self.full_disk: str | None = None
+        self.were_away: set[str] = set()
+        self.low_warnings: dict[str, int] = {}
+        self.token_file = (self.data("serve") if is_single else directory) / "admin-token"
 
     def environment(self, process):
         inherited = {name: value for name, value in os.environ.items() if not name.startswith("DAYBOOK_")}
@@ -110,7 +121,7 @@ class Cluster:
                 subprocess.run(["tar", "-xmf", out / archive, "-C", home], check=True)
 
     def data(self, name):
-        directory = self.directory / name
+        directory = (self.disks[name].path if name in self.disks else self.directory) / name
         return directory / "data" if self.settings.topology == "setup" else directory
 
     def node_directory(self, name):

@@ -39,6 +39,7 @@ def parse_options():
     add("--fresh", action="store_true", help="run random seeds")
     add("--seconds", type=int, default=600, help="how long --fresh runs (default: 600)")
     add("--steps", type=int, default=STEPS, help=f"drawn operations for each seed (default: {STEPS})")
+    add("--disks", action="store_true", help="give each node a small, nearly full disk; needs root")
     add("--keep-going", action="store_true", help="continue after failures, and list the distinct ones")
     add("--shrink", action="store_true", help="look for fewer steps that fail; takes minutes")
     add("--timeout", type=int, default=60, help="seconds after which something hangs (default: 60)")

@@ -4,6 +4,7 @@ modules that are loaded."""
 import collections
 import functools
 import json
+import os
 import sys
 
 import pytest
@@ -42,6 +43,24 @@ def test_the_seeds_reach_every_kind(run_seed, kind):
     for seed in SEEDS:
         counts.update(run_seed(seed)[kind])
     assert [name for name, count in counts.items() if not count] == []
+
+
+needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="only root may mount file systems")
+
+
+@needs_root
+@pytest.mark.parametrize("seed", [11, 12])
+def test_the_cluster_agrees_with_the_model_on_small_disks(release_build, seed):
+    faketime_library()
+    run_tool(*RUN, "--seed", str(seed), "--disks", "--steps", "30")
+
+
+@needs_root
+@pytest.mark.long
+@pytest.mark.long_only
+def test_half_an_hour_of_fresh_seeds_on_small_disks(release_build):
+    faketime_library()
+    run_tool(*RUN, "--fresh", "--disks", "--seconds", "1800")
 
 
 @pytest.mark.long

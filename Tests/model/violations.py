@@ -11,6 +11,7 @@ INVARIANTS = (
     "retained",
     "provable",
     "truthful",
+    "fits",
 )
 
 

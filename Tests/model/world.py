@@ -44,6 +44,8 @@ class World:
         self.model = Model()
         self.random = random.Random()
         self.cluster = None
+        # Those of all clusters, which a restore may still read.
+        self.disks = []
         self.routes = {}
         self.counters = collections.Counter()
         # Counts requests that were sent again, whose first attempt may have taken effect.
@@ -59,6 +61,8 @@ class World:
     def close(self):
         if self.cluster:
             self.cluster.stop_all()
+        for disk in self.disks:
+            disk.close()
         self.receiver.close()
         shutil.rmtree(self.directory)
 
@@ -81,6 +85,7 @@ class World:
         directory = self.directory / f"cluster-{self.next_number('cluster')}"
         self.note(f"{directory.name}: {settings}")
         self.cluster = Cluster(directory, self.port, self.clock, settings, self.timeout)
+        self.disks += self.cluster.disks.values()
         self.open_search, self.checkpoint_size = None, 0
         self.cluster.create(source, options)
         self.start_processes()
