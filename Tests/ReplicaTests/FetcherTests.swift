@@ -69,6 +69,8 @@ struct FetcherTests {
         }
         #expect(silentCount > 0, "the silent peer may have recovered")
         #expect(names.dropFirst(2).allSatisfy(fetcher.missingSegments.contains))
+        #expect(fetcher.segments(deniedBy: peers).isEmpty, "the silent peer may have them")
+        #expect(names.dropFirst(2).allSatisfy(fetcher.segments(deniedBy: [NodeID(3)]).contains))
     }
 
     @Test(arguments: [76 * 3_600_000_000_000, 1 << 60, .max - 1] as [UInt64])

@@ -77,7 +77,7 @@ extension Archive {
         guard isRepairOverdue(now: now),
             log.peers.allSatisfy({ log.consensus.isReachable($0, now: now) })
         else { return unreadable }
-        let missing = fetcher.missingSegments
+        let missing = fetcher.segments(deniedBy: log.peers)
         return fetches.filter { $0.cause != .transfer && missing.contains($0.name) }.map(\.segment)
     }
 

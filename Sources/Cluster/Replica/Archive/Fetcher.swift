@@ -28,6 +28,8 @@ struct Fetcher {
         var peers: [NodeID]
         /// Peers that failed since the last pause.
         var failed: [NodeID] = []
+        /// Peers that responded without the item when they were last asked.
+        var deniedBy: [NodeID] = []
         /// The request that is waited for.
         var request: UInt64?
         var notBefore = Instant.zero
@@ -74,6 +76,12 @@ struct Fetcher {
 
     /// The same of a state table.
     var missesStateTable: Bool { wanted.contains { $0.isMissing && $0.item.isStateTable } }
+
+    /// The segments of which all asked `members` have said that they lack a piece. Silence does not count.
+    func segments(deniedBy members: [NodeID]) -> [SegmentName] {
+        wanted.filter { $0.peers.filter(members.contains).allSatisfy($0.deniedBy.contains) }
+            .compactMap(\.item.segment)
+    }
 
     // MARK: Wanting
 
@@ -197,10 +205,13 @@ struct Fetcher {
     }
 
     /// The item after `peer` has failed to give it. After the last peer it pauses.
-    private func postponed(_ item: Wanted, after peer: NodeID, now: Instant) -> Wanted {
+    private func postponed(_ item: Wanted, after peer: NodeID, isDenied: Bool = false, now: Instant)
+        -> Wanted
+    {
         var next = item
         next.request = nil
         next.failed.append(peer)
+        next.deniedBy = next.deniedBy.filter { $0 != peer } + (isDenied ? [peer] : [])
         guard next.peers.allSatisfy(next.failed.contains) else { return next }
         next.failed = []
         next.notBefore = now.advanced(byNanoseconds: Self.pauseNanoseconds)
@@ -241,7 +252,7 @@ struct Fetcher {
         guard answer.outcome == .found else {
             wanted[index].isDoubtful = true
             if wanted[index].request == request.id {
-                wanted[index] = postponed(wanted[index], after: peer, now: now)
+                wanted[index] = postponed(wanted[index], after: peer, isDenied: true, now: now)
             }
             return nil
         }
@@ -304,7 +315,7 @@ struct Fetcher {
         if last.item.part(from: 0) != nil { forget { $0 == last.item } }
         item.offset = 0
         item.isDoubtful = true
-        insert(postponed(item, after: peer, now: now))
+        insert(postponed(item, after: peer, isDenied: true, now: now))
     }
 }
 
