@@ -167,13 +167,9 @@ package struct NodeStatus: Equatable, Sendable {
             }
         }
         guard cursor.remaining > 0 else { return }
-        if try cursor.flag(bytes) {
-            retention = try RetentionStatus(&cursor, bytes)
-        }
+        if try cursor.flag(bytes) { retention = try RetentionStatus(&cursor, bytes) }
         handovers = try HandoverCounts(&cursor, bytes)
-        if try cursor.flag(bytes) {
-            connectivity = try Connectivity(&cursor, bytes)
-        }
+        if try cursor.flag(bytes) { connectivity = try Connectivity(&cursor, bytes) }
         if try cursor.flag(bytes) {
             staleMilliseconds = try cursor.integer(bytes, as: UInt32.self)
         }
