@@ -130,12 +130,17 @@ struct IndexExpiryTests {
         node.replica.measured(free: 1 << 30, total: 1 << 31, &node.current)
         node.disk.plan(.noSpace, at: node.disk.operationCount)
         try node.write()
-        #expect(node.replica.status(now: node.now).shortage != nil)
+        #expect(!node.replica.archive.compacting.isSettled)
         #expect(node.replica.log.index.tables.rowCount > 2)
         var again: ScriptedNode = try restart(on: SimulatedDisk(copying: node.disk), like: node)
         for stale in [node, again] { #expect(try stale.rowCount(of: Array("old 0".utf8)) == 0) }
         try again.lead()
         try check(&again)
+        // The disk has no more room than it seemed to have before.
+        node.pass(3_000)
+        node.turn()
+        try node.write()
+        #expect(node.replica.archive.compacting.isSettled)
     }
 
     @Test func `the rows leave, wherever the node is cut`() throws {
