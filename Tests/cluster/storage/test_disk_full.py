@@ -3,6 +3,8 @@
 Nothing acknowledged is lost, reads go on, and events are taken again when there is room.
 """
 
+import time
+
 import pytest
 from support.cluster import GATEWAY
 from support.harness import until
@@ -50,6 +52,11 @@ def fill(cluster, name, requests, acknowledged):
     for number in range(requests):
         recorded = append(cluster, f"{name}-{number}")
         acknowledged += recorded
+        if len(recorded) < BATCH:
+            # Just above the watermark, a burst is refused until the disk is measured again.
+            time.sleep(1.1)
+            recorded = append(cluster, f"{name}-{number}-again")
+            acknowledged += recorded
         if len(recorded) < BATCH:
             return False
     return True
@@ -139,7 +146,9 @@ def test_a_compaction_makes_room_on_a_disk_full_of_revisions(cluster):
         notes = [f"turn {turn}", "x" * 15000]
         response = post_bulk(cluster, [event(f"same-{number}", notes=notes) for number in range(BATCH)])
         if response.status == 503 or response.lines[-1]["code"] == 503:
-            break
+            time.sleep(1.1)
+            if cluster.view()[1]["disk_low"]:
+                break
     until(lambda: cluster.view()[1]["disk_low"], 60, "the node says that it is short of disk")
     cluster.run("compact", "--wait")
     until_posted(cluster, "again")

@@ -113,6 +113,7 @@ def test_a_follower_without_room_to_catch_up_waits_for_it(cluster, rng):
 @pytest.mark.cluster(**SMALL_DISKS, small=(3,))
 def test_a_follower_that_waits_for_room_compresses_what_it_has(cluster, rng):
     cluster.restart(3, "--uncompressed-segments", "all")
+    cluster.make_leader(1)
     post_history(cluster, rng, 10_000)
     cluster.until_equal()
     cluster.leave_free(3, SEGMENT_BYTES // 2)
@@ -121,7 +122,10 @@ def test_a_follower_that_waits_for_room_compresses_what_it_has(cluster, rng):
     cluster.stop(3)
     ballast = cluster.data(3) / "ballast"
     os.truncate(ballast, ballast.stat().st_size - SEGMENT_BYTES)
+    oldest = sorted(cluster.files(3).glob("0*.segment"))[:4]
     cluster.start(3)
+    until(lambda: all(path.stat().st_size < SEGMENT_BYTES for path in oldest), 120, "node 3 compresses")
+    cluster.make_room(3)
     cluster.until_equal()
 
 
@@ -165,6 +169,7 @@ def test_a_node_that_missed_an_erasure_needs_no_room_for_a_second_archive(cluste
 
 @pytest.mark.cluster(**SMALL_DISKS, small=(3,), fake_clock=True)
 def test_an_expiry_brings_back_a_node_whose_disk_is_too_small(cluster, rng):
+    cluster.make_leader(1)
     # The first segment has the default size until it is sealed.
     post_history(cluster, rng, 1_000)
     until_compressed(cluster)
