@@ -198,6 +198,7 @@ package struct ReadContext {
         }
         var job: ReadJob = job(
             request, layout, client, head, hidden: ledger.retention.hidden(in: seen), pieces)
+        job.erasedRevisions = request.filter.uniqueID.flatMap(ledger.erased)?.sequences ?? []
         job.columns = columnPlan(for: request, whole: whole, stretch: stretch)
         return job
     }

@@ -75,6 +75,8 @@ package struct ReadJob: Sendable {
     let layout: Layout
     /// Events that were erased, in ascending order.
     private(set) var hidden: [Sequence]
+    /// The erased revisions of the filter's unique_id, in ascending order. Their stubs have no id.
+    var erasedRevisions: [Sequence] = []
     /// Whether events that a compaction took away have rows that say so; else they have none.
     var showsCompacted = false
     /// False for gateways before `PeerVersion.v6`, which get the rows of their release.

@@ -175,7 +175,7 @@ struct SliceReading {
         _ records: ReadJob.Records, of place: Int, in manifest: Manifest
     ) throws(Damage) -> Bool {
         guard case .sequences(let range) = records, !job.showsCompacted,
-            !job.request.form.isEvidence
+            !job.request.form.isEvidence, !job.erasedRevisions.contains(where: range.contains)
         else { return true }
         let isExport: Bool = job.request.form == .export
         let passes = isExport || ReadJob.passesSegments(filter)
@@ -390,6 +390,7 @@ struct SliceReading {
     private mutating func takeErased(
         _ sequence: Sequence, _ recordedAt: Timestamp, _ leafHash: Digest, isNamed: Bool
     ) {
+        let isNamed = isNamed || job.erasedRevisions.holds(sequence)
         if job.request.form == .export {
             return exportErased(sequence, recordedAt, leafHash, isNamed: isNamed)
         }

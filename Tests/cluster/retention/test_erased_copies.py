@@ -105,6 +105,17 @@ def check_not_sent(cluster, hook, name, resume):
     assert [body for body in hook.taken if f"notes of {name}" in body] == []
 
 
+def test_a_replay_of_an_erased_id_has_its_stubs_with_every_resource(cluster):
+    events = [event("gone-1", notes=[str(number)]) for number in range(2)] + [event("gone-2")]
+    receipts = cluster.append(events, token=cluster.token)
+    cluster.run("erase", "gone-1", "gone-2", "--reason", "request 13", "--wait")
+    for query in ("", "&resource=all"):
+        rows = succeed(cluster, "GET", f"/v1/events?unique_id=gone-1{query}").lines
+        assert [(row["sequence"], row["erased"]) for row in rows] == [
+            (receipt["sequence"], True) for receipt in receipts[:2]
+        ], query
+
+
 class TestOwnRecords:
     def test_no_file_and_no_new_backup_has_an_erased_term(self, cluster, scratch, quotes):
         assert len(quotes) == 7

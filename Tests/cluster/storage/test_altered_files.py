@@ -38,25 +38,34 @@ def sequences(cluster):
     return [receipt["sequence"] for receipt in altered.compacted_events(cluster, tuple(cluster.founders))]
 
 
-def expect_failed_compaction(cluster):
-    """Only the compaction can meet the edit: the scrubber has its default period."""
+def expect_no_compaction_of(cluster, segment):
+    """The compaction fails on the edit, or passes over the segment if the scrubber met the edit first."""
+    node = cluster.running[1]
+    earlier = node.said().count("event=compacted")
     cluster.run("compact")
-    until_said(cluster, 1, "takes no part in a compaction")
+
+    def has_ended():
+        return (
+            "takes no part in a compaction" in node.said() or node.said().count("event=compacted") > earlier
+        )
+
+    until(has_ended, 60, "the compaction ends")
+    assert list(cluster.data(1).glob(segment.name[:20] + "*.segment")) == [segment]
 
 
 @pytest.mark.cluster(nodes=1)
 def test_no_compaction_takes_a_stub_forged_under_a_running_node(cluster, sequences):
     cluster.append([event("invoice-9", notes=["paid 201"])], token=cluster.token)
-    edit_record(cluster.data(1), sequences[5], altered.hide(sequences[5]))
-    expect_failed_compaction(cluster)
+    segment = edit_record(cluster.data(1), sequences[5], altered.hide(sequences[5]))
+    expect_no_compaction_of(cluster, segment)
     expect_alarm(cluster, 1, "was changed", is_readable=False)
 
 
 @pytest.mark.cluster(nodes=1)
 def test_no_compaction_takes_an_event_edited_with_the_manifest(cluster, sequences):
     cluster.append([event("invoice-9", notes=["paid 201"])], token=cluster.token)
-    altered.forge(cluster, (1,), sequences[5], altered.pay_more)
-    expect_failed_compaction(cluster)
+    segment = altered.forge(cluster, (1,), sequences[5], altered.pay_more)
+    expect_no_compaction_of(cluster, segment)
     expect_alarm(cluster, 1, "was changed")
 
 

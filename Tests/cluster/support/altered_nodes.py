@@ -50,14 +50,15 @@ def hide(sequence: int) -> Edit:
     return stub
 
 
-def forge(cluster: Cluster, nodes: tuple[int, ...], sequence: int, edit: Edit) -> None:
-    """Stops the nodes, edits the event on each, and starts them."""
+def forge(cluster: Cluster, nodes: tuple[int, ...], sequence: int, edit: Edit) -> Path:
+    """Stops the nodes, edits the event on each, and starts them. Returns the last edited file."""
     for node in nodes:
         cluster.kill(node)
     for node in nodes:
-        edit_record(cluster.data(node), sequence, edit)
+        segment = edit_record(cluster.data(node), sequence, edit)
         cluster.restart(node)
     cluster.leader()
+    return segment
 
 
 def records(cluster: Cluster, action: str) -> list[Row]:
