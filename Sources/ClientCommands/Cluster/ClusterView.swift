@@ -88,6 +88,12 @@ struct ClusterView {
 
     var majority: Int { voters.count / 2 + 1 }
 
+    /// The entries of which no reachable node has a good copy.
+    var lostEntries: EntryRanges {
+        let damage = nodes.filter(\.isReachable).map(\.damage)
+        return damage.reduce(damage.first ?? EntryRanges("")) { $0.intersection($1) }
+    }
+
     /// The last entry that the leader knows to be on the node's disk. The node's own `lastIndex`
     /// and `applied` go on in memory while its disk hangs.
     func durableIndex(of member: Node) -> UInt64 {

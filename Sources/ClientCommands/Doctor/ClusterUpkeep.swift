@@ -12,8 +12,7 @@ extension ClusterExamination {
         let reachable = nodes.filter(isReachable)
         let damage = reachable.map { EntryRanges(answer.text("damaged_entries", $0)) }
         for (place, node) in reachable.enumerated() where !damage[place].isEmpty {
-            // An entry that every node lacks.
-            let isLost = damage.allSatisfy { $0.overlaps(damage[place]) }
+            let isLost = view.lostEntries.overlaps(damage[place])
             let isWhole = reachable.count == nodes.count
             let meaning =
                 if !isLost {

@@ -1,5 +1,5 @@
 /// Ranges of entries as `damaged_entries` has them: `1-812 2077-3011`.
-struct EntryRanges: Equatable, Sendable {
+struct EntryRanges: Equatable, Sendable, CustomStringConvertible {
     private let ranges: [ClosedRange<UInt64>]
 
     /// What is no range is passed over.
@@ -14,6 +14,10 @@ struct EntryRanges: Equatable, Sendable {
     private init(ranges: [ClosedRange<UInt64>]) { self.ranges = ranges }
 
     var isEmpty: Bool { ranges.isEmpty }
+
+    var description: String {
+        ranges.map { "\($0.lowerBound)-\($0.upperBound)" }.joined(separator: " ")
+    }
 
     func overlaps(_ other: EntryRanges) -> Bool {
         ranges.contains { range in other.ranges.contains { $0.overlaps(range) } }

@@ -31,7 +31,9 @@ package enum CompactCommand {
 
     static func run(_ arguments: Arguments) throws -> ExitCode {
         let policy = arguments.value("policy") ?? "latest"
-        let kind = try CompactionOrder(byHand: policy)?.policy ?? parse(policy: policy)
+        let kind =
+            try CompactionOrder(byHand: policy)?.policy
+            ?? parse(policy: policy, orElse: "; or drop-damaged")
         let client = try HTTPClient(arguments)
         if arguments.isSet("dry-run") {
             let total: EstimateSum = try CompactionPreview.fetch(policy: policy, client)
@@ -51,25 +53,44 @@ package enum CompactCommand {
                     : "run \(run) has begun; `daybook status` shows how far it is\n")
             return .done
         }
-        let result = try Settling.wait(client) { state in state.isOver(run: run) }
-        let summary = RunSummary(run: run, result)
+        // A segment that the run has passed over may be repaired before the run ends.
+        var damage: String?
+        let result = try Settling.wait(client) { state in
+            if kind != .dropDamaged, CheckedNodes(state).unchecked.isEmpty {
+                damage = CompactionObstacles(status: state.answer).damageWarning ?? damage
+            }
+            return state.isOver(run: run)
+        }
+        let summary = RunSummary(run: run, result, earlierDamage: damage)
         StandardStream.output.write(arguments.isSet("json") ? summary.json : summary.text)
         return summary.state == "completed" && summary.damage == nil ? .done : .refused
     }
 
-    /// A run that began without a node would wait for it, and drop events long after the command.
+    /// A run that began without a member would wait 5 minutes for it, and then fail.
     private static func requireAllNodes(_ client: HTTPClient) throws {
-        let status = try JSONAnswer(try client.answer(to: HTTPRequest(target: "/v1/cluster")))
-        guard let id = CheckedNodes(ClusterState(answer: status)).unchecked.first else { return }
-        throw CommandFailure(
-            .notReady,
-            "node \(id) does not answer, and may have a good copy: start it or remove it first")
+        for node in try ClusterView.fetch(client).1.nodes {
+            if !node.isReachable || node.answersLeader == false {
+                throw CommandFailure(
+                    .notReady,
+                    "node \(node.id) does not answer, and may have a good copy: start it or remove it first"
+                )
+            }
+            if node.isTransferring {
+                throw CommandFailure(
+                    .notReady,
+                    "node \(node.id) is catching up, and cannot finish that without the damaged "
+                        + "segment: remove it first, and add it again afterwards")
+            }
+        }
     }
 
     /// Validates the value of `--policy`.
-    static func parse(policy: String) throws(UsageError) -> CompactionPolicy {
+    static func parse(policy: String, orElse other: String = "") throws(UsageError)
+        -> CompactionPolicy
+    {
         guard let order = CompactionOrder(policy, sealsFirst: true) else {
-            throw UsageError("--policy must be \(CompactionOrder.policySyntax), not \"\(policy)\"")
+            throw UsageError(
+                "--policy must be \(CompactionOrder.policySyntax)\(other), not \"\(policy)\"")
         }
         return order.policy
     }
@@ -93,13 +114,13 @@ struct RunSummary {
     let damage: String?
     private let roomNeeds: [String]
 
-    init(run: String, _ cluster: ClusterState) {
+    init(run: String, _ cluster: ClusterState, earlierDamage: String? = nil) {
         self.run = run
         (state, policy, segments) = cluster.run(run)
         let answer = cluster.answer
         files = CheckedNodes(cluster)
         let obstacles = CompactionObstacles(status: answer)
-        (damage, roomNeeds) = (obstacles.damageWarning, obstacles.roomNeeds)
+        (damage, roomNeeds) = (obstacles.damageWarning ?? earlierDamage, obstacles.roomNeeds)
         for node in answer.elements("nodes", answer.document.root) {
             guard let part = answer.member("compaction", node), answer.text("run", part) == run
             else { continue }
@@ -138,7 +159,8 @@ struct RunSummary {
                 + "\(removed), \(erased) erased, \(before) bytes became \(after)") + "\n"
             + files.warnings(mayHave: "its old files")
             + reasons.map { Printable.text($0) + "\n" }.joined()
-            + (state == "no-majority" && reasons.isEmpty ? noMajorityHint : "")
+            + (state == "no-majority" && (reasons.isEmpty || policy == "drop-damaged")
+                ? noMajorityHint : "")
     }
 
     /// Why the run did not do all that it should.

@@ -33,16 +33,17 @@ struct CompactionObstacles {
         return UInt64(status.text("protocol", node)) ?? 0 < Self.wholePreviewProtocol
     }
 
-    /// What a run leaves out; nil unless all reachable nodes have damaged entries.
+    /// What damage keeps runs and erasures from; nil if a reachable node can repair it.
     var damageWarning: String? {
-        let entries = nodes.filter { status.isTrue("reachable", $0) }.map {
-            status.text("damaged_entries", $0)
-        }
-        guard let first = entries.first,
-            entries.allSatisfy({ EntryRanges(first).overlaps(EntryRanges($0)) })
-        else { return nil }
-        return "damaged segments are left as they are by expiry and erasures (entries \(first)); "
-            + "run `daybook doctor`"
+        let view = ClusterView(status)
+        guard !view.lostEntries.isEmpty else { return nil }
+        let silent = view.nodes.filter { !$0.isReachable }.map(\.id)
+        let runs =
+            silent.isEmpty
+            ? "damaged segments are left as they are by runs"
+            : "runs wait at damaged segments for \(LinkText.nodes(silent))"
+        return "\(runs), and an erasure in one keeps all erasures from finishing "
+            + "(entries \(view.lostEntries)); run `daybook doctor`"
     }
 
     /// A sentence for each node that lacks room.

@@ -51,6 +51,21 @@ package enum EraseCommand {
     ]
 
     static func run(_ arguments: Arguments) throws -> ExitCode {
+        do {
+            return try erase(arguments)
+        } catch let failure as CommandFailure where failure.code == .notReady {
+            // A leader that cannot read the event responds as if it were not ready.
+            guard let (_, view) = try? ClusterView.fetch(HTTPClient(arguments)), view.serves,
+                !view.lostEntries.isEmpty
+            else { throw failure }
+            throw CommandFailure(
+                .notReady,
+                "the cluster serves, but no node can read the entries \(view.lostEntries). An event "
+                    + "in their segment cannot be erased: run `daybook doctor` (\(failure))")
+        }
+    }
+
+    private static func erase(_ arguments: Arguments) throws -> ExitCode {
         if let query = arguments.value("query") { return try erase(matching: query, arguments) }
         let selects =
             arguments.value("search") != nil || !arguments.all("filter").isEmpty

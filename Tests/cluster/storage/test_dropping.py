@@ -114,13 +114,26 @@ def test_nothing_goes_while_one_node_has_a_good_copy(cluster):
     assert len(cluster.replay()) == COUNT - 20
 
 
+@pytest.mark.cluster(flags=(*FLAGS, "--uncompressed-segments", "all"))
+def test_a_run_that_waits_for_a_copy_holds_up_no_erasure(cluster):
+    fill(cluster)
+    damage(cluster, 1, "middle", nodes=(1, 2, 3))
+    cluster.stop(3)
+    cluster.leader()
+    cluster.run("compact")
+    until(lambda: "runs wait at damaged" in cluster.run("status", code=None).output, TIMEOUT, "the run waits")
+    cluster.run("erase", f"e{COUNT - 1}", "--reason", "r")
+    until(lambda: cluster.status()["compaction"]["pending_erasures"] == 0, TIMEOUT, "the erasure ends")
+
+
 @pytest.mark.cluster(serve=True, flags=FLAGS)
 def test_erasing_an_unreadable_event_does_not_end_the_server(cluster):
     fill(cluster)
     damage(cluster, 1, "missing")
-    with cluster.spawn("erase", "e600", "--reason", "r"):
+    with cluster.spawn("erase", "e600", "--reason", "r") as erasure:
         until(lambda: cluster.view()[1]["damaged_entries"], TIMEOUT, "the damage is reported")
         cluster.append([event("unrelated", application="planox2")])
+        until(lambda: "no node can read the entries" in erasure.said(), TIMEOUT, "the command names it")
     cluster.assert_running()
 
 

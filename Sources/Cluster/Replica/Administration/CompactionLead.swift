@@ -140,6 +140,9 @@ struct CompactionLead {
         {
             return propose(.compactAbandoned(compaction: open.index, .superseded), &log, &turn)
         }
+        if open.compaction.isStepOfRun, holdsUpErasures(open, waited: waited, log, now: turn.now) {
+            return propose(.compactAbandoned(compaction: open.index, .superseded), &log, &turn)
+        }
         guard
             stages.count == voters.count || lostCount > 0
                 || waited >= log.settings.compactionNanoseconds
@@ -153,6 +156,20 @@ struct CompactionLead {
         }
         turn.notices.append(.compactionAbandoned(open.index))
         propose(.compactAbandoned(compaction: open.index, .noMajority), &log, &turn)
+    }
+
+    /// Whether a round of erasures could begin, while this step waits for the repair of an input. The
+    /// peer that has a good copy may be down for long.
+    private func holdsUpErasures(
+        _ open: OpenCompaction, waited: UInt64, _ log: ReplicatedLog, now: Instant
+    ) -> Bool {
+        guard open.compaction.sparesErasures, log.ledger.retention.newestErasure != nil,
+            waited >= ParkedRead.waitNanoseconds, now >= retryAt,
+            !burst.mayGoOn(pause: log.settings.erasurePauseNanoseconds, now: now)
+        else { return false }
+        return log.catalogue.archive.segments.contains {
+            log.damaged.contains($0.firstIndex) && open.compaction.inputs.contains($0.digest)
+        }
     }
 
     // MARK: - Who has the outputs
